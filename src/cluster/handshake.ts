@@ -141,6 +141,11 @@ function joinStep({ address, plan }: HandshakeState, cluster: NodeMembership): H
   const known = cluster.nodes.find((node) => node.address === address);
   if (known !== undefined)
     return { kind: 'join', why: `the folder of node ${known.node} is empty` };
+  const same = cluster.nodes.find((node) => plainAddress(node.address) === plainAddress(address));
+  if (same !== undefined) {
+    const message = `${address} is the address of node ${same.node}; write it as ${same.address}.`;
+    return { kind: 'refuse', error: new ThemisError('THEMIS_CONFIG_INVALID', message) };
+  }
   if (plan === null || !plan.peers.includes(address)) return { kind: 'join', why: 'it is new' };
   const nodes = cluster.nodes.map((node) => node.address).join(', ');
   const error = new ThemisError(
@@ -149,6 +154,11 @@ function joinStep({ address, plan }: HandshakeState, cluster: NodeMembership): H
       `${plan.peers.join(', ')}. To join it, leave ${address} out of the peers.`,
   );
   return { kind: 'refuse', error };
+}
+
+/** The DNS ignores the case of a name, and a dot at its end. */
+function plainAddress(address: string): string {
+  return address.toLowerCase().replace('.:', ':');
 }
 
 function foundingStep(

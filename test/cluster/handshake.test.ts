@@ -57,6 +57,23 @@ test('one that joins counts the others only', () => {
   assert.is(progressOf(4, joining, [1]), 'wait, not announced');
 });
 
+test('an empty folder at the address of a node, in another spelling, is no new node', () => {
+  const membership = membershipOf(1, ['ACTIVE', 'ACTIVE', 'ACTIVE']);
+  const shared = { zone: 'default', plan: null, heard: [], led: [], fragments: 0 };
+  const answers = new Map([['a:1', { ...shared, address: 'a:1', membership }]]);
+  for (const address of ['C:1', 'c.:1']) {
+    const step = nextStep({
+      address,
+      given: ['a:1'],
+      plan: null,
+      own: null,
+      damage: null,
+      answers,
+    });
+    assert.match(step.kind === 'refuse' ? step.error.message : step.kind, 'write it as c:1');
+  }
+});
+
 test('a node that runs under the same name is met, whichever node hears it', () => {
   const states = ['ACTIVE', 'ACTIVE', 'ACTIVE', 'ACTIVE'] as const;
   const own = membershipOf(4, states);
