@@ -181,6 +181,6 @@ function identityAdvice(kind: HolderKind, identities: TextFile): string {
   };
   const holder = kind === 'any' ? 'node or client' : kind;
   const uri = kind === 'any' ? `${uris.node} or ${uris.client}` : uris[kind];
-  const mapping = `or map one of its names to that in ${identities.path}`;
+  const mapping = `or map its names to that, and to no other party, in ${identities.path}`;
   return `names no ${holder}; issue it with the URI ${uri} as a subject name, ${mapping}`;
 }

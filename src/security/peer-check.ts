@@ -53,7 +53,7 @@ export function checkPeer(presented: Chain, rules: PeerRules): VerifiedPeer {
   }
   const identity = trust.identities.identityOf(certificate);
   if (identity === null) {
-    const advice = 'issue another, or map one of its names in "identities"';
+    const advice = 'issue another, or map its names to one party in "identities"';
     throw refusal('names no node or client, or several', advice);
   }
   if (identity.cluster !== own.identity.cluster) {
