@@ -13,6 +13,7 @@ import {
   giveWay,
   marked,
   once,
+  outcome,
   protocols,
   put,
   type Topic,
@@ -420,12 +421,12 @@ export const isolation: Topic = {
       await db.transaction(async (tx) => {
         await tx.put(key, `${await tx.get(key)}!`);
         if (++runs !== 2) return conflict();
-        waiting = db.put(key, 'later', { ifVersion: (await db.getEntry(key))?.version ?? 0 });
-        waiting.catch(() => undefined);
+        const ifVersion = (await db.getEntry(key))?.version ?? 0;
+        waiting = outcome(db.put(key, 'later', { ifVersion }));
         for (const _ of keys) await db.getMany([...keys]);
         isEarlier = (await db.get(key)) === 'between';
       });
-      await Promise.allSettled([waiting]);
+      await waiting;
       return isEarlier;
     };
     assert.ok((await areReadsEarlier()) || (await areReadsEarlier()) || (await areReadsEarlier()));
