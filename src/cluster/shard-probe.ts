@@ -79,7 +79,7 @@ export class ShardProbe {
       startedMs: this.#startedMs,
       standstill: () => monitor.standstill,
       found: (fromMs, toMs) => {
-        monitor.addOutage(membership().slots?.shards.map(groupOf) ?? [], fromMs, toMs);
+        void monitor.addOutage(membership().slots?.shards.map(groupOf) ?? [], fromMs, toMs);
       },
     });
   }

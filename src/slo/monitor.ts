@@ -118,12 +118,20 @@ export class SloMonitor {
     if (saves === 'all') void Promise.all([this.#history.windows(), this.disk?.measure()]);
   }
 
-  /** Adds a past outage of a shard, in which this process did not run. Times are monotonic. */
-  addOutage(shards: readonly number[], fromMs: number, toMs: number): void {
+  /**
+   * Adds a past outage of shards, without the part that an earlier process has judged: a node that
+   * has no majority runs, but cannot record that in a probe. Times are monotonic. Never rejects.
+   */
+  async addOutage(shards: readonly number[], fromMs: number, toMs: number): Promise<void> {
+    const windows = await this.#history.windows();
+    const nowMs = this.#deps.clock.monotonicMs();
+    const judged = windows.sum(nowMs - fromMs, nowMs, toMs);
     const tally = new Tally();
     for (const shard of shards) {
-      tally.add(shardAt(shard) + shardColumns.observedMs, toMs - fromMs);
-      tally.add(shardAt(shard) + shardColumns.downMs, toMs - fromMs);
+      const observedAt = shardAt(shard) + shardColumns.observedMs;
+      const unseenMs = Math.max(0, toMs - fromMs - judged.get(observedAt));
+      tally.add(observedAt, unseenMs);
+      tally.add(shardAt(shard) + shardColumns.downMs, unseenMs);
     }
     this.#history.add({ fromMs, toMs, tally });
   }

@@ -76,12 +76,14 @@ export class Windows {
     for (const at of tiers.keys()) for (const span of other.spans(at)) this.add(span, at);
   }
 
-  /** The last `lengthMs`. The slot at the window's edge counts in proportion. */
-  sum(lengthMs: number, nowMs: number): Tally {
+  /** The last `lengthMs`, up to `endMs`. A slot at an edge counts in proportion. */
+  sum(lengthMs: number, nowMs: number, endMs = Number.POSITIVE_INFINITY): Tally {
     const edgeMs = nowMs - lengthMs;
     const sum = new Tally();
     for (const { fromMs, toMs, tally } of this.spans(tierFor(lengthMs), edgeMs)) {
-      sum.include(tally, fromMs >= edgeMs ? 1 : (toMs - edgeMs) / (toMs - fromMs));
+      if (fromMs >= endMs) break;
+      const insideMs = Math.min(toMs, endMs) - Math.max(fromMs, edgeMs);
+      sum.include(tally, fromMs === toMs ? 1 : insideMs / (toMs - fromMs));
     }
     return sum;
   }

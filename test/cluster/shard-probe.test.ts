@@ -25,7 +25,7 @@ function probeOf(count: number, node = { isCalm: false }) {
   const groupOf = (group: number) => ({ group, isWritable: !unwritable.has(group) });
   const probe = new ShardProbe({
     ...{ kernel, clock, timers: memoryTimers(clock), store: () => store },
-    monitor: { objectives: defaultObjectives, addOutage: () => undefined, standstill: null },
+    monitor: { objectives: defaultObjectives, addOutage: async () => undefined, standstill: null },
     membership: () => membership,
     phase: () => 'ready',
     isCalm: () => node.isCalm,
@@ -95,7 +95,11 @@ test('a long wait for leaders counts after a restart, and not at the founding', 
     const membership = { ...foundingTopology(['a:1'], 1), phase: first };
     const probe = new ShardProbe({
       ...{ kernel, clock, timers: memoryTimers(clock), store: () => assert.unreachable() as never },
-      monitor: { objectives: defaultObjectives, addOutage: () => undefined, standstill: null },
+      monitor: {
+        objectives: defaultObjectives,
+        addOutage: async () => undefined,
+        standstill: null,
+      },
       membership: () => membership as NodeMembership,
       phase: () => 'starting',
       isCalm: () => false,

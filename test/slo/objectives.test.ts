@@ -303,4 +303,22 @@ test('objectives that are wrong or contradict themselves are refused by name', a
   }
 });
 
+test('an outage that a node has seen in part before its restart counts once', async () => {
+  const [clock, host] = [new ManualClock(), new PlayedHost()];
+  const before = monitored({ clock, host });
+  await before.pass(100);
+  const fromMs = clock.monotonicMs();
+  before.states.set(1, false);
+  await before.pass(60);
+  await before.monitor.close();
+  clock.advance(40_000);
+  const toMs = clock.monotonicMs();
+  const { monitor, pass } = monitored({ clock, host });
+  await pass(200);
+  await monitor.addOutage([1], fromMs, toMs);
+  const report = await sloOf(monitor);
+  assert.is(report.observed_seconds, 400);
+  near(report.availability_slos[0]?.availability, 0.75);
+});
+
 test.run();
