@@ -22,6 +22,27 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisNodeDown",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisNodeDown: a node that keeps restarting'
+    interval: 1m
+    input_series:
+      - { series: 'up{job="bad",instance="a"}', values: 1x60 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 }
+      - { series: 'up{job="ok",instance="b"}', values: 1x70 0 1 0 1 1 1 }
+      - { series: 'themis_health_verdict{job="bad",instance="a"}', values: 0x90 }
+      - { series: 'themis_health_verdict{job="ok",instance="b"}', values: 0x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisNodeDown",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisUnavailable: one of the stores of a registry'
+    interval: 1m
+    input_series:
+      - { series: 'themis_health_verdict{job="bad",instance="a",store="x"}', values: 2x90 }
+      - { series: 'themis_health_verdict{job="bad",instance="a",store="y"}', values: 0x90 }
+      - { series: 'themis_health_verdict{job="ok",instance="b",store="x"}', values: 0x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisUnavailable",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
   - name: 'ThemisDegraded: a restart is too short'
     interval: 1m
     input_series:

@@ -7,7 +7,7 @@ groups:
       - alert: ThemisUnavailable
         # A node that is cut off says `failed` by itself. The second part: no node has a verdict.
         expr: |
-          min by (job) (themis_health_verdict) == 2
+          min by (job, store) (themis_health_verdict) == 2
           or count by (job) (
             last_over_time(themis_health_verdict[1h])
             or themis_node_ready
@@ -21,7 +21,7 @@ groups:
       - alert: ThemisNodeDown
         # The alert itself remembers for longer than a day that the job is one of Themis.
         expr: |
-          up == 0 and on (job) (
+          (up == 0 or changes(up[30m]) >= 10) and on (job) (
             last_over_time(themis_health_verdict[1d])
             or themis_node_ready
             or last_over_time(ALERTS{alertname="ThemisNodeDown"}[10m])
@@ -29,10 +29,12 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} does not answer.'
+          summary: '{{ $labels.instance }} does not answer, or keeps restarting.'
           runbook: docs/RUNBOOKS.md#themisnodedown
       - alert: ThemisDegraded
-        expr: max by (job) (themis_health_verdict) > 0 and min by (job) (themis_health_verdict) < 2
+        expr: |
+          max by (job, store) (themis_health_verdict) > 0
+          and min by (job, store) (themis_health_verdict) < 2
         for: 15m
         labels: { severity: warning }
         annotations:
