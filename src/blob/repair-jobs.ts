@@ -128,7 +128,9 @@ export class RepairJobs {
     } catch (error) {
       result = { success: false, errorMessage: asThemisError(error, 'the repair').message };
     }
-    job = { ...job, ...result, completed: true, completedAt: Math.floor(this.#clock.wallMs()) };
+    const etaSeconds = job.etaSeconds === null ? null : 0;
+    const completedAt = Math.floor(this.#clock.wallMs());
+    job = { ...job, ...result, completed: true, completedAt, etaSeconds };
     return job;
   }
 }

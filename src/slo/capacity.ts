@@ -254,8 +254,8 @@ function planOf(
   const { cost, replicas, nodes: all, peakCallsPerSecond } = measured;
   const { readsPerSecond = 0, writesPerSecond = 0, dataBytes = measured.dataBytes } = load;
   const busyMs =
-    busyMsOf('reads', readsPerSecond, cost.readMs) +
-    busyMsOf('writes', writesPerSecond, cost.writeMs);
+    busyMsOf('reads', readsPerSecond, cost.readMs, notes) +
+    busyMsOf('writes', writesPerSecond, cost.writeMs, notes);
   const nodesForLoad = Math.ceil(busyMs / 1000 / busyMax);
   const disks = all.map(({ diskTotalBytes }) => diskTotalBytes).filter((bytes) => bytes > 0);
   const nodesForData = Math.ceil(
@@ -281,9 +281,17 @@ function planOf(
   };
 }
 
-function busyMsOf(calls: string, perSecond: number, costMs: number | null): number {
+function busyMsOf(
+  calls: string,
+  perSecond: number,
+  costMs: number | null,
+  notes: readonly string[],
+): number {
   if (perSecond === 0) return 0;
   if (costMs !== null) return perSecond * costMs;
   const message = `The cost of ${calls} is unknown: the history has fewer than ${costCallsMin}.`;
-  throw new ThemisError('THEMIS_UNAVAILABLE', `${message} Run a sample of the load first.`);
+  throw new ThemisError(
+    'THEMIS_UNAVAILABLE',
+    [message, 'Run a sample of the load first.', ...notes].join(' '),
+  );
 }

@@ -199,7 +199,7 @@ function checkRun(
   for (const [i, { offset, size }] of handles.entries()) {
     const end = offset - start + size;
     if (crcs[i] !== unmaskCrc(view.getUint32(end + 1, true))) {
-      return new TableDamage(offset, `the checksum of the block at ${offset}`);
+      return new TableDamage(offset, 'a block with a wrong checksum');
     }
     if ((bytes[end] as number) > 1) return new TableDamage(offset, 'an unknown compression');
   }

@@ -16,7 +16,7 @@ export function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   if (isFull)
     findings.push('The drive is full, and puts are refused. Delete entries, or free space.');
   const { lastRebuild, recovery, kernel } = deps.observation.status();
-  if (lastRebuild) findings.push(`The state was rebuilt: ${lastRebuild.why}`);
+  if (lastRebuild) findings.push(`The state was rebuilt: ${lastRebuild.why.replace(/\.?$/, '.')}`);
   findings.push(...recovery.damages, ...deps.observation.archive.findings);
   const { devices, reports: values, garbageFailure } = deps.blobs;
   if (garbageFailure !== null) {

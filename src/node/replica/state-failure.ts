@@ -110,7 +110,9 @@ export class StateFailure {
     const findings: string[] = [];
     if (this.#rebuilds > 0) {
       const times = `${this.#rebuilds}x since the start`;
-      findings.push(`${where}: the state was rebuilt (${times}). ${this.#lastDamage}`);
+      findings.push(
+        `${where}: the state was rebuilt (${times}). ${this.#lastDamage.replace(/\.?$/, '.')}`,
+      );
     }
     if (this.lacksSpace) {
       // The same for all replicas of the node, so it is listed once.

@@ -91,11 +91,11 @@ test('sizes take units', () => {
     ['1 GiB', 2 ** 30],
     ['2048', 2048],
     [2048, 2048],
-    ['64MB', 'a whole number of bytes, KiB, MiB or GiB, such as 64MiB'],
-    ['1.5GiB', 'a whole number of bytes, KiB, MiB or GiB, such as 64MiB'],
+    ['64MB', 'a whole number of bytes, KiB, MiB, GiB or TiB, such as 64MiB'],
+    ['1.5GiB', 'a whole number of bytes, KiB, MiB, GiB or TiB, such as 64MiB'],
     ['1', 'a size from 1 KiB to 1 GiB, such as 64MiB'],
-    [true, 'a whole number of bytes, KiB, MiB or GiB, such as 64MiB'],
-    [1.5e6 + 0.5, 'a whole number of bytes, KiB, MiB or GiB, such as 64MiB'],
+    [true, 'a whole number of bytes, KiB, MiB, GiB or TiB, such as 64MiB'],
+    [1.5e6 + 0.5, 'a whole number of bytes, KiB, MiB, GiB or TiB, such as 64MiB'],
   ];
   for (const [raw, expected] of cases) {
     const parsed = parseFlag(size, raw);

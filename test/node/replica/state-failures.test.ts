@@ -91,7 +91,7 @@ test('a leader whose state fails hands over, and its state is made anew', async 
   await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
   await write(store, 'after');
   await until(isEven(store));
-  const finding = `Node ${leader}, shard 1: the state was rebuilt (1x since the start). planted: write`;
+  const finding = `Node ${leader}, shard 1: the state was rebuilt (1x since the start). planted: write.`;
   assert.equal(store.health().findings, [finding]);
   assert.ok(
     (await store.cluster.transfer(1, leader)) || store.cluster.groups()[1]?.leader === leader,

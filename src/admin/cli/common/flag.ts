@@ -42,8 +42,8 @@ export type Flag =
       readonly default?: number;
     });
 
-/** A number of bytes: digits, perhaps with KiB, MiB or GiB. */
-const sizePattern = /^(\d+) ?(KiB|MiB|GiB|)$/;
+/** A number of bytes: digits, perhaps with a unit. */
+const sizePattern = /^(\d+) ?(KiB|MiB|GiB|TiB|)$/;
 
 export type FlagValue = string | number | boolean;
 
@@ -146,7 +146,7 @@ function isPart(value: unknown): boolean {
   return typeof value === 'string' && !value.includes(',');
 }
 
-const unitBytes: Readonly<Record<string, number>> = { '': 1, KiB, MiB, GiB };
+const unitBytes: Readonly<Record<string, number>> = { '': 1, KiB, MiB, GiB, TiB: KiB * GiB };
 
 function parseSize(raw: unknown, min: number, max: number): ReturnType<typeof parseFlag> {
   const [, digits, unit = ''] = sizePattern.exec(String(raw).trim()) ?? [];
@@ -155,7 +155,7 @@ function parseSize(raw: unknown, min: number, max: number): ReturnType<typeof pa
   const example = min > 64 * MiB ? '1GiB' : '64MiB';
   const expected =
     digits === undefined
-      ? 'a whole number of bytes, KiB, MiB or GiB'
+      ? 'a whole number of bytes, KiB, MiB, GiB or TiB'
       : `a size from ${bytesText(min)} to ${bytesText(max)}`;
   return { expected: `${expected}, such as ${example}` };
 }

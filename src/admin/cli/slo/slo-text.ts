@@ -64,7 +64,8 @@ function objectiveRows(report: SloReport): string[][] {
       report.error_budget,
     ),
     ...report.latency_slos.map((one) => {
-      const actual = one.calls === 0 ? 'no calls' : pair(one.p50_ms, one.p99_ms);
+      const untimed = one.calls === 0 ? 'no calls' : 'none timed';
+      const actual = one.p99_ms === 0 ? untimed : pair(one.p50_ms, one.p99_ms);
       const wanted = pair(one.target_p50_ms, one.target_p99_ms);
       return row(`${one.query_type} p50 / p99`, actual, wanted, one.met, one.error_budget);
     }),
