@@ -1,4 +1,5 @@
 /** abstract-level's compliance suite on clients of three nodes. */
+// long: the whole suite of abstract-level a second time
 import { RemoteThemis } from '../../src/engine/index.js';
 import { clusterOptions, newDisk } from '../engine/cluster-world.js';
 import { runLevelSuite } from '../engine/level-suite.js';

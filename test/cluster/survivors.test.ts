@@ -1,4 +1,5 @@
 /** The stopped nodes that are left after a majority was lost. */
+// long: each case founds a cluster and loses its majority
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

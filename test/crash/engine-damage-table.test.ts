@@ -3,6 +3,7 @@
  * crash. Every open settles. It has all acknowledged writes or is refused; with `accept-loss` it
  * opens a prefix of them, reports the loss, repeats no version and keeps later writes.
  */
+// long: a table of damages, each with several opens
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, must, ThemisError } from '../../src/base/index.js';

@@ -1,4 +1,5 @@
 /** Node folders on a real disk that are lost, damaged, copied or swapped while a cluster is closed. */
+// long: each case founds a cluster on a real disk
 import {
   cpSync,
   existsSync,

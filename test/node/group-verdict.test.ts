@@ -1,4 +1,5 @@
 /** Logs that are cut short at so many nodes that no quorum can say how they ended. */
+// long: each case starts a cluster several times
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, KiB, messageOf } from '../../src/base/index.js';

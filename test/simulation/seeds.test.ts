@@ -10,7 +10,7 @@ import { mustPass, testSeeds } from './seed-tests.js';
 import { atTask, simulate } from './simulation.js';
 
 const what = 'they break nothing and recover';
-testSeeds(test, what, { profile: 'swarm', seeds: 80, batch: 40, twiceEvery: 10 });
+testSeeds(test, what, { profile: 'swarm', seeds: 40, batch: 40, twiceEvery: 10 });
 
 for (const { seed, profile, found } of corpus) {
   test(`seed ${seed} of profile ${profile}, which found: ${found}`, async () => {

@@ -1,4 +1,5 @@
 /** Of several copies of a store, only the one with the archive's history writes to it. */
+// long: each case archives a store and its copies
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
