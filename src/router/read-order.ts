@@ -51,6 +51,8 @@ export class ReadOrder {
   readonly #reads = new KeyReads();
   /** Each resolves when its hold has ended. */
   readonly #holding = new Map<Hold, Promise<void>>();
+  /** The ranges of cuts that have no moment yet, and none of whose keys was written since. */
+  readonly #unwritten = new Set<{ readonly range: KeyRange }>();
   #writes = 0;
   #transactions = 0;
   #isFailing = false;
@@ -62,6 +64,7 @@ export class ReadOrder {
   /** Call it before a write of these keys is queued. */
   write(keys: Keys): void {
     this.#writes++;
+    if (this.#unwritten.size > 0) this.#noteWritten(keys);
     if (!this.#reads.isEmpty) this.#holdFor(this.#reads.of(keys));
   }
 
@@ -77,6 +80,7 @@ export class ReadOrder {
     const isEarlier = ({ since }: { readonly since: number }): boolean => since < number;
     const commitNow = (attempt: Attempt): Promise<void> => {
       this.#writes++;
+      if (this.#unwritten.size > 0) this.#noteWritten(attempt.operations.map(({ key }) => key));
       return work.commit(attempt);
     };
     if (this.#reads.isEmpty && this.#holding.size === 0) return { ...work, commit: commitNow };
@@ -110,7 +114,8 @@ export class ReadOrder {
    * THEMIS_UNAVAILABLE if writes have overtaken it.
    */
   forCut(range: KeyRange): (isTaken: boolean) => void {
-    const wasWritten = this.watch();
+    const cut = { range };
+    if (this.#deps.holdWrites !== null) this.#unwritten.add(cut);
     let hasExpired = false;
     const release = this.#hold({
       keys: range,
@@ -124,10 +129,19 @@ export class ReadOrder {
     });
     return (isTaken) => {
       release();
+      const wasWritten = !this.#unwritten.delete(cut);
       if (!isTaken) return;
       this.#isFailing = false;
-      if (hasExpired && wasWritten()) throw cutOvertaken();
+      if (hasExpired && wasWritten) throw cutOvertaken();
     };
+  }
+
+  /** A range that is cleared counts as a write of every cut. */
+  #noteWritten(keys: Keys): void {
+    const names = 'length' in keys ? keys.map(nameOf) : null;
+    for (const cut of this.#unwritten) {
+      if (names?.some((name) => isInRange(name, cut.range)) ?? true) this.#unwritten.delete(cut);
+    }
   }
 
   #holdFor(all: readonly ReadsOfKey[]): void {

@@ -81,4 +81,18 @@ test('writes overtake a read that takes too long; one of several shards fails th
   assert.equal(outcomes, ['read', 'THEMIS_UNAVAILABLE', 'read']);
 });
 
+test('a late cut fails only if a key of its range was written meanwhile', async () => {
+  const { clock, order } = setUp();
+  const [ofA, ofB, ofC] = [a, b, Buffer.from('c')].map((key) =>
+    order.forCut({ gte: key, lte: key }),
+  );
+  order.write([a]);
+  clock.advance(limits.readOrderMs);
+  const work = order.afterReads({ run: async () => undefined, commit: async () => undefined });
+  const attempt: Pick<Attempt, 'operations'> = { operations: [{ type: 'del', key: b }] };
+  await work.commit(attempt as Attempt);
+  for (const taken of [ofA, ofB]) assert.throws(() => taken?.(true), /answered so late/);
+  assert.not.throws(() => ofC?.(true));
+});
+
 test.run();
