@@ -14,7 +14,7 @@ import type { Closing } from './closing.js';
 import { type AnyStep, type CompensationContext, invalid } from './definition.js';
 import { advance, type CalledState, isCalled, type SagaEvent, type StepPlan } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
-import { isOutcomeLost, repeat, retryDelayMs } from './repeat.js';
+import { isOutage, repeat, retryDelayMs } from './repeat.js';
 import type { SagaDatabase } from './saga-database.js';
 import type { SagaMeter } from './saga-metrics.js';
 import {
@@ -192,6 +192,7 @@ export class Coordinator<Tx> {
     let hasWorkFailed = false;
     const attempt = (): Promise<T | undefined> =>
       database.transaction(async (records, tx) => {
+        hasWorkFailed = false;
         const record = await readOpen(records, called.id);
         if (record === null || !isTurnOf(called, record)) throw lateError(called, step);
         const before = record.effects[step];
@@ -207,7 +208,7 @@ export class Coordinator<Tx> {
         records.put(openKey(called.id), encodeRecord({ ...record, effects }, change));
         return result;
       });
-    return repeat(this.#deps.closing, attempt, (error) => !hasWorkFailed && isOutcomeLost(error));
+    return repeat(this.#deps.closing, attempt, (error) => !hasWorkFailed && isOutage(error));
   }
 
   /** Null when another process has taken the saga over. */

@@ -112,11 +112,13 @@ function answered(
   result: unknown,
 ): Partial<SagaRecord> {
   if (kind === 'compensating') return { state: compensatingFrom(step - 1, plan) };
-  const { name } = must(plan[step], 'a step');
+  const { name, isPivot } = must(plan[step], 'a step');
   const isLast = step + 1 === plan.length;
   return {
     state: isLast ? { kind: 'completed' } : at('running', step + 1),
     results: { ...results, [name]: result },
+    // A later version of the program may register another pivot.
+    ...(isPivot && { isPastPivot: true }),
   };
 }
 

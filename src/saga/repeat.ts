@@ -28,6 +28,12 @@ export function isOutcomeLost(error: unknown): boolean {
   return isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN');
 }
 
+/** The store gave no answer, or the answer was lost. */
+export function isOutage(error: unknown): boolean {
+  const isSilent = isThemisError(error, 'THEMIS_UNAVAILABLE');
+  return isSilent || isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED') || isOutcomeLost(error);
+}
+
 /** Whether the work may succeed later, or may have succeeded. */
 function isTransient(error: unknown): boolean {
   return isThemisError(error) && (error.retryable || errorCodes[error.code].outcome === 'unknown');

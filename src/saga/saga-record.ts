@@ -53,7 +53,7 @@ export interface SagaRecord {
   readonly error: string | null;
   /** Absent if no function threw, and in records of earlier releases. */
   readonly thrown?: ThrownError | undefined;
-  /** Set when the pivot has or may have taken effect, and has to be called again. */
+  /** Set when the pivot has or may have taken effect. Earlier releases did not set it. */
   readonly isPastPivot?: boolean;
   /** By the names of the steps. */
   readonly results: Readonly<Record<string, unknown>>;

@@ -319,6 +319,17 @@ export const sagas: Topic = {
     assert.not((await db.sagas.list()).some(({ id }) => id === prefix));
   },
 
+  'a saga stays past its pivot when a later version has none': async ({ db, site, prefix }) => {
+    const step = waiting();
+    const ended = outcome(saga(db, prefix, { isPivot: true }, step)());
+    await step.called;
+    const again = await site.reopen();
+    await ended;
+    const calls = [fail, () => 'shipped'];
+    const run = saga(again, prefix, {}, { run: () => calls.shift()?.() });
+    assert.equal(await run(), { s0: 0, s1: 'shipped' });
+  },
+
   'orderly restarts do not count as failures of a step': marked(
     { forms: ['plain'] },
     async (trial) => {

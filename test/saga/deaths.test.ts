@@ -155,6 +155,27 @@ for (const scenario of scenarios) {
   });
 }
 
+test('the transaction of a step waits out an outage of the store', async () => {
+  const world = new SagaWorld();
+  const life = await world.begin();
+  const left = [...(['THEMIS_DEADLINE_EXCEEDED', 'THEMIS_UNAVAILABLE'] as const)];
+  const { database } = life;
+  const sagas = world.runner(
+    {
+      update: (work) => database.update(work),
+      list: (prefix) => database.list(prefix),
+      transaction: async (work) => {
+        const code = left.shift();
+        if (code !== undefined) throw new ThemisError(code, 'no leader answers');
+        return database.transaction(work);
+      },
+    },
+    true,
+  );
+  sagas.register('order', { steps: [{ name: 'a', run: (call) => call.transaction(() => 1) }] });
+  assert.equal(await life.until(sagas.run('order', null, 's')), { a: 1 });
+});
+
 test('two deaths, one after the other', async () => {
   const scenario = scenarios.at(-1) as Scenario;
   for (let first = 1; ; first += 2) {
