@@ -339,7 +339,7 @@ const replan: StreamState = { kind: 'reading', mapVersion: null };
 
 function notReached(since: number, newest: number): ThemisError {
   const message =
-    `The newest version is ${newest}, and the watch is to begin behind ${since}: the store was ` +
-    'restored from an earlier state. Read the entries at a snapshot, and watch since that snapshot.';
+    `The newest version is ${newest}, and the watch is to begin behind ${since}: that is no ` +
+    'version of this store, or it was restored. Read the entries at a snapshot, and watch since that.';
   return new ThemisError('THEMIS_REVISION_COMPACTED', message);
 }
