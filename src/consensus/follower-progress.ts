@@ -3,9 +3,12 @@
  * and pipelining). Each member has its own window, so a slow or failed one does not delay the
  * others.
  *
- *   probe      the match point is unknown, or the member timed out: one accept, then an answer
+ *   probe      the match point is unknown: one accept, then an answer
  *   replicate  accepts follow one another, as far as the window allows
  *   snapshot   it needs entries that the log has discarded; the driver streams a snapshot
+ *
+ * Entries are sent again only after a refusal or a restart. A late answer may mean a slow link,
+ * which every repetition would make slower.
  */
 import type { MemberName } from './membership.js';
 
@@ -41,13 +44,15 @@ export class FollowerProgress {
   /** Its boot number as last seen; a restart may have lost messages in flight. */
   boot: number;
   #enoughFrom = 0;
-  #probedFrom = 0;
+  #probedFrom: number;
+  #isAsked = false;
   #sent: SentAccept[] = [];
   #bytes = 0;
 
   constructor(name: MemberName, nextIndex: number, boot: number, limits: WindowLimits) {
     this.name = name;
     this.nextIndex = nextIndex;
+    this.#probedFrom = nextIndex;
     this.boot = boot;
     this.#limits = limits;
   }
@@ -56,6 +61,11 @@ export class FollowerProgress {
     if (this.state === 'snapshot') return false;
     if (this.state === 'probe') return this.waitingSinceMs === Number.POSITIVE_INFINITY;
     return this.#sent.length < this.#limits.blocksMax && this.#bytes < this.#limits.bytesMax;
+  }
+
+  /** False for the probe of `ask`. */
+  get takesEntries(): boolean {
+    return this.state !== 'probe' || !this.#isAsked;
   }
 
   /** Records a sent accept; `lastIndex` is nextIndex - 1 for one without entries. */
@@ -104,6 +114,7 @@ export class FollowerProgress {
   /** Messages in flight may be lost: searches for the match point again. */
   probe(nextIndex = this.matchIndex + 1): void {
     this.state = 'probe';
+    this.#isAsked = false;
     this.nextIndex = nextIndex;
     this.#probedFrom = nextIndex;
     this.waitingSinceMs = Number.POSITIVE_INFINITY;
@@ -111,12 +122,21 @@ export class FollowerProgress {
     this.#bytes = 0;
   }
 
+  /**
+   * Probes without entries: the last ones may still be on their way, and a member that was away
+   * must learn of the leaders of all its groups before it stands, however slow its link is.
+   */
+  ask(): void {
+    this.probe(this.state === 'probe' ? this.#probedFrom : undefined);
+    this.#isAsked = true;
+  }
+
   /** The member restarted: messages in flight may be lost, and its commit index was not durable. */
   started(boot: number): void {
     if (this.boot !== 0) {
       this.knownCommit = 0;
       this.sentCommit = 0;
-      if (this.state !== 'snapshot') this.probe();
+      if (this.state !== 'snapshot') this.ask();
     }
     this.boot = boot;
   }

@@ -186,8 +186,9 @@ export class Leadership {
     for (const progress of this.#progress.values()) {
       const isLate = nowMs >= progress.waitingSinceMs + timing.retryMs;
       if (!isLate || !view.hears(progress.name.node)) continue;
-      if (progress.state !== 'snapshot') progress.probe();
+      if (progress.state === 'probe') progress.ask();
       else {
+        // The member refuses this if earlier accepts were lost.
         progress.waitingSinceMs = nowMs;
         this.#sendAccept(progress);
       }
@@ -266,7 +267,7 @@ export class Leadership {
       this.#sendAccept(progress);
       return false;
     }
-    this.#sendAccept(progress, first);
+    this.#sendAccept(progress, progress.takesEntries ? first : undefined);
     return true;
   }
 
@@ -379,6 +380,7 @@ export class Leadership {
     const next =
       end === undefined ? log.lastIndex + 1 : Math.min(end.commitIndex, log.lastIndex) + 1;
     const progress = new FollowerProgress(name, next, view.bootOf(name.node), window);
+    if (!view.hears(name.node)) progress.ask();
     this.#progress.set(name.node, progress);
   }
 
