@@ -40,14 +40,19 @@ interface Sending {
   readonly head: Uint8Array;
   readonly fileBytes: number;
   sentTo: number;
-  tries: number;
+  /** Empty parts since the last one with bytes. */
+  questions: number;
+  /** Answers that are still due to empty parts before that one. */
+  stale: number;
   timer: TimerHandle | null;
 }
 
-/** A part that is not answered is sent again after this, in milliseconds ... */
-const retryMs = 500;
-/** ... up to this many times. */
-const triesMax = 20;
+/**
+ * After this many milliseconds without an answer, an empty part asks how far the member is. The
+ * part itself is repeated only if it has not arrived: repetitions would choke a slow link.
+ */
+const askMs = 500;
+const questionsMax = 60;
 
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
@@ -76,7 +81,13 @@ export class SnapshotSender {
       this.#end(to, true);
       return;
     }
-    sending.tries = 0;
+    const isSame = message.receivedBytes === sending.sentTo;
+    if (isSame && sending.stale > 0) {
+      sending.stale--;
+      return;
+    }
+    sending.stale = Math.max(0, sending.questions - Number(isSame));
+    sending.questions = 0;
     sending.sentTo = message.receivedBytes;
     this.#sendPart(sending);
   }
@@ -99,7 +110,7 @@ export class SnapshotSender {
     }
     const head = headOf([encodeMembership(replica.membership, kernel), sessions()]);
     const fileBytes = found.bytes;
-    const sending = { to, name, head, fileBytes, sentTo: 0, tries: 0, timer: null };
+    const sending = { to, name, head, fileBytes, sentTo: 0, questions: 0, stale: 0, timer: null };
     this.#sending.set(to, sending);
     this.#sendPart(sending);
   }
@@ -113,13 +124,13 @@ export class SnapshotSender {
     sending.timer?.cancel();
     const replica = this.#replica;
     const role = replica?.role;
-    if (replica === undefined || role?.kind !== 'leader' || ++sending.tries > triesMax) {
+    if (replica === undefined || role?.kind !== 'leader' || sending.questions > questionsMax) {
       this.#end(sending.to, false);
       return;
     }
     const { group, kernel, timers } = this.#options;
     const { name, head, fileBytes, sentTo: offset } = sending;
-    const bytes = this.#read(sending, offset);
+    const bytes = sending.questions > 0 ? new Uint8Array(0) : this.#read(sending, offset);
     if (bytes === null) {
       this.#end(sending.to, false);
       return;
@@ -137,7 +148,10 @@ export class SnapshotSender {
       checksum: kernel.crc32c(bytes, 0, bytes.length, 0),
       bytes,
     });
-    sending.timer = timers.after(retryMs, () => this.#sendPart(sending));
+    sending.timer = timers.after(askMs, () => {
+      sending.questions++;
+      this.#sendPart(sending);
+    });
   }
 
   /**

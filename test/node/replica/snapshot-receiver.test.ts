@@ -147,13 +147,30 @@ test('lost, repeated and damaged parts are sent again, until it is whole', async
   assert.is(installed.length, 1);
 });
 
+test('over a slow link every part is sent once', async () => {
+  const { clock, parts, ended, sender, deliver, settle } = world();
+  sender.send(2);
+  await settle();
+  const offsets: number[] = [];
+  for (let part = parts.shift(); part !== undefined; part = parts.shift()) {
+    if (part.bytes.length > 0) {
+      offsets.push(part.offset);
+      clock.advance(5_000);
+    }
+    deliver(part);
+    await settle();
+  }
+  assert.equal(ended, [true]);
+  assert.equal(offsets, [...new Set(offsets)]);
+});
+
 test('a member that never answers is given up', async () => {
   const { clock, parts, ended, sender, settle } = world();
   sender.send(2);
   await settle();
   clock.advance(60_000);
   assert.equal(ended, [false]);
-  assert.ok(parts.length <= 21);
+  assert.is(parts.filter(({ bytes }) => bytes.length > 0).length, 1);
 });
 
 test('a part that a full drive refuses is not answered, so that the leader waits', () => {
