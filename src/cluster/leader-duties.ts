@@ -45,7 +45,8 @@ export class LeaderDuties {
     void this.#run('spread', async () => {
       const introductions = this.#deps.introductions();
       this.#tellNeighbours(introductions);
-      const able = introductions.filter((one) => !isImpaired(one));
+      // The answers to a node that catches up wait behind the entries that it lacks.
+      const able = introductions.filter((one) => !isImpaired(one) && !one.vitals?.isCatchingUp);
       const nodes = able.flatMap(({ membership, led }) => {
         return membership === null ? [] : [{ node: membership.self.node, led }];
       });

@@ -32,6 +32,7 @@ export interface FailoverDeps {
   /** Null while the node does not take part. */
   readonly engine: () => NodeEngine | null;
   readonly isServing: () => boolean;
+  readonly isCatchingUp: () => boolean;
   /** Of all reachable nodes, this one first. */
   readonly introductions: () => readonly Introduction[];
   /** Called with errors that no change of leader explains. */
@@ -75,10 +76,11 @@ export class Failover {
   }
 
   vitals(): NodeVitals {
-    const { engine, isServing, wantsSpare } = this.#deps;
+    const { engine, isServing, isCatchingUp, wantsSpare } = this.#deps;
     const log = engine()?.logState ?? 'ok';
     return {
       isServing: isServing(),
+      isCatchingUp: isCatchingUp(),
       wantsSpare,
       isSlow: log === 'slow',
       isDiskFull: engine()?.isDiskFull === true,

@@ -125,7 +125,7 @@ export class NodeObserver {
     if (this.#deps.environment.isObserved !== true) return;
     this.#watch.start(() => {
       if (this.#deps.node.isCalm) return null;
-      const isCatchingUp = this.#state.phase === 'ready' && this.#catchingUp() !== '';
+      const isCatchingUp = this.#state.phase === 'ready' && this.catchingUp() !== '';
       const isSpaced = this.#state.phase === 'ready' && this.#roundsOfCollection > 1;
       if (!isCatchingUp) return isSpaced ? null : limits.healthPollMs;
       const shardsMs = (this.#deps.record.current?.groups ?? 0) * limits.healthPollShardMs;
@@ -188,7 +188,7 @@ export class NodeObserver {
       findings: [...(engine?.findings() ?? []), ...slots.findings()],
       security: this.#security(),
       isExpired: environment.links.isExpired?.() === true,
-      catchingUp: this.#catchingUp(),
+      catchingUp: this.catchingUp(),
       notStoring: whyNotStoring(this.#self, this.latest),
     });
   }
@@ -341,7 +341,8 @@ export class NodeObserver {
     return this.#deps.environment.clock.monotonicMs() - this.#skippedRounds * limits.gossipMs;
   }
 
-  #catchingUp(): string {
+  /** Why the node has not caught up since its start; empty once it has. */
+  catchingUp(): string {
     const why = this.#hasCaughtUp ? '' : whyCatchingUp(this.#self, this.latest);
     this.#hasCaughtUp ||= why === '' && this.#state.phase === 'ready';
     return why;

@@ -154,6 +154,7 @@ export class NodeProcess implements RunningNode {
       wantsSpare: deps.options.spare === true,
       engine: () => (this.#hasStarted ? this.#engine : null),
       isServing: () => this.#phase === 'ready',
+      isCatchingUp: () => this.observer.catchingUp() !== '',
     });
     this.observer = new NodeObserver({
       ...{ environment, record, gossip, slots: this.#slots, node: this, zone: deps.zone },

@@ -76,6 +76,8 @@ export interface ValueRisk {
 export interface NodeVitals {
   /** It has started, and is not about to stop. */
   readonly isServing: boolean;
+  /** It has not caught up with its shards since its start. */
+  readonly isCatchingUp?: boolean;
   /** It was started as a spare. */
   readonly wantsSpare: boolean;
   /** Its log completes writes late. */

@@ -52,6 +52,7 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
     splitsShards,
     journals: [...journals],
     vitals: vitals && {
+      isCatchingUp: false,
       isDiskFull: false,
       isLogExhausted: false,
       ...vitals,
