@@ -8,7 +8,7 @@ import { limits, searchPath } from '../config/index.js';
 export type ProgramEnd =
   /** `output`: the end of what it printed on both streams. */
   | { readonly kind: 'exited'; readonly code: number; readonly output: string }
-  | { readonly kind: 'failed'; readonly why: string };
+  | { readonly kind: 'failed'; readonly why: string; readonly output?: string };
 
 /** Never rejects. Until the program exits, `signal` kills it and all that it has started. */
 export type RunProgram = (input: string, signal: AbortSignal) => Promise<ProgramEnd>;
@@ -40,7 +40,7 @@ export function programAt(path: string): RunProgram {
       // A process group of its own, so that one signal reaches its children, too.
       const child = spawn(path, [], { detached: true });
       const kill = (): void => {
-        end({ kind: 'failed', why: 'was killed' });
+        end({ kind: 'failed', why: 'was killed', output: output.trim() });
         try {
           if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
         } catch {
@@ -58,7 +58,8 @@ export function programAt(path: string): RunProgram {
         const report = (): void => {
           clearTimeout(timer);
           for (const stream of [child.stdout, child.stderr]) (stream as Socket).unref();
-          if (code === null) end({ kind: 'failed', why: `ended by ${killedBy}` });
+          if (code === null)
+            end({ kind: 'failed', why: `ended by ${killedBy}`, output: output.trim() });
           else end({ kind: 'exited', code, output: output.trim() });
         };
         // A child that stays, such as a master of ssh, keeps the streams open.

@@ -77,19 +77,19 @@ export class FenceAgent {
       return { kind: 'done', isOff: action === 'off' || end.code === offCode };
     }
     if (signal.aborted) return { kind: 'failed', why: String(signal.reason) };
-    const how = late.signal.aborted ? `did not end within ${timeoutMs / 1000} s` : told(end, input);
-    return { kind: 'failed', why: `${name} (${action}) ${how}` };
+    const ending = end.kind === 'failed' ? end.why : `exited with ${end.code}`;
+    const how = late.signal.aborted ? `did not end within ${timeoutMs / 1000} s` : ending;
+    return { kind: 'failed', why: `${name} (${action}) ${how}${outputOf(end, input)}` };
   }
 }
 
 /** Agents quote options that they reject, and the commands that they run. */
-function told(end: ProgramEnd, input: string): string {
-  if (end.kind === 'failed') return end.why;
-  let { output } = end;
+function outputOf(end: ProgramEnd, input: string): string {
+  let { output = '' } = end;
   for (const [, secret = ''] of input.matchAll(
     /^[\w-]*(?:pass|secret|token|key|community)[\w-]*=(.+)$/gm,
   )) {
     output = output.replaceAll(secret, '***');
   }
-  return `exited with ${end.code}${output === '' ? '' : `: ${output.replace(/\s+/g, ' ')}`}`;
+  return output === '' ? '' : `: ${output.replace(/\s+/g, ' ')}`;
 }

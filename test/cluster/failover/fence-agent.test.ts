@@ -77,9 +77,9 @@ test('fence_docker finds a node by its host, at a device that this test plays', 
 });
 
 test('an agent that hangs is killed with its children', async () => {
-  const script = `#!/bin/sh\nsleep 60 &\necho $! > ${folder}/child\nwait\n`;
+  const script = `#!/bin/sh\necho dialing\nsleep 60 &\necho $! > ${folder}/child\nwait\n`;
   const call = await agentOf({ fenceAgent: file('hangs', script), fenceTimeoutSeconds: 1 });
-  assert.is(await call('off'), 'hangs (off) did not end within 1 s');
+  assert.is(await call('off'), 'hangs (off) did not end within 1 s: dialing');
   const status = `/proc/${readFileSync(join(folder, 'child'), 'utf8').trim()}/cmdline`;
   const isRunning = (): boolean => {
     try {
