@@ -22,6 +22,7 @@ import { fingerprintOf, ObjectEnvelope } from './envelope.js';
 import type { ReusedBytes } from './reused-bytes.js';
 
 export const descriptorName = 'themis-archive.json';
+export const replacedText = 'another archive is in its place; restart the store to go on in that';
 const format = 1;
 const [secretBytesMin, secretBytesMax] = [32, 4_096];
 
@@ -32,6 +33,7 @@ export interface ArchiveAccess {
   readonly objects: ObjectStore;
   /** The contents of the key file. */
   readonly secret: Buffer | null;
+  readonly isFolder?: boolean;
 }
 
 interface ArchiveDescriptor {
@@ -66,7 +68,7 @@ export function accessTo(
   const { location } = place;
   const { signal } = deps;
   setMaxListeners(0, signal);
-  const store = place.kind === 'folder' ? archiveFolder(location) : new BucketObjects(place, deps);
+  const store = place.kind === 'folder' ? objectFolder(location) : new BucketObjects(place, deps);
   const guarded = <T>(call: () => Promise<T>): Promise<T> => {
     return new Promise((resolve, reject) => {
       const abort = (): void => reject(new ThemisError('THEMIS_ABORTED', 'It was aborted.'));
@@ -84,24 +86,26 @@ export function accessTo(
     list: (folder) => guarded(() => store.list(folder)),
     remove: (name) => guarded(() => store.remove(name)),
   };
-  return { location, objects, secret };
+  return { location, objects, secret, isFolder: place.kind === 'folder' };
 }
 
-/** The mount point of a share that is away is an empty folder, where objects would be lost. */
-function archiveFolder(location: string): ObjectStore {
-  const folder = objectFolder(location);
-  const requireDescriptor = async (): Promise<void> => {
-    if (await folder.has(descriptorName)) return;
-    throw new ThemisError('THEMIS_IO', `it has no ${descriptorName}; mount its drive`);
+/**
+ * Changes objects only while the folder has this descriptor. The mount point of a share that is
+ * away is an empty folder, where objects would be lost; a later mount may bring another archive.
+ */
+function whileMounted({ location, objects }: ArchiveAccess, descriptor: Buffer): ObjectStore {
+  const requireOwn = async (): Promise<void> => {
+    const found = await objects.get(descriptorName);
+    if (found === null) throw archiveAway(location, `it has no ${descriptorName}; mount its drive`);
+    if (!found.equals(descriptor)) throw archiveAway(location, replacedText);
   };
   const create: ObjectStore['create'] = async (name, bytes) => {
-    if (name === descriptorName) return folder.create(name, bytes);
-    await requireDescriptor();
-    const isNew = await folder.create(name, bytes);
-    await requireDescriptor();
+    await requireOwn();
+    const isNew = await objects.create(name, bytes);
+    await requireOwn();
     return isNew;
   };
-  return { ...folder, create };
+  return { ...objects, create, remove: (name) => requireOwn().then(() => objects.remove(name)) };
 }
 
 export class ArchiveObjects {
@@ -131,7 +135,10 @@ export class ArchiveObjects {
       if (bytes === null) throw noArchive(location, `has "${names[0]}", and is no archive`);
     }
     const { id, keyCheck } = descriptorOf(location, bytes);
-    if (keyCheck === keyCheckOf(secret, id)) return new ArchiveObjects(access, id);
+    if (keyCheck === keyCheckOf(secret, id)) {
+      const own = access.isFolder === true ? whileMounted(access, bytes) : objects;
+      return new ArchiveObjects({ ...access, objects: own }, id);
+    }
     const wrong =
       secret === null
         ? 'is encrypted; give its key file (archiveKeyFile, --archive-key-file)'
@@ -231,7 +238,8 @@ export function archiveCorrupt(location: string, what: string): ThemisError {
 export function newBaseAdvice(location: string): string {
   return (
     'If its store still exists, run it with this archive: it writes a new base by itself when an ' +
-    `object is missing, and after "themis archive release ${location}" when one is altered.`
+    `object is missing, and after "themis archive release ${location}" when one is altered. ` +
+    'If the newest segment is altered, give the store a new archive, and restore with --copy and --at.'
   );
 }
 

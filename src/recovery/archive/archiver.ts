@@ -32,6 +32,7 @@ import {
   accessTo,
   archiveAway,
   readSecret,
+  replacedText,
 } from './archive-objects.js';
 import { ArchiveWriter } from './archive-writer.js';
 import { type BaseName, listBases } from './bases.js';
@@ -352,11 +353,14 @@ export class Archiver implements RunningArchive {
 
   /** An archive that was there is not begun again: its drive may just be unmounted. */
   async #open(): Promise<ArchiveObjects> {
-    if (this.#archive === null) this.#archive = await ArchiveObjects.findOrCreate(this.#access);
-    else if ((await ArchiveObjects.find(this.#access))?.id !== this.#archive.id) {
-      throw archiveAway(this.#access.location, 'it has disappeared; a restart begins a new one');
+    if (this.#archive === null) {
+      this.#archive = await ArchiveObjects.findOrCreate(this.#access);
+      return this.#archive;
     }
-    return this.#archive;
+    const found = await ArchiveObjects.find(this.#access);
+    if (found?.id === this.#archive.id) return this.#archive;
+    const why = found === null ? 'it has disappeared; a restart begins a new one' : replacedText;
+    throw archiveAway(this.#access.location, why);
   }
 
   #recordLag({ events }: ArchiveSubject): void {

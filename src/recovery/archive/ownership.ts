@@ -18,7 +18,7 @@ export function requireOwner(location: string, head: ArchiveSegment | null, id: 
       'to it: stop it, or give it another archive.';
     throw new ThemisError('THEMIS_ARCHIVE_FENCED', message);
   }
-  const advice = 'Give each store an archive of its own, or restore this archive into the store.';
+  const advice = 'Give each store an archive of its own, or restore this one into a new folder.';
   const message = `The archive ${location} belongs to the store ${owner}, not to ${id}. ${advice}`;
   throw new ThemisError('THEMIS_ARCHIVE_FOREIGN', message);
 }

@@ -132,4 +132,18 @@ test('the times that need a missing segment or part are not shown as restorable'
     assert.is((await wholeTimes(archive, spans)).times.at(-1)?.toMs, third?.timeMs);
   }));
 
+test('an archive that is mounted in the place of another one is not written to', () =>
+  inFolder(async (at) => {
+    for (const name of ['archive', 'other']) await withThreeBases(at(`of ${name}`), at(name));
+    const archive = await openArchive(at('archive'));
+    fs.renameSync(at('archive'), at('hidden'));
+    fs.renameSync(at('other'), at('archive'));
+    const names = () => fs.readdirSync(at('archive'), { recursive: true }).sort();
+    const before = names();
+    const written = archive.write(segmentName(1_000), [bytes('late')]);
+    assert.is(await codeFrom(written), 'THEMIS_ARCHIVE_UNAVAILABLE');
+    assert.is(await codeFrom(archive.store.remove(segmentName(1))), 'THEMIS_ARCHIVE_UNAVAILABLE');
+    assert.equal(names(), before);
+  }));
+
 test.run();
