@@ -149,13 +149,16 @@ export class VotingParts {
     const state: VotingState = isPrepared ? firstState : { kind: 'written' };
     const part = this.#add(transaction, position, state, operations, lock);
     part.isOrphan = true;
-    part.sweepsLeft = sweepsRestored + position.place;
+    // Scans wait for orphans, and one that is written holds no election that could collide.
+    part.sweepsLeft = isPrepared ? sweepsRestored + position.place : -1;
   }
 
   /** Called when this replica starts serving as leader. */
   start(ask: AskShard): void {
     this.#ask = ask;
-    if (this.#parts.size > 0) this.#keepSweeping();
+    if (this.#parts.size === 0) return;
+    this.#keepSweeping();
+    void this.#endAll('written', (transaction, part) => this.#forget(transaction, part));
   }
 
   /** Called when this replica loses leadership. */
@@ -428,7 +431,7 @@ export class VotingParts {
   async #forget(transaction: string, part: VotingPart): Promise<void> {
     const { position } = part;
     const voters = this.#votersOf(transaction, part);
-    part.sweepsLeft = sweepsLeaderless;
+    part.sweepsLeft = part.isOrphan ? sweepsRestored + position.place : sweepsLeaderless;
     const finish = { kind: 'finish', verdict: 'commit' } as const;
     const answers = await answersOf(voters, finish, () => false);
     if (answers.size === position.shards.length)
