@@ -156,7 +156,7 @@ function validChain(
   nowMs: number,
 ): Chain {
   if (chain === undefined) {
-    const advice = `add its issuer ${issuerText(listed[0])} to one of the two, or issue again`;
+    const advice = `add its issuer ${issuerText(listed[0])}, or the CA above that, to ca.crt, or issue again`;
     throw invalidFile(certificate, `was not issued by a CA in ${ca.path}; ${advice}`);
   }
   for (const link of chain) {
