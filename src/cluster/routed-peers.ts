@@ -1,6 +1,6 @@
 /**
- * The sessions of a node's router with the other nodes. While the link to one is cut, a third node
- * that receives its heartbeats relays the calls, as it does for clients.
+ * The sessions of a node's router with the other nodes. While the link to one is cut, in either direction,
+ * a third node that receives its heartbeats relays the calls, as it does for clients.
  */
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Introduction, NodeMembership, NodeRecord } from '../metadata/index.js';
@@ -20,7 +20,7 @@ type NodeAddress = Pick<NodeRecord, 'node' | 'address'>;
 export interface RoutedPeersDeps {
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly engine: { hears(node: number): boolean };
+  readonly engine: { isLinked(node: number): boolean };
   readonly membership: () => NodeMembership;
   readonly gossip: { readonly answers: ReadonlyMap<string, Introduction> };
   readonly links: Pick<NodeLinks, 'openSession'>;
@@ -64,14 +64,14 @@ export class RoutedPeers {
       timers,
       own: { kind: 'own', through: address, open, check },
       entrances: () => [],
-      relays: () => (engine.hears(number) ? [] : this.#relaysTo(number)),
+      relays: () => (engine.isLinked(number) ? [] : this.#relaysTo(number)),
     });
     const node = new RemoteNode({
       number,
       timers,
       hold: heldByServer,
       connect: () => dialer.connect(),
-      isDetour: () => dialer.checkDetour() || (dialer.isRelayed && engine.hears(number)),
+      isDetour: () => dialer.checkDetour() || (dialer.isRelayed && engine.isLinked(number)),
       detached: () => dialer.endProbe(),
       lost: () => undefined,
     });

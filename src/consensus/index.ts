@@ -16,7 +16,7 @@ export type { ClusterView } from './cluster-view.js';
 export { type ConnectivityTiming, connectivityTiming } from './connectivity.js';
 export { ConsensusMeter } from './consensus-meter.js';
 export { type ConsensusMetrics, defineConsensusMetrics } from './consensus-metrics.js';
-export { type ConsensusTiming, consensusTiming } from './election.js';
+export { areConnected, type ConsensusTiming, consensusTiming } from './election.js';
 export {
   blockOf,
   type Entry,

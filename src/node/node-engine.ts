@@ -249,6 +249,11 @@ export class NodeEngine {
     return this.#running?.hears(node) === true;
   }
 
+  /** Whether heartbeats pass both ways. Each node sends them over connections that it has opened. */
+  isLinked(node: number): boolean {
+    return this.#running?.isLinked(node) === true;
+  }
+
   committed(group: number): number {
     return this.#running?.replica(group)?.commitIndex ?? 0;
   }

@@ -79,7 +79,7 @@ class Outage extends VirtualTime {
     const answer: Partial<Introduction> = { heard: numbers };
     return new RoutedPeers({
       ...{ clock: this.clock, timers: this.timers },
-      engine: { hears: () => false },
+      engine: { isLinked: () => false },
       membership: () => ({ clusterId: 'a', self: { node: 4 }, nodes }) as NodeMembership,
       gossip: { answers: new Map(records.map(({ address }) => [address, answer as Introduction])) },
       links: { openSession: this.openSession },

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
 import { NodeWorld } from './node-world.js';
 
-test('a follower that does not reach its leader calls it through the third node', async () => {
+async function callAround(isOneWay: boolean): Promise<void> {
   const world = new NodeWorld(3);
   try {
     const nodes = await world.startAll([1, 2, 3], { shards: 1 });
@@ -16,7 +16,7 @@ test('a follower that does not reach its leader calls it through the third node'
     const ends = [leaderAt(), (leaderAt() + 1) % 3].map((at) => {
       return { node: at + 1, address: must(world.peers[at], 'it is a peer') };
     });
-    world.land.cut = ends;
+    Object.assign(world.land, { cut: ends, isOneWay });
     const stores = ends.map(({ address }) =>
       must(world.land.handlers.get(address), 'it runs').store(),
     );
@@ -28,6 +28,12 @@ test('a follower that does not reach its leader calls it through the third node'
   } finally {
     await world.close();
   }
+}
+
+test('a follower that does not reach its leader calls it through the third node', () => {
+  return callAround(false);
 });
+
+test('the same while it still gets the heartbeats of the leader', () => callAround(true));
 
 test.run();

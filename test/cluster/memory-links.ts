@@ -24,6 +24,8 @@ export class MemoryLand {
 
   /** Two nodes that do not reach each other. It ends no session that is open. */
   cut: readonly { readonly node: number; readonly address: string }[] = [];
+  /** The first of the two still reaches the second. */
+  isOneWay = false;
 
   /** For a client: it reaches nodes that are cut off from each other, too. */
   openSession(address: string, caller?: NodeStart): FramePort {
@@ -35,7 +37,8 @@ export class MemoryLand {
     let own = '';
     const reached = (address: string): string => {
       const isCut = this.cut.filter((end) => [own, address].includes(end.address)).length === 2;
-      if (!isCut && !this.away.has(own) && !this.away.has(address)) return address;
+      const isSpared = this.isOneWay && own === this.cut[0]?.address;
+      if ((!isCut || isSpared) && !this.away.has(own) && !this.away.has(address)) return address;
       throw new ThemisError('THEMIS_UNAVAILABLE', `${address} does not answer.`);
     };
     let release = (): void => undefined;
@@ -67,7 +70,8 @@ export class MemoryLand {
         const transport: Transport = {
           send: (to, packet) => {
             const isCut = this.cut.filter((end) => [node, to].includes(end.node)).length === 2;
-            if (!isAway() && !isCut) inner.send(to, packet);
+            const isSpared = this.isOneWay && node === this.cut[0]?.node;
+            if (!isAway() && (!isCut || isSpared)) inner.send(to, packet);
           },
           receiver: () => undefined,
           close: () => inner.close(),

@@ -9,6 +9,7 @@
 import { assert, isThemisError, messageOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import {
+  areConnected,
   type EntryDraft,
   type EntryName,
   type Envelope,
@@ -99,6 +100,10 @@ export class ReplicaNode {
 
   hears(node: number): boolean {
     return this.#node.view.hears(node);
+  }
+
+  isLinked(node: number): boolean {
+    return areConnected(this.#node.view, this.#options.self.node, node);
   }
 
   /** Whether another node is heard, and says that it may lead. */
