@@ -1,6 +1,6 @@
 /**
- * The sessions of a node's router with the other nodes. While the link to one is cut, in either direction,
- * a third node that receives its heartbeats relays the calls, as it does for clients.
+ * The sessions of a node's router with the other nodes. While the link to one is cut, in either
+ * direction, a third node that receives its heartbeats relays the calls, as it does for clients.
  */
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Introduction, NodeMembership, NodeRecord } from '../metadata/index.js';
