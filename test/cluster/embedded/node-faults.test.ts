@@ -39,7 +39,8 @@ async function writeAndRead(store: ClusterStore, count: number): Promise<void> {
 for (const code of ['THEMIS_IO', 'THEMIS_STATE_CORRUPT', 'THEMIS_DISK_FULL'] as const) {
   test(`${code} of the leader's state costs no call an error`, async () => {
     const disk = newDisk();
-    const store = await openOnDisk(disk, clusterOptions());
+    // A log that has given its reserve to the state looks for space at each tick.
+    const store = await openOnDisk(disk, clusterOptions(), disk.fileSystem, true);
     await writeAndRead(store, 10);
     const node = leaderOf(store);
     const error = new ThemisError(code, 'LevelDB cannot write.');
@@ -52,6 +53,7 @@ for (const code of ['THEMIS_IO', 'THEMIS_STATE_CORRUPT', 'THEMIS_DISK_FULL'] as 
     disk.stores.failWrites(stateOf(node, 1), null);
     disk.stores.refuse(stateOf(node, 1), null);
     await until('the state is restored', () => {
+      if (store.health().findings.join().includes('no space')) return false;
       return store.cluster.groups().every(({ committed, replicas }) => {
         return replicas.every(({ applied }) => applied === committed);
       });
