@@ -1,4 +1,5 @@
-/** The second half of the seeds of nodes-seeds.test.ts: two files run side by side. */
+/** More seeds of the kind of nodes-seeds.test.ts. */
+// long: twenty more seeds of some seconds each
 import { test } from 'uvu';
 import { testSeeds } from '../seed-tests.js';
 
