@@ -94,6 +94,7 @@ test('sizes take units', () => {
     ['64MB', 'a whole number of bytes, KiB, MiB, GiB or TiB, such as 64MiB'],
     ['1.5GiB', 'a whole number of bytes, KiB, MiB, GiB or TiB, such as 64MiB'],
     ['1', 'a size from 1 KiB to 1 GiB, such as 64MiB'],
+    ['1TiB', 'a size from 1 KiB to 1 GiB, such as 64MiB'],
     [true, 'a whole number of bytes, KiB, MiB, GiB or TiB, such as 64MiB'],
     [1.5e6 + 0.5, 'a whole number of bytes, KiB, MiB, GiB or TiB, such as 64MiB'],
   ];

@@ -170,6 +170,7 @@ test('a member that never answers is given up', async () => {
   await settle();
   clock.advance(60_000);
   assert.equal(ended, [false]);
+  assert.ok(parts.length <= 61);
   assert.is(parts.filter(({ bytes }) => bytes.length > 0).length, 1);
 });
 
