@@ -199,3 +199,8 @@ export function messageOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.message.replace(unnamedText, () => String(codeOf(error)));
 }
+
+/** Whether the error, or one of its causes, is that of a connection on which nothing arrived. */
+export function fellSilent(error: unknown): boolean {
+  return isThemisError(error) && (error.hints.wasSilent === true || fellSilent(error.cause));
+}

@@ -20,6 +20,7 @@ export {
   codeOf,
   type ErrorCode,
   errorCodes,
+  fellSilent,
   isErrorCode,
   isThemisError,
   messageOf,

@@ -153,6 +153,10 @@ export class RemoteNodes {
     const shared = { number, timers, hold, lost };
     const node = new RemoteNode({
       ...shared,
+      lost: (error) => {
+        dialer.lost(error);
+        lost(error);
+      },
       connect: () => dialer.connect(),
       isDetour: () => dialer.checkDetour(),
       detached: () => dialer.endProbe(),

@@ -1,5 +1,5 @@
 /** Metrics of a client's sessions. No label names a node: there may be many. */
-import { isThemisError } from '../base/index.js';
+import { fellSilent } from '../base/index.js';
 import type { Counter, Gauge, MetricsArena } from '../telemetry/index.js';
 
 export class SessionMetrics {
@@ -24,8 +24,6 @@ export class SessionMetrics {
   }
 
   lost(error: unknown): void {
-    if (!isThemisError(error)) return;
-    if (error.hints.wasSilent === true) this.#hung.inc();
-    else this.lost(error.cause);
+    if (fellSilent(error)) this.#hung.inc();
   }
 }

@@ -59,21 +59,22 @@ export class RoutedPeers {
     const { clock, timers, engine, links, membership } = this.#deps;
     const open = (): FramePort => links.openSession(address, membership().self);
     const check = this.#checkOf(number, `The address of node ${number}`);
-    const dialer = new NodeDialer({
+    const isDirect = (): boolean => engine.isLinked(number) && dialer.avoided === null;
+    const dialer: NodeDialer = new NodeDialer({
       clock,
       timers,
       own: { kind: 'own', through: address, open, check },
       entrances: () => [],
-      relays: () => (engine.isLinked(number) ? [] : this.#relaysTo(number)),
+      relays: () => (isDirect() ? [] : this.#relaysTo(number)),
     });
     const node = new RemoteNode({
       number,
       timers,
       hold: heldByServer,
       connect: () => dialer.connect(),
-      isDetour: () => dialer.checkDetour() || (dialer.isRelayed && engine.isLinked(number)),
+      isDetour: () => dialer.checkDetour() || (dialer.isRelayed && isDirect()),
       detached: () => dialer.endProbe(),
-      lost: () => undefined,
+      lost: (error) => dialer.lost(error),
     });
     const made = { address, node, dialer, shards: new Map<number, RemoteShard>() };
     this.#reached.set(number, made);

@@ -38,6 +38,8 @@ export const leaderRetryMsMax = 250;
 export const unbudgetedRetryMs = 1_000;
 /** Times that a session is attached without any answer to its writes before they fail. */
 export const fruitlessAttachmentsMax = 32;
+/** One whose connection fell silent has taken seconds, and counts as this many. */
+export const silentAttachmentWeight = 6;
 /** A leader that answers nothing for this long, and for four usual answers, is suspected. */
 export const leaderSilenceMs = 100;
 /** Its replicas are asked for another leader at that interval for as long as an election takes. */

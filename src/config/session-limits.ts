@@ -25,6 +25,8 @@ export const relayAfterMs = 1_000;
 /** It then probes the node's own address, and pauses for the time it has failed, divided by this. */
 export const probePauseDivisor = 8;
 export const probePauseMsMax = 60_000;
+/** A route whose connections fall silent is the last choice for this long. */
+export const avoidedRouteMs = 60_000;
 /** Connections that a command tries to a sole address, which may be a load balancer. */
 export const balancedTriesMax = 3;
 /** The same for a client or a command whose certificate is refused, which takes little time. */

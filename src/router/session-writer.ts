@@ -9,7 +9,7 @@
  * the same way which writes were made; the rest stay here until `leave`.
  */
 
-import { assert, isThemisError, must, ThemisError, Waiters } from '../base/index.js';
+import { assert, fellSilent, isThemisError, must, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { LoadLimit } from '../resilience/index.js';
 import {
@@ -320,7 +320,7 @@ export class SessionWriter {
       this.#endShard();
       this.#moved();
     } else if (mayBeRepeated(error)) {
-      this.#losses++;
+      this.#losses += fellSilent(error) ? limits.silentAttachmentWeight : 1;
       this.#loss = error;
       this.#detach();
     } else {

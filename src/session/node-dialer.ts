@@ -7,7 +7,11 @@
  *   relayed    through another node, reached by either kind of address
  *
  * A detour that works comes first until the own address answers a probe, which no call waits for.
+ *
+ * A route may connect and then lose long messages, as with a wrong MTU, which no probe shows. When
+ * two of its connections in a row have fallen silent, it comes last for `avoidedRouteMs`.
  */
+import { fellSilent } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import { CheckedPort, type NodeRoute } from './checked-port.js';
@@ -30,6 +34,13 @@ export interface NodeDialerDeps {
   readonly relays: () => readonly NamedRoute[];
 }
 
+/** The last connection that fell silent. */
+interface Silence {
+  readonly route: NamedRoute;
+  readonly atMs: number;
+  readonly isRepeated: boolean;
+}
+
 export class NodeDialer {
   readonly #deps: NodeDialerDeps;
   /** The route of the newest connection; null if that failed. */
@@ -42,6 +53,7 @@ export class NodeDialer {
   #probedMs = 0;
   #nextProbeMs = 0;
   #attempts = 0;
+  #silence: Silence | null = null;
 
   constructor(deps: NodeDialerDeps) {
     this.#deps = deps;
@@ -61,25 +73,46 @@ export class NodeDialer {
     return this.#used?.kind === 'relayed';
   }
 
+  /** The route that comes last, because its connections fall silent. */
+  get avoided(): NamedRoute | null {
+    if (this.#silence?.isRepeated !== true) return null;
+    const { route, atMs } = this.#silence;
+    return this.#deps.clock.monotonicMs() - atMs < limits.avoidedRouteMs ? route : null;
+  }
+
   connect(): FramePort {
     const { clock, timers, own, entrances, relays } = this.#deps;
     const nowMs = clock.monotonicMs();
     const forwarded = entrances();
     const isCutOff = nowMs - (this.#failingSinceMs ?? nowMs) >= limits.relayAfterMs;
     // A node that restarts refuses connections for a moment; that is no reason for a detour.
-    const isFirstFinal = !isCutOff && (this.#hasOwnWorked || forwarded.length === 0);
+    const isAwaited = !isCutOff && (this.#hasOwnWorked || forwarded.length === 0);
     const detours = this.#detours([...forwarded, ...relays()]);
-    const isOwnFirst = this.#failingSinceMs === null || !this.#isUsed(detours[0]);
-    const routes = isOwnFirst
-      ? [own, ...detours]
-      : [...detours.slice(0, 1), own, ...detours.slice(1)];
+    const isOwnFirst = this.#failingSinceMs === null || !isSame(detours[0], this.#used);
+    const { avoided } = this;
+    const routes = detours
+      .toSpliced(isOwnFirst ? 0 : 1, 0, own)
+      .sort((a, b) => Number(isSame(a, avoided)) - Number(isSame(b, avoided)));
+    const isFirstFinal = isAwaited && avoided === null;
     const settled = (route: NamedRoute | null): void => {
       this.#used = route;
+      // The node itself is silent or down, so the route is not to blame.
+      if (route === null) this.#silence = null;
       if (route === own) this.#ownWorked();
       else this.#failingSinceMs ??= nowMs;
     };
     this.#attempt = new CheckedPort({ timers, routes, isFirstFinal, settled });
     return this.#attempt;
+  }
+
+  /** To be called when a connection has ended by a failure. */
+  lost(error: unknown): void {
+    const route = this.#used;
+    // A relay is judged by the dialer of its own node.
+    if (route === null || route.kind === 'relayed' || !fellSilent(error)) return;
+    const [last, atMs] = [this.#silence, this.#deps.clock.monotonicMs()];
+    const isRecent = last !== null && atMs - last.atMs < 2 * limits.avoidedRouteMs;
+    this.#silence = { route, atMs, isRepeated: isRecent && isSame(last.route, route) };
   }
 
   /**
@@ -93,7 +126,7 @@ export class NodeDialer {
     const moreMs = this.#probe?.isSettled === false ? (slackMs?.() ?? 0) : 0;
     if (moreMs > 0 && nowMs < this.#probedMs + limits.clientIdleMs + moreMs) return false;
     this.endProbe();
-    if (this.isDialling) return false;
+    if (this.isDialling || this.avoided === own) return false;
     if (this.#failingSinceMs === null) return this.isRelayed;
     if (nowMs < this.#nextProbeMs) return false;
     const pauseMs = (nowMs - this.#failingSinceMs) / limits.probePauseDivisor;
@@ -113,15 +146,11 @@ export class NodeDialer {
 
   /** The one that was used last comes first; the others rotate. */
   #detours(all: readonly NamedRoute[]): NamedRoute[] {
-    const others = all.filter((route) => !this.#isUsed(route));
+    const others = all.filter((route) => !isSame(route, this.#used));
     const from = others.length > limits.detoursMax ? this.#attempts++ % others.length : 0;
     const rotated = [...others.slice(from), ...others.slice(0, from)];
-    return [...all.filter((route) => this.#isUsed(route)), ...rotated.slice(0, limits.detoursMax)];
-  }
-
-  #isUsed(route: NamedRoute | undefined): boolean {
-    const used = this.#used;
-    return used !== null && route?.kind === used.kind && route.through === used.through;
+    const used = all.filter((route) => isSame(route, this.#used));
+    return [...used, ...rotated.slice(0, limits.detoursMax)];
   }
 
   #ownWorked(): void {
@@ -129,4 +158,8 @@ export class NodeDialer {
     this.#failingSinceMs = null;
     this.#nextProbeMs = 0;
   }
+}
+
+function isSame(route: NamedRoute | undefined, other: NamedRoute | null): boolean {
+  return other !== null && route?.kind === other.kind && route.through === other.through;
 }

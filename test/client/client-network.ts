@@ -26,6 +26,8 @@ export class Link {
   targets: readonly string[];
   /** A connection is cut when the client has sent so many bytes on it. */
   bytesMax = Number.POSITIVE_INFINITY;
+  /** A connection passes no more bytes once the client has sent so many at once. */
+  burstBytesMax = Number.POSITIVE_INFINITY;
   /** Of the client's bytes. */
   bytesPerSecond = Number.POSITIVE_INFINITY;
   connections = 0;
@@ -81,6 +83,7 @@ export class Link {
       near.write(bytes);
     });
     near.on('data', (bytes) => {
+      if (bytes.length > this.burstBytesMax) for (const socket of [near, far]) socket.cork();
       if (this.bytesPerSecond === Number.POSITIVE_INFINITY) far.write(bytes);
       else void this.#trickle(bytes, near, far);
       if (near.bytesRead > this.bytesMax) near.destroy();

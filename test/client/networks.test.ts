@@ -159,6 +159,14 @@ scene(
   },
 );
 
+scene('a route that loses long messages is left for a relay', async ({ links, client }) => {
+  const db = await client({ timeoutMs: 20_000 });
+  await db.health();
+  must(links[await leaderPlace()], 'it has a link').burstBytesMax = 8_000;
+  await db.put('long', 'v'.repeat(50_000));
+  assert.is((await db.get('long'))?.length, 50_000);
+});
+
 scene('past saturation puts are refused, and only those are missing', async ({ links, client }) => {
   const db = await client();
   for (const link of links) link.bytesPerSecond = 100_000;

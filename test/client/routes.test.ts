@@ -91,6 +91,41 @@ test('a relay is left for an address that answers over a slow link', async () =>
   assert.ok(seconds < 20);
 });
 
+test('a route whose connections fall silent comes last, for a time', async () => {
+  const time = new VirtualTime();
+  const route = (kind: NamedRoute['kind']): NamedRoute => {
+    const open = (): FramePort => {
+      const idle = { pause() {}, resume() {}, end() {} };
+      const port: FramePort = { ...idle, listener: noListener, send: () => true };
+      queueMicrotask(() => port.listener.received(hello));
+      return port;
+    };
+    return { kind, through: kind, open, check: () => undefined };
+  };
+  const routes = { own: route('own'), entrances: () => [], relays: () => [route('relayed')] };
+  const dialer = new NodeDialer({ clock: time.clock, timers: time.timers, ...routes });
+  const silence = new ThemisError('THEMIS_UNAVAILABLE', '', undefined, { wasSilent: true });
+  const isRelayedAfter = async (error?: ThemisError): Promise<boolean> => {
+    dialer.lost(error);
+    dialer.connect();
+    await time.pass(1);
+    return dialer.isRelayed;
+  };
+  const isLeftWithin = async (ms: number): Promise<boolean> => {
+    for (let passed = 0; passed < ms; passed += limits.clientIdleMs) {
+      if (dialer.checkDetour()) return true;
+      await time.pass(limits.clientIdleMs);
+    }
+    return false;
+  };
+  for (const error of [undefined, down, down, silence]) assert.not(await isRelayedAfter(error));
+  assert.ok(await isRelayedAfter(silence));
+  assert.not(await isLeftWithin(limits.avoidedRouteMs - limits.clientIdleMs));
+  assert.ok(await isLeftWithin(3 * limits.clientIdleMs));
+  assert.not(await isRelayedAfter());
+  assert.ok(await isRelayedAfter(silence), 'one more silence is enough');
+});
+
 const [down, revoked, foreign] = (
   ['UNAVAILABLE', 'UNAUTHENTICATED', 'CLUSTER_FOREIGN'] as const
 ).map((code) => new ThemisError(`THEMIS_${code}`, `<${code}>`));

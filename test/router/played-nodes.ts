@@ -52,11 +52,11 @@ export class PlayedNodes {
   }
 
   /** The leader is lost; so many of the writes that it took are in the next one's log. */
-  lose(survivors: number, next: number | null): void {
+  lose(survivors: number, next: number | null, cause?: ThemisError): void {
     this.leader = next;
     for (const [at, write] of this.taken.splice(0).entries()) {
       if (at < survivors) this.#append(write);
-      write.reject(new ThemisError('THEMIS_OUTCOME_UNKNOWN', 'lost'));
+      write.reject(new ThemisError('THEMIS_OUTCOME_UNKNOWN', 'lost', cause));
     }
   }
 

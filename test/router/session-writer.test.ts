@@ -116,6 +116,17 @@ test('a write that loses its leader every time is given up', async () => {
   assert.equal(outcomes, ['a THEMIS_OUTCOME_UNKNOWN']);
 });
 
+test('a write whose connections fall silent is given up after six of them', async () => {
+  const { nodes, put, outcomes } = world();
+  put('a');
+  for (let losses = 0; losses <= 6; losses++) {
+    await nodes.pass(1);
+    assert.is(outcomes.length, Number(losses === 6));
+    nodes.lose(0, 1, new ThemisError('THEMIS_UNAVAILABLE', '', undefined, { wasSilent: true }));
+  }
+  assert.equal(outcomes, ['a THEMIS_OUTCOME_UNKNOWN']);
+});
+
 test('a session whose numbers are used up is followed by another one', async () => {
   const { nodes, put, outcomes } = world({ sequenceMax: 3 });
   const keys = Array.from({ length: 10 }, (_, i) => `${i}`);
