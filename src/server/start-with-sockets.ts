@@ -77,6 +77,8 @@ export async function startWithSockets(
     const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
     const own = { archiver, events, power, isObserved: true };
     const node = await startNodeOn({ ...options, directory }, { ...environment, ...own });
+    // Its sockets close before it has stopped, and its timers hold no process.
+    void node.whenStopped().finally(holdProcess());
     const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
     const running = etcd === null ? node : new AnnouncedNode(node, options.zone, etcd, deps);
     const admin = { ...links.forAdmin, node, events, clock, timers };
