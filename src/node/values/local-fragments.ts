@@ -278,8 +278,9 @@ export class LocalFragments implements FragmentNode {
   /** Null while there are no devices, and so no fragments. */
   async openIfUsed(): Promise<DeviceSet | null> {
     const { backend, directory } = this.#deps;
-    const isUsed =
-      this.#opening !== null || backend.fileSystem.stat(`${directory}/devices`) !== null;
+    // Either may be lost: the table of devices is written again, and fragments are rebuilt.
+    const exists = (name: string) => backend.fileSystem.stat(`${directory}/${name}`) !== null;
+    const isUsed = this.#opening !== null || exists('devices') || exists('device-0');
     return isUsed ? this.#open() : null;
   }
 

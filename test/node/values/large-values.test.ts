@@ -56,6 +56,17 @@ test('a value beyond the log is spread over the nodes, and read from any two of 
   await again.close();
 });
 
+test('nodes that lost their table of devices find their fragments', async () => {
+  const disk = newDisk();
+  const value = randomValue(7, 17 * MiB);
+  const store = await openOnDisk(disk, clusterOptions());
+  await store.put(key, value);
+  await store.close();
+  for (const node of [1, 2, 3]) disk.fileSystem.unlink(`/cluster/node-${node}/devices`);
+  const again = await openOnDisk(disk, clusterOptions());
+  assert.ok(value.equals(await streamed(again).finally(() => again.close())));
+});
+
 test('a range is read from the stripes that hold it', async () => {
   const { store, connect } = await serveCluster(newDisk(), clusterOptions());
   const value = randomValue(6, 40 * MiB);
