@@ -107,7 +107,8 @@ function refuseNode(location: string): void {
   if (!existsIn(location, nodeFileName) && !existsIn(location, memberName)) return;
   const advice = isCluster(dirname(location))
     ? 'Open the folder that it lies in.'
-    : 'Use its cluster through connect or --endpoints, while "themis node" runs on it.';
+    : 'Use its cluster through connect or --endpoints, while "themis node" runs on it. ' +
+      'To get the data of a stopped node, run "themis backup --dir" on it.';
   throw new ThemisError('THEMIS_FOLDER_INVALID', `${location} is one node of a cluster. ${advice}`);
 }
 

@@ -4,6 +4,7 @@ import { archiveOptionNames } from '../../../config/index.js';
 import { type RestoreOptions, restore, type Themis } from '../../../engine/index.js';
 import type { BackupReport } from '../../../recovery/index.js';
 import { isArchiveRestore, restoreArchive } from '../archive/restore.js';
+import { refuseSeveralClusters } from '../cluster/read.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { engineOptions } from '../common/engine-flags.js';
@@ -11,6 +12,7 @@ import { endpointsOf, storeFolder, withStore } from '../common/with-store.js';
 import { copied } from './run.js';
 
 export async function run(context: CommandContext): Promise<Answer> {
+  await refuseSeveralClusters(context);
   if (isArchiveRestore(context)) {
     return restoreArchive(context, (work, isLive) => restoreInto(context, work, { isLive }));
   }

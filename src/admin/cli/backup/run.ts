@@ -6,6 +6,7 @@ import {
   type BackupReport,
   refuseUrl,
 } from '../../../recovery/index.js';
+import { refuseSeveralClusters } from '../cluster/read.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { readStore } from '../common/with-store.js';
@@ -13,7 +14,7 @@ import { startProgress } from '../text/progress.js';
 import { bytesText, countText, durationText, plural } from '../text/units-text.js';
 import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
 
-export function backup(context: CommandContext): Promise<Answer> {
+export async function backup(context: CommandContext): Promise<Answer> {
   const [backup = ''] = context.words;
   refuseUrl(backup);
   const folder = absolute(context, backup);
@@ -21,6 +22,7 @@ export function backup(context: CommandContext): Promise<Answer> {
   if (node !== null) {
     return copied(context, 'Backup', (options) => backUpStoppedNode(node, folder, options));
   }
+  await refuseSeveralClusters(context);
   return readStore(context, (store) => {
     return copied(context, 'Backup', (options) => store.backup(folder, options));
   });

@@ -26,7 +26,7 @@ import { CertificateFolder } from '../../../security/index.js';
 import { type ClusterReport, judge, type ReportedNode } from '../../../shard/index.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
-import { throwIfAborted } from '../common/with-store.js';
+import { endpointsOf, throwIfAborted } from '../common/with-store.js';
 import { ChangeRequests } from './change-requests.js';
 import { callNode, type GivenCluster, unlistedOf, withDirectChannels } from './direct-channels.js';
 import { findCluster } from './given-endpoints.js';
@@ -41,7 +41,7 @@ async function withCluster<T>(
   use: (reached: ReachedCluster) => Promise<T>,
 ): Promise<T> {
   const { clock, timers } = context.environment;
-  const endpoints = await endpointsOf(context);
+  const endpoints = await addressesOf(context);
   const certificates = await openCertificates(context);
   const client = new RpcClient({ certificates, timers });
   try {
@@ -57,6 +57,18 @@ async function withCluster<T>(
     client.close();
     certificates?.close();
   }
+}
+
+/**
+ * For commands that replace data: a client would take the cluster that answers first. Endpoints
+ * that do not answer are left to the client, which waits for them.
+ */
+export async function refuseSeveralClusters(context: CommandContext): Promise<void> {
+  if (!endpointsOf(context)?.includes(',')) return;
+  const found = withCluster(context, async () => undefined);
+  await untilAborted(context.signal, found).catch((error: unknown) => {
+    if (!isThemisError(error) || error.code === 'THEMIS_CLUSTER_FOREIGN') throw error;
+  });
 }
 
 /** Needs one node that answers, and no majority. */
@@ -235,7 +247,7 @@ async function firstAnswer<T>(
   throw reason ?? noAnswer(failures);
 }
 
-async function endpointsOf({ settings, environment }: CommandContext): Promise<string[]> {
+async function addressesOf({ settings, environment }: CommandContext): Promise<string[]> {
   const text = settings.text('endpoints') ?? '';
   const endpoints = isSourceOfNodes(text)
     ? await addressesAt([text], backgroundFilesOver(environment.fileSystem), environment.timers)
