@@ -91,19 +91,22 @@ function rangesText(numbers: readonly number[]): string {
 export function subjectNamesOf({ subjectAltName: text = '' }: X509Certificate): {
   readonly uris: readonly string[];
   readonly hosts: readonly string[];
+  readonly addresses: readonly string[];
 } {
   const uris: string[] = [];
   const hosts: string[] = [];
+  const addresses: string[] = [];
   subjectName.lastIndex = 0;
   for (let at = 0; at < text.length; at = subjectName.lastIndex) {
     const found = subjectName.exec(text);
-    if (found === null) return { uris: [], hosts: [] };
+    if (found === null) return { uris: [], hosts: [], addresses: [] };
     const [, kind, value = ''] = found;
     if (value.startsWith('"')) continue;
     if (kind === 'URI') uris.push(value);
     if (kind === 'DNS') hosts.push(value);
+    if (kind === 'IP Address') addresses.push(value);
   }
-  return { uris, hosts };
+  return { uris, hosts, addresses };
 }
 
 function rolesIn(uris: readonly string[]): Set<Role> {

@@ -17,6 +17,7 @@ export {
   identityText,
   type Role,
   roles,
+  subjectNamesOf,
   urisOf,
 } from './identity.js';
 export { type HolderKind, tlsContextOf } from './material.js';

@@ -64,6 +64,17 @@ test('nothing is overwritten without being told, not even a part', async () => {
   assert.is((await show(machine))[0]?.holder, 'node 1-3 of themis');
 });
 
+test('a renewal keeps the hosts of a node, unless it is given others', async () => {
+  const machine = await machineWithCerts('--hosts', 'db.corp,10.0.0.7,fd00::1');
+  const hosts = () => new X509Certificate(read(machine, 'certs/node.crt')).subjectAltName;
+  const renewal = ['cert', 'issue', 'node', '1-9', '--overwrite'];
+  const before = hosts();
+  assert.is((await machine.run(renewal)).exit, 0);
+  assert.is(hosts(), before);
+  assert.is((await machine.run([...renewal, '--hosts', 'new.corp'])).exit, 0);
+  assert.match(hosts() ?? '', /^(?!.*db\.corp).*DNS:new\.corp$/);
+});
+
 test('a client gets a folder of its own, with the roles that were asked for', async () => {
   const machine = await machineWithCerts('--cluster', 'shop');
   const words = ['cert', 'issue', 'client', 'web', '--roles', 'read,write', '--out', 'web'];

@@ -24,7 +24,7 @@ const hostsFlag: Flag = {
   kind: 'text',
   placeholder: 'name,address',
   default: 'localhost,127.0.0.1,::1',
-  description: 'hosts of nodes, for tools that compare them',
+  description: 'hosts of nodes, for tools that compare them; a renewal keeps the former ones',
 };
 
 const clusterFlag: Flag = {

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { basename, join } from 'node:path';
-import { messageOf, must, ThemisError } from '../../../base/index.js';
+import { isThemisError, messageOf, must, ThemisError } from '../../../base/index.js';
 import { limits } from '../../../config/index.js';
 import { SystemError } from '../../../io/index.js';
 import {
@@ -12,11 +12,13 @@ import {
   identityText,
   type Role,
   roles,
+  subjectNamesOf,
   urisOf,
 } from '../../../security/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import {
+  certificatesOfFiles,
   certsFolder,
   checkAbsent,
   clusterOf,
@@ -39,8 +41,8 @@ export async function init(context: CommandContext): Promise<Answer> {
   const node = { kind: 'node', cluster, numbers: new Set(nodes) } as const;
   const client = { kind: 'client', cluster, name: clientName, roles: new Set(roles) } as const;
   const files = {
-    ...filesOf(node, issueFor(context, node, authority)),
-    ...filesOf(client, issueFor(context, client, authority)),
+    ...filesOf(node, issueFor(context, node, authority, folder)),
+    ...filesOf(client, issueFor(context, client, authority, folder)),
     'ca.crt': authority.certificate,
     'ca.key': authority.key,
     revoked: readText(fileSystem, join(folder, 'revoked')) ?? revokedHeader,
@@ -63,7 +65,7 @@ export async function issue(context: CommandContext): Promise<Answer> {
   const folder = out === null ? source : absolute(context, out);
   const identity = identityIn(context, clusterOf(context, [source, folder]));
   const authority = readAuthority(context, source);
-  const { certificate, key } = issueFor(context, identity, authority);
+  const { certificate, key } = issueFor(context, identity, authority, folder);
   const own = filesOf(identity, { certificate: certificate + authority.intermediates, key });
   checkAbsent(context, folder, Object.keys(own));
   const shared = folder === source ? {} : sharedFiles(fileSystem, source, folder);
@@ -119,10 +121,12 @@ function issueAuthority(context: CommandContext, cluster: string): Issued {
 
 /** Throws THEMIS_USAGE for an identity that no peer would accept. */
 function issueFor(
-  { environment, settings }: CommandContext,
+  context: CommandContext,
   identity: CertificateIdentity,
   authority: Issued,
+  folder: string,
 ): Issued {
+  const { environment, settings } = context;
   const { kind } = identity;
   const nowMs = environment.clock.wallMs();
   const days = must(settings.number('days'), '--days has a default');
@@ -131,7 +135,7 @@ function issueFor(
     name: identityText(identity),
     use: kind,
     uris: urisOf(identity),
-    hosts: kind === 'node' ? hostsIn(must(settings.text('hosts'), '--hosts has a default')) : [],
+    hosts: kind === 'node' ? hostsOf(context, folder) : [],
     startMs: nowMs - backdateMs,
     endMs: Math.min(nowMs + days * dayMs, authorityEndMs),
   };
@@ -166,6 +170,21 @@ async function checkUsable(
   } catch (error) {
     const message = `Nothing was written, since the folder could not be used: ${messageOf(error)}`;
     throw new ThemisError('THEMIS_CERTIFICATE_INVALID', message, error);
+  }
+}
+
+/** The hosts of `--hosts`, or else those of the certificate that is replaced. */
+function hostsOf({ environment, settings }: CommandContext, folder: string): string[] {
+  const given = hostsIn(must(settings.text('hosts'), '--hosts has a default'));
+  if (settings.source('hosts') !== 'default') return given;
+  try {
+    const [former] = certificatesOfFiles(environment.fileSystem, folder, ['node.crt']);
+    if (former === undefined) return given;
+    const { hosts, addresses } = subjectNamesOf(former);
+    return hosts.length + addresses.length > 0 ? [...hosts, ...addresses] : given;
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_CERTIFICATE_INVALID')) return given;
+    throw error;
   }
 }
 
