@@ -1,8 +1,9 @@
 /** Mutual TLS over sockets of the loopback interface: who gets in, and how certificates change. */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
+import { createServer } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
-import { connect as connectTcp } from 'node:net';
+import { type AddressInfo, connect as connectTcp } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import { Client, credentials } from '@grpc/grpc-js';
@@ -189,6 +190,18 @@ test('clients that a server refuses, and what they get', async () => {
       assert.match(await failure(get(await open(own))), expected, why);
     }
   });
+});
+
+test('a port that speaks HTTP is named as one without TLS', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const certificates = await new TestFolder('client', issueFor(web)).open();
+  const rpc = new RpcClient({ certificates, timers: nodeTimers() });
+  const channel = rpc.channel(`127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const message = await failure(get(channel));
+  channel.close();
+  server.close().closeAllConnections();
+  assert.match(message, /^THEMIS_UNAVAILABLE.*does not speak TLS/s);
 });
 
 test('servers that a client refuses', async () => {

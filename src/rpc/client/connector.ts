@@ -188,7 +188,12 @@ export class Connector implements ConnectionOwner {
 const foreignIssuer =
   /^(?:SELF_SIGNED_CERT|DEPTH_ZERO_SELF_SIGNED|UNABLE_TO_(?:GET_ISSUER|VERIFY))/;
 
+/** OpenSSL's words for an answer in plaintext. */
+const notTls = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
+
 function adviceOn(cause: unknown): string {
   if (cause === null) return '; either both ends use certificates, or none';
-  return foreignIssuer.test(codeOf(cause) ?? '') ? '; its CA is not in ca.crt' : '';
+  const code = codeOf(cause) ?? '';
+  if (notTls.test(code)) return '; that port does not speak TLS: name the one of --listen';
+  return foreignIssuer.test(code) ? '; its CA is not in ca.crt' : '';
 }
