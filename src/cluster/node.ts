@@ -28,7 +28,7 @@ export type NodeStoreOptions = Pick<
 >;
 
 export interface NodeOptions extends FailoverOptions {
-  /** The node's folder. Empty at its first start; afterwards it holds all that a start needs. */
+  /** The node's folder, empty at its first start. It keeps the node's cluster, address and zone. */
   readonly directory: string;
   /** `host:port` at which this node serves. Default: its address of the last start. */
   readonly listen?: string | undefined;
@@ -103,7 +103,10 @@ export interface RunningNode {
   metrics(): Promise<string>;
   /** The objectives as this node measures them. Rejects while its folder is not open. */
   slo(options?: SloOptions): Promise<SloReport>;
-  /** Transfers this node's leaderships; new calls are redirected to other nodes. */
+  /**
+   * Transfers this node's leaderships; new calls are redirected to other nodes. Does nothing
+   * before the node is ready.
+   */
   drain(): Promise<void>;
   /** Stops at once, which is as safe as a crash. */
   stop(): Promise<void>;
