@@ -72,7 +72,9 @@ export class VersionedAttempt implements RunningAttempt {
   readonly #fetches = new SerialQueue();
   /** By shard: the keys of a call that is not sent yet. */
   readonly #versionsWanted = new Map<number, { keys: Uint8Array[]; fetched: Promise<void> }>();
-  readonly #held: HeldShard[] = [];
+  /** Versions that open cursors read. */
+  readonly #held = new Set<HeldShard>();
+  #hasHeld = false;
   readonly #cursors = new Set<StoreCursor>();
   #committed: readonly TransactionOperation[] = [];
   /** When values that were read expire, by the names of their keys; null for none. */
@@ -185,7 +187,7 @@ export class VersionedAttempt implements RunningAttempt {
     this.#ended ??= error;
     for (const cursor of this.#cursors) cursor.close().catch(() => undefined); // It reads no more.
     this.#cursors.clear();
-    for (const shard of this.#held.splice(0)) shard.release();
+    this.#release(this.#held);
   }
 
   async commit(operations: readonly TransactionOperation[]): Promise<void> {
@@ -233,7 +235,8 @@ export class VersionedAttempt implements RunningAttempt {
     await this.#fetch({ keys: withoutKeys(shards), span: spanOf(range) });
     const opened = shards.map(async (number) => {
       const shard = await this.#shards.hold(number);
-      this.#held.push(shard);
+      this.#held.add(shard);
+      this.#hasHeld = true;
       if (this.#ended !== null) this.end();
       this.#checkOpen();
       this.#ledgers.get(number)?.held(await shard.held);
@@ -242,7 +245,16 @@ export class VersionedAttempt implements RunningAttempt {
     const held = await Promise.all(opened);
     this.#checkOpen();
     const cursors = held.map((shard) => shard.iterate(range));
-    return new MergedCursor(cursors, range.reverse === true);
+    const merged = new MergedCursor(cursors, range.reverse === true);
+    return {
+      nextv: (count) => merged.nextv(count),
+      seek: (target) => merged.seek(target),
+      close: () => merged.close().finally(() => this.#release(held)),
+    };
+  }
+
+  #release(shards: Iterable<HeldShard>): void {
+    for (const shard of shards) if (this.#held.delete(shard)) shard.release();
   }
 
   /** The keys that are asked for together share calls: a batch may have 65,536 conditions. */
@@ -328,7 +340,7 @@ export class VersionedAttempt implements RunningAttempt {
       return await work;
     } catch (error) {
       this.#checkOpen();
-      if (!isLeaderLost(error) || this.#held.length === 0) throw error;
+      if (!isLeaderLost(error) || !this.#hasHeld) throw error;
       const message = 'A node was lost that the transaction reads; it has to run again.';
       this.conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, error);
       throw this.conflict;

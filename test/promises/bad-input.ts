@@ -1,6 +1,6 @@
 /** "Limits" and "Errors" of docs/REFERENCE.md: a mistake gets its code, and writes nothing. */
 import * as assert from 'uvu/assert';
-import { type Themis, ThemisError } from '../../src/index.js';
+import { type Themis, ThemisError, type Transaction } from '../../src/index.js';
 import { readDoc } from './differences.js';
 import { spreadKeys } from './keys.js';
 import {
@@ -196,6 +196,16 @@ export const badInput: Topic = {
       'expires; did you mean expiresMs',
       'prefix; did you mean gte and lt',
     ]);
+  },
+
+  'closed iterators of transactions do not count as open': async ({ db, prefix }) => {
+    const range = { gte: `{${prefix}}`, lt: `{${prefix}}~` };
+    const scans = (tx: Transaction) =>
+      Promise.all(Array.from({ length: 100 }, () => tx.keys(range).all()));
+    const work = async (tx: Transaction) => {
+      for (let round = 0; round < 42; round++) await scans(tx);
+    };
+    await db.transaction(work, { timeoutMs: 120_000 });
   },
 
   // Each snapshot of a client pauses all shards, so 4,096 of them would take too long.
