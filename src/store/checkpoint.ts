@@ -31,7 +31,7 @@ export interface CheckpointOptions {
   readonly truncateLog: (index: number) => Promise<void>;
   /** Bytes of log written since the open; never decreases. */
   readonly logBytes: () => number;
-  /** Bytes of log that were there at open. */
+  /** Bytes of log after the newest snapshot, at open. */
   readonly loggedBytes: number;
   /** At open, the log has the records after this index. Default: 0. */
   readonly logStart?: number;

@@ -120,7 +120,7 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const survey = await backend.compute('survey-snapshots', setting);
   const opener = new StateOpener(backend, setting, survey);
   undo.add(() => opener.close());
-  const { first, log, report } = await startBoth(opening, setting, opener, isNew);
+  const { first, log, report } = await startBoth(opening, setting, opener, isNew ? null : survey);
   const prepared = await opener.closeGap(report, first);
   const { appliedIndex } = prepared.meta;
   const verdict = judgeLog(report, appliedIndex, recoveryOf(options));
@@ -214,14 +214,16 @@ async function startBoth(
   opening: StoreOpening,
   setting: ComputeTarget,
   opener: StateOpener,
-  isNew: boolean,
+  /** Null for a new store. */
+  survey: Recovered['survey'] | null,
 ) {
-  if (!isNew) {
+  if (survey !== null) {
     const start = async () => {
       const first = await opener.prepare(0);
       const { appliedIndex, appliedBallot } = first.meta;
       const indexes = { appliedIndex, appliedBallot, snapshotIndex: opener.reach(first) };
-      return { first, ...(await startLog(opening, setting, indexes)) };
+      const checkpointIndex = survey.snapshots[0]?.index ?? 0;
+      return { first, ...(await startLog(opening, setting, { ...indexes, checkpointIndex })) };
     };
     return withWholeReserve(opening.backend.fileSystem, setting.directory, start);
   }
@@ -235,7 +237,7 @@ async function startBoth(
 async function startLog(
   opening: StoreOpening,
   setting: ComputeTarget,
-  indexes: Pick<LogStart, 'appliedIndex' | 'appliedBallot' | 'snapshotIndex'>,
+  indexes: Pick<LogStart, 'appliedIndex' | 'appliedBallot' | 'snapshotIndex' | 'checkpointIndex'>,
 ): Promise<StartedLogClient> {
   const { backend, options, shared, undo } = opening;
   const has = (name: string) => backend.fileSystem.stat(`${setting.directory}/${name}`) !== null;
@@ -425,7 +427,7 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
   return new Checkpoint({
     snapshotLogBytes: options.snapshotLogBytes,
     snapshots: survey.snapshots,
-    loggedBytes: report.bytes,
+    loggedBytes: report.grownBytes,
     logStart: report.firstIndex - 1,
     whenApplied: () => state.whenApplied(replicated.committedIndex),
     write: async () => {

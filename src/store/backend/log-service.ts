@@ -21,6 +21,7 @@ import {
   raiseFirstSequence,
   raiseLogPosition,
   readSuperblock,
+  recordHeaderBytes,
   recoverLog,
   type Superblock,
   type SyncMode,
@@ -55,6 +56,8 @@ export interface LogStart {
   readonly ballotStep?: number;
   /** A snapshot can bring the state up to this index. Default 0. */
   readonly snapshotIndex?: number;
+  /** Index of the newest snapshot; see `grownBytes`. Default 0. */
+  readonly checkpointIndex?: number;
   /** Streams are journals of groups: they are folded, and there is no backlog. */
   readonly journals?: JournalOptions;
 }
@@ -86,6 +89,8 @@ export interface LogReport {
   readonly batchBytesMax: number;
   readonly records: number;
   readonly bytes: number;
+  /** Bytes of the records after the newest snapshot. */
+  readonly grownBytes: number;
   /** The records that the state lacks, or null. */
   readonly backlog: BacklogData | null;
   /** The first batch with a record that the state does not have, or null. */
@@ -169,12 +174,18 @@ function readUsable(start: LogStart, deps: LogFiles) {
   return keptDamages < 0 ? whole : readLog(start, deps, { keptDamages });
 }
 
+const adviceWithoutFiles = {
+  store: ", or open with recovery: 'accept-loss'",
+  node: ' or mount their drive, and start again',
+} as const;
+
 function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const { fileSystem, kernel } = deps;
   const { superblock: before, repaired } = typed(start, () => superblockOf(start, deps));
   const reading = readingOf(start, kernel);
   const segmentBytes = start.segmentBytes ?? segmentBytesOf(fileSystem, start.directory, kernel);
   let replayFrom: LogReport['replayFrom'] = null;
+  let grownBytes = 0;
   // Shared by recovery and by the writer that continues the log.
   const options = {
     fileSystem,
@@ -193,10 +204,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     ...positionKeeping(start, deps),
     acceptLoss: start.acceptLoss,
     ...cut,
-    adviceWithoutFiles:
-      start.journals === undefined
-        ? ", or open with recovery: 'accept-loss'"
-        : ' or mount their drive, and start again',
+    adviceWithoutFiles: adviceWithoutFiles[start.journals === undefined ? 'store' : 'node'],
     reachedPosition: before.logPosition,
     firstSequence: before.firstSequence,
     isOfNode: start.journals !== undefined,
@@ -205,6 +213,8 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
         requireOwnState(start, record);
         const needed = record.stream === commandStream && record.index > start.appliedIndex;
         if (needed) replayFrom ??= placeOf(record.batchPosition, segmentBytes);
+        const isLater = record.index > (start.checkpointIndex ?? 0);
+        if (isLater) grownBytes += recordHeaderBytes + record.payloadLength;
       }
       reading.builder.add(record);
     },
@@ -229,6 +239,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     repairedBlocks: recovered.repaired.length,
     records: recovered.records,
     bytes: recovered.bytes,
+    grownBytes,
     backlog: reading.kind === 'commands' ? reading.builder.finish() : null,
     replayFrom,
     journals,
