@@ -1,5 +1,14 @@
-/** Warns of misspelt fields in the definition of a saga, which would be ignored silently. */
-import { OptionNames, warnOnce } from '../level/index.js';
+/** Finds fields and options of a saga that would be ignored silently. */
+import { ThemisError } from '../base/index.js';
+import { OptionNames, optionsOf, warnOnce } from '../level/index.js';
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function refuseSagaLease(options: object): void {
+  if ((optionsOf<{ lease?: unknown }>(options).lease ?? null) === null) return;
+  const message =
+    'A saga takes no lease, which it may outlast; give it to the transactions of steps.';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
 
 /** A step without `name` or `run` is refused. */
 const optionalFields = ['compensate', 'attemptsMax', 'timeoutMs', 'isPivot'];

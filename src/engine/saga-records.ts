@@ -59,7 +59,7 @@ export function sagaDatabase<K, V>(
       const { transactions } = await store();
       return transactions.run({ run, commit }, defaultBudget);
     },
-    transaction: async (work) => {
+    transaction: async (work, options = {}) => {
       const opened = await store();
       let records: RecordsOfAttempt;
       return timedTransaction(opened, {
@@ -67,7 +67,7 @@ export function sagaDatabase<K, V>(
         clock,
         store: () => opened,
         callback: (tx: Transaction<K, V>) => work(records, tx),
-        options: {},
+        options,
         records: {
           begin: (attempt) => {
             records = new RecordsOfAttempt(attempt);

@@ -74,7 +74,7 @@ import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-
 import { withOwnErrors } from './own-errors.js';
 import { type ProgressOptions, type RepairOptions, runRepair } from './repair-options.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
-import { warnOfSagaFields } from './saga-fields.js';
+import { refuseSagaLease, warnOfSagaFields } from './saga-fields.js';
 import { sagaDatabase, sagasOf } from './saga-records.js';
 import { type SublevelOf, type SublevelOptionsOf, ThemisSublevel, ttlOf } from './sublevel.js';
 import { type Transaction, updating } from './transaction.js';
@@ -287,6 +287,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     options: SignalOptions & { readonly id: string },
   ): Promise<Results> {
     const { id, signal } = optionsOf(options);
+    refuseSagaLease(options);
     // A closed database has forgotten its definitions.
     if (this.status === 'closed') await this.#ready();
     const run = () => this.#sagasHere().run(name, input, id as string);

@@ -11,7 +11,12 @@ import { isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock, Timers } from '../io/index.js';
 import type { Closing } from './closing.js';
-import { type AnyStep, type CompensationContext, invalid } from './definition.js';
+import {
+  type AnyStep,
+  type CompensationContext,
+  invalid,
+  type StepTransactionOptions,
+} from './definition.js';
 import { advance, type CalledState, isCalled, type SagaEvent, type StepPlan } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
 import { isOutage, repeat, retryDelayMs } from './repeat.js';
@@ -166,14 +171,14 @@ export class Coordinator<Tx> {
       key: isRun ? runKey : `${runKey}/compensate`,
       runKey,
       signal,
-      transaction: (work) => {
+      transaction: (work, options) => {
         if (hasTransaction) {
           const message = `Step ${step.name} makes two transactions; make a step for each.`;
           return Promise.reject(invalid(message));
         }
         hasTransaction = true;
         return keptUntilSeen(
-          this.#effect(record, step.name, isRun ? 'done' : 'undone', work),
+          this.#effect(record, step.name, isRun ? 'done' : 'undone', work, options),
           running,
         );
       },
@@ -186,6 +191,7 @@ export class Coordinator<Tx> {
     step: string,
     kind: Effect['kind'],
     work: (tx: Tx) => Promise<T> | T,
+    options: StepTransactionOptions | undefined,
   ): Promise<T | undefined> {
     const { database } = this.#deps;
     // An error of `work` says nothing about the commit, whatever its code.
@@ -207,7 +213,7 @@ export class Coordinator<Tx> {
         const change = kind === 'done' ? 'data' : 'notes';
         records.put(openKey(called.id), encodeRecord({ ...record, effects }, change));
         return result;
-      });
+      }, options);
     return repeat(this.#deps.closing, attempt, (error) => !hasWorkFailed && isOutage(error));
   }
 

@@ -6,6 +6,14 @@ import { limits } from '../config/index.js';
 /** As abstract-level types values in JSON. */
 export type Json = Transcoder.KnownEncodingOutput<'json'>;
 
+/** As those of `db.transaction`. */
+export interface StepTransactionOptions {
+  readonly timeoutMs?: number;
+  readonly attemptsMax?: number;
+  readonly signal?: AbortSignal | undefined;
+  readonly lease?: { readonly name: string; readonly token: number } | undefined;
+}
+
 /** `Results`: the return values of the steps, by their names. */
 export interface SagaContext<Input, Results, Tx> {
   readonly id: string;
@@ -21,7 +29,10 @@ export interface SagaContext<Input, Results, Tx> {
    * its result; a repeated call gets that after a round trip through JSON. In `compensate` it runs
    * only if that of `run` took effect. One for each function.
    */
-  transaction<T>(work: (tx: Tx) => Promise<T> | T): Promise<T | undefined>;
+  transaction<T>(
+    work: (tx: Tx) => Promise<T> | T,
+    options?: StepTransactionOptions,
+  ): Promise<T | undefined>;
 }
 
 export interface CompensationContext<Input, Results, Tx> extends SagaContext<Input, Results, Tx> {

@@ -1,4 +1,5 @@
 /** The interface that sagas need of their database. */
+import type { StepTransactionOptions } from './definition.js';
 
 /** Records of sagas within a transaction. */
 export interface SagaRecords {
@@ -11,7 +12,10 @@ export interface SagaDatabase<Tx> {
   /** Runs `work` as a transaction on records. It may run several times. */
   update<T>(work: (records: SagaRecords) => Promise<T>): Promise<T>;
   /** The same, together with the keys of users. */
-  transaction<T>(work: (records: SagaRecords, tx: Tx) => Promise<T>): Promise<T>;
+  transaction<T>(
+    work: (records: SagaRecords, tx: Tx) => Promise<T>,
+    options?: StepTransactionOptions,
+  ): Promise<T>;
   /** Records whose keys have this prefix, in key order. */
   list(prefix: string): AsyncIterable<Uint8Array>;
 }

@@ -191,6 +191,30 @@ export const sagas: Topic = {
     assert.equal([calls.length, new Set(calls).size, await db.get(a)], [3, 1, '|']);
   },
 
+  'the transaction of a step takes options, and a saga no lease': async ({
+    db,
+    prefix,
+    keys: [a],
+  }) => {
+    const lease = await db.lease(prefix, { ttlMs: 60_000 });
+    await lease.release();
+    const cases = [
+      [{ lease }, 'THEMIS_FENCED'],
+      [{ signal: AbortSignal.abort() }, 'THEMIS_ABORTED'],
+      [{ timeoutMs: 0 }, 'THEMIS_CONFIG_INVALID'],
+    ] as const;
+    const steps = cases.map(([options]): Partial<Step> => {
+      return { run: ({ transaction }) => outcome(transaction((tx) => tx.put(a, 'v'), options)) };
+    });
+    const results = await saga(db, prefix, ...steps)();
+    assert.equal(
+      [Object.values(results), await db.get(a)],
+      [cases.map(([, code]) => code), undefined],
+    );
+    const fenced = { id: `${prefix}2`, lease };
+    await refused('THEMIS_CONFIG_INVALID', db.saga(prefix, null, fenced));
+  },
+
   'a function has one transaction': async ({ db, prefix, keys: [a, b] }) => {
     const run: Step['run'] = async ({ transaction }) => {
       for (const key of [a, b]) await transaction((tx) => tx.put(key, 'v'));
