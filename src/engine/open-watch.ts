@@ -4,6 +4,7 @@ import {
   type AnyLevel,
   bytesOf,
   checkSignal,
+  refuseSnapshot,
   type SignalOptions,
   type Sublevel,
   storedKey,
@@ -61,6 +62,7 @@ export function openWatch<K, V>(
   options: WatchRange<K>,
 ): Watch<K, V> {
   checkSignal(options.signal);
+  refuseSnapshot('watch', options, 'give it as since');
   const prefix = bytesOf(level.prefixKey(Buffer.alloc(0), 'buffer'));
   const range = encodedRange(level, prefix, options);
   const keys = level.keyEncoding(options.keyEncoding as 'utf8');

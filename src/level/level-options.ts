@@ -64,9 +64,13 @@ export function openVersion(snapshot: ReadOptions['snapshot'], store: object): n
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */
-export function refuseSnapshot(method: string, options: object | undefined): void {
+export function refuseSnapshot(
+  method: string,
+  options: object | undefined,
+  advice = 'get, getStream and iterators do',
+): void {
   if ((optionsOf<ReadOptions>(options).snapshot ?? null) === null) return;
-  const message = `${method} takes no snapshot; get, getStream and iterators do.`;
+  const message = `${method} takes no snapshot; ${advice}.`;
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 

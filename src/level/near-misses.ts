@@ -20,6 +20,7 @@ const synonyms: ReadonlyMap<string, readonly string[]> = new Map(
     lease: ['lock', 'fence', 'fencingToken', 'leaseToken'],
     waitMs: ['wait', 'timeout', 'timeoutMs'],
     bytesMax: ['maxBytes'],
+    since: ['position', 'version', 'after', 'revision', 'startRevision'],
     sinceMs: ['since'],
     windowSeconds: ['window'],
     readsPerSecond: ['reads'],

@@ -20,7 +20,9 @@ import {
   marksText,
   positionInvalid,
   positionOf,
+  soleShard,
   type Versions,
+  versionAmbiguous,
 } from './watch-position.js';
 import type { StartVersions, WatchedLogs } from './watched-logs.js';
 
@@ -247,6 +249,10 @@ export class ChangeStream {
       });
       return Promise.all(asked);
     });
+    const isBare = given.kind === 'version' || versions.has(soleShard);
+    if (isBare && logs.shardsOf(range).some((shard) => generationOf(shard) > 0)) {
+      throw versionAmbiguous(given);
+    }
     this.#chooseLegs(versions);
     for (const [shard, version] of newest) {
       const after = this.#legOf(shard)?.subscription.after ?? 0;

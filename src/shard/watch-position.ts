@@ -119,6 +119,14 @@ export function positionInvalid(since: unknown): ThemisError {
   return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
+/** A version does not say in which of the logs of a split it counts. */
+export function versionAmbiguous({ text }: GivenPosition): ThemisError {
+  const message =
+    `since is ${text}, and a version names no commit of a shard that was ever split. ${advice} ` +
+    'Save positions from then on.';
+  return new ThemisError('THEMIS_REVISION_COMPACTED', message);
+}
+
 export function shardSplit(cause?: unknown): ThemisError {
   const message =
     'A shard of the watched range was split since. Read the entries at a snapshot, and watch ' +

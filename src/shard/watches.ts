@@ -7,7 +7,6 @@ import {
   type GivenPosition,
   positionInvalid,
   readPosition,
-  shardSplit,
   soleShard,
   type Versions,
 } from './watch-position.js';
@@ -124,8 +123,8 @@ export class Watches implements StoreWatches {
     const [[given = 0, version = 0] = []] = versions;
     const [only = 0] = shards;
     if (versions.size === 1 && (given === soleShard || only === soleShard)) {
-      // A bare version does not say in which of the logs of a split it counts.
-      if (shards.some(isSplit)) throw shardSplit();
+      // The stream refuses it.
+      if (shards.some(isSplit)) return versions;
       if (shards.length === 1) return new Map([[only, version]]);
     }
     // After a split only the nodes can tell whether a shard is missing.

@@ -157,6 +157,7 @@ test('snapshots, watches and their positions outlive splits', async () => {
   try {
     await world.startAll([1], { shards: 1 });
     const [client, stale] = [await clientOf(world), await clientOf(world)];
+    const unaware = await clientOf(world);
     const keys = Array.from({ length: 16 }, (_, at) => `count{${at}}`);
     const put = (key: string, count: number) => client.put(bytes(key), bytes(`${count}`));
     const ranges = [{}, ...keys.map((key) => ({ gte: bytes(key), lte: bytes(key) }))];
@@ -191,7 +192,11 @@ test('snapshots, watches and their positions outlive splits', async () => {
       const counts = new Map<string, number>();
       await countUp(watch, counts, areLast(counts, at === 0 ? keys : keys.slice(at - 1, at)));
     }
-    // This client still has the first slot map.
+    // `unaware` and `stale` still have the first slot map.
+    for (const one of [client, unaware]) {
+      const byVersion = one.watches.open(must(ranges[1], 'a key'), { position: '3' });
+      assert.is(await byVersion.next().catch(codeOf), 'THEMIS_REVISION_COMPACTED');
+    }
     const fresh = stale.watches.open({});
     await stale.put(bytes('new'), bytes('0'));
     assert.equal(
@@ -206,7 +211,7 @@ test('snapshots, watches and their positions outlive splits', async () => {
     )) {
       await countUp(stale.watches.open(range, { position }), counts, areLast(counts));
     }
-    await Promise.all([client.close(), stale.close()]);
+    await Promise.all([client.close(), stale.close(), unaware.close()]);
   } finally {
     await world.close();
   }

@@ -380,6 +380,30 @@ export const watch: Topic = {
     await refused('THEMIS_REVISION_COMPACTED', behind.next());
   }),
 
+  'restarts do not shorten the history': marked({ forms: ['plain'] }, async ({ own }) => {
+    const access = { kind: 'plain', folder: temporaryFolder() } as const;
+    const open = async () =>
+      own(await openBy(access, { segmentBytes: MiB, snapshotLogBytes: 4 * MiB }));
+    let db = await open();
+    const write = async (count: number) => {
+      for (let at = 0; at < count; at++) await db.put('k', 'x'.repeat(50 * KiB));
+    };
+    await write(135);
+    const since = await db.watch().started();
+    await write(75);
+    for (let restarts = 0; restarts < 4; restarts++) {
+      await db.close();
+      db = await open();
+      await write(1);
+    }
+    assert.is(await outcome(db.watch({ since }).next()), 'ok');
+  }),
+
+  'a snapshot is refused unless it is given as since': async ({ db, own }) => {
+    const options = { snapshot: own(db.snapshot()), gte: '' };
+    await refused('THEMIS_CONFIG_INVALID', async () => db.watch(options));
+  },
+
   // The pauses below are inputs: longer than a client's idle time, and than its wait for a leader.
   'a slow consumer misses nothing': marked(
     { forms: ['connect'], isSlow: true },
