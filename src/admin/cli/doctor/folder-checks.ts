@@ -10,15 +10,21 @@
  *   state       every block of LevelDB
  *   devices     their table, their identities, every fragment
  *
- * In a cluster, each node's folder is looked at like this, and first whether it is the one that
- * belongs there: not another one's, and not an older copy.
+ * A node has snapshots and a state for each shard. In a store with replicas, each node's folder is
+ * looked at, and first whether it belongs there: not another one's, and not an older copy.
  */
 import { codeOf, messageOf, must } from '../../../base/index.js';
-import { findCluster, findNodes, holdsCluster, nodeFolder } from '../../../cluster/index.js';
+import {
+  findCluster,
+  findNodes,
+  holdsCluster,
+  isNodeFolder,
+  nodeFolder,
+} from '../../../cluster/index.js';
 import { limits } from '../../../config/index.js';
 import { alignedBytes, type FileSystem, unchangedFiles } from '../../../io/index.js';
 import { type LoadedKernel, loadKernel } from '../../../kernel/index.js';
-import { shardFolder } from '../../../node/index.js';
+import { readNodeFile, shardFolder } from '../../../node/index.js';
 import { auditLevelDb } from '../../../state/index.js';
 import {
   acquireFolderLock,
@@ -139,7 +145,7 @@ function checkCluster(check: Check): Finding[] {
       const gone = missing.find((one) => one.node === node);
       if (gone === undefined) {
         findings.push(good(topic, 'its folder is the newest'));
-        findings.push(...checkNode({ ...check, folder: nodeFolder(folder, node) }, topic, groups));
+        findings.push(...named(topic, checkClosed({ ...check, folder: nodeFolder(folder, node) })));
       } else findings.push(fail(topic, gone.why, missingAdvice[gone.kind]));
     }
     const text = `${left} of ${nodes} nodes have their folders, ${plural(groups - 1, 'shard')}`;
@@ -150,17 +156,19 @@ function checkCluster(check: Check): Finding[] {
   return [cluster, ...findings];
 }
 
-function checkNode(check: Check, node: string, groups: number): Finding[] {
-  const [identity, findings] = checkIdentity(check);
-  if (identity === null) return named(node, findings);
-  findings.push(...checkLog(check, identity));
-  for (let group = 0; group < groups; group++) {
-    const shard = { ...check, folder: shardFolder(check.folder, group) };
-    // Problems only: a cluster may have many shards.
-    const wrong = checkState(shard, identity).filter(({ verdict }) => verdict !== 'OK');
-    findings.push(...named(`group ${group}`, wrong));
-  }
-  return named(node, findings);
+/** Problems only: a node may have many shards. */
+function checkShards(check: Check, identity: Identity): Finding[] {
+  const { files, folder } = check;
+  const names = files.stat(`${folder}/shards`) === null ? [] : files.list(`${folder}/shards`);
+  const groups = names.flatMap((name) => /^group-(\d+)$/.exec(name)?.slice(1).map(Number) ?? []);
+  const problems = groups
+    .sort((a, b) => a - b)
+    .flatMap((group) => {
+      const findings = checkState({ ...check, folder: shardFolder(folder, group) }, identity);
+      return named(`group ${group}`, findings).filter(({ verdict }) => verdict !== 'OK');
+    });
+  if (problems.length > 0) return problems;
+  return [good('shards', `the states and snapshots of ${plural(groups.length, 'group')}`)];
 }
 
 function named(whose: string, findings: readonly Finding[]): Finding[] {
@@ -174,9 +182,19 @@ function checkClosed(check: Check): Finding[] {
   return [
     ...findings,
     ...checkLog(check, identity),
-    ...checkState(check, identity),
+    ...(isNodeFolder(files, folder)
+      ? [nodeFileFinding(check), ...attemptAll('shards', () => checkShards(check, identity))]
+      : checkState(check, identity)),
     ...attemptAll('devices', () => checkDevices({ files, folder, kernel: kernel.kernel })),
   ];
+}
+
+function nodeFileFinding({ files, folder, kernel }: Check): Finding {
+  return attempt('membership', () => {
+    const membership = readNodeFile({ fileSystem: files, kernel: kernel.kernel }, folder);
+    if (membership !== null) return good('membership', `of node ${membership.self.node}`);
+    return fail('membership', 'the file node is damaged', 'the node has to rejoin its cluster');
+  });
 }
 
 /** The identity is null if it cannot be read. */
@@ -200,20 +218,22 @@ function checkLog(check: Check, identity: Identity): Finding[] {
   const { folder, files, kernel } = check;
   let incarnation = 0;
   let reachedPosition = 0;
-  return [
-    attempt('superblock', () => {
-      const found = readSuperblock(files, `${folder}/superblock`, kernel.kernel, identity);
-      if (found.kind === 'absent') return missingSuperblock(files, folder);
-      incarnation = found.superblock.incarnation;
-      reachedPosition = found.superblock.logPosition;
-      return copiesFinding(
-        'superblock',
-        found.repaired,
-        `start ${countText(found.superblock.sequence)}`,
-      );
-    }),
-    attempt('log', () => logFinding(check, { ...identity, incarnation }, reachedPosition)),
-  ];
+  const superblock = attempt('superblock', () => {
+    const found = readSuperblock(files, `${folder}/superblock`, kernel.kernel, identity);
+    if (found.kind === 'absent') return missingSuperblock(files, folder);
+    incarnation = found.superblock.incarnation;
+    reachedPosition = found.superblock.logPosition;
+    return copiesFinding(
+      'superblock',
+      found.repaired,
+      `start ${countText(found.superblock.sequence)}`,
+    );
+  });
+  const log =
+    superblock.verdict === 'FAIL'
+      ? warn('log', 'not checked', 'it can be read only with its superblock')
+      : attempt('log', () => logFinding(check, { ...identity, incarnation }, reachedPosition));
+  return [superblock, log];
 }
 
 function checkState(check: Check, identity: Identity): Finding[] {

@@ -1,10 +1,10 @@
-/** The checks of a folder while somebody has it open; run.test.ts has the rest. */
-import { renameSync } from 'node:fs';
+/** The checks of a folder that is open, or a node's; run.test.ts has the rest. */
+import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Finding } from '../../../../src/admin/cli/doctor/finding.js';
-import { open } from '../../../../src/engine/index.js';
+import { connect, open, startNode } from '../../../../src/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { runCli } from '../spawn-cli.js';
 
@@ -42,6 +42,48 @@ test('a state that moved to another folder is found there, and a lost log is mis
   const findings: Finding[] = JSON.parse(out).findings;
   assert.is(findings.find(({ topic }) => topic === 'state')?.verdict, 'OK');
   assert.is(findings.find(({ topic }) => topic === 'log')?.text, 'its files are missing');
+});
+
+test('the shards of a node are checked', async () => {
+  const directory = join(temporaryFolder(), 'd');
+  const options = {
+    listen: '127.0.0.1:0',
+    certificates: null,
+    shards: 2,
+    engine: { segmentBytes: 8 << 20 },
+  };
+  const node = await startNode({ directory, ...options });
+  await node.whenReady();
+  const db = await connect(node.address, { insecure: true });
+  await db.put('large', 'v'.repeat(2 << 20));
+  await db.takeSnapshot();
+  await db.close();
+  await node.stop();
+  const problems = async () => {
+    const { out } = await runCli(['doctor', '--dir', directory, '--json'], { cwd: directory });
+    const findings: Finding[] = JSON.parse(out).findings;
+    const own = findings.slice(findings.findIndex(({ topic }) => topic === 'folder'));
+    return own
+      .filter(({ verdict }) => verdict !== 'OK')
+      .map((one) => `${one.verdict} ${one.topic}`);
+  };
+  const damage = (pattern: RegExp) => {
+    const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+    for (const path of names
+      .filter((name) => pattern.test(name))
+      .map((name) => join(directory, name))) {
+      writeFileSync(path, Buffer.alloc(statSync(path).size, 7));
+    }
+  };
+  assert.equal(await problems(), []);
+  damage(/^(node|superblock)$|group-1.*\.snapshot$|group-2.*CURRENT$/);
+  assert.equal(await problems(), [
+    'FAIL superblock',
+    'WARN log',
+    'FAIL membership',
+    'FAIL group 1 snapshots',
+    'FAIL group 2 state',
+  ]);
 });
 
 test.run();
