@@ -186,10 +186,13 @@ async function hold(path: string): Promise<ClassicLevel> {
   return level;
 }
 
+/** LevelDB's files but LOCK. Other files in the folder are not ours to remove. */
+const levelNames = /^(CURRENT|LOG|LOG\.old|MANIFEST-\d{6,}|\d{6,}\.(log|ldb|sst|dbtmp))$/;
+
 function remainsOfLevel(path: string): string[] {
   return nodeFileSystem()
     .list(path)
-    .filter((name) => name !== 'LOCK');
+    .filter((name) => levelNames.test(name));
 }
 
 function removeLevel(path: string): void {

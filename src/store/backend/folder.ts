@@ -217,7 +217,11 @@ function refuseData(fileSystem: FileSystem, location: string, names: readonly st
   const hasRejoined = names.includes(lostName) && names.includes('lock');
   const isLeft = (name: string): boolean =>
     hasRejoined && (!isNameOfData(name) || isEmptyFolder(fileSystem, `${location}/${name}`));
-  const unknown = names.find((name) => !isNameOfNewFolder(name) && !isLeft(name));
+  // A node would replace this file, and writes its own only under the lock.
+  const isForeign = (name: string): boolean => name === eventFileName && !names.includes('lock');
+  const unknown = names.find(
+    (name) => isForeign(name) || (!isNameOfNewFolder(name) && !isLeft(name)),
+  );
   if (unknown !== undefined && !names.includes('superblock')) {
     const what = `holds ${unknown}, but no Themis database`;
     throw invalid(location, `${what}. Choose an empty folder, or one that Themis created.`);

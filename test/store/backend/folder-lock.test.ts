@@ -192,6 +192,18 @@ test('damage of any file of the lock does not lock the owner out, and nobody els
   }
 });
 
+test('files of others beside the lock stay', async () => {
+  const folder = freshFolder();
+  const lock = path.join(folder, 'lock');
+  nodeFs.mkdirSync(path.join(lock, 'lost+found'));
+  nodeFs.writeFileSync(path.join(lock, 'other.pid'), '7');
+  for (const kernel of ['portable', undefined]) {
+    await (await acquireFolderLock(folder, kernel)).release();
+  }
+  const others = nodeFs.readdirSync(lock).filter((name) => /^[a-z]/.test(name));
+  assert.equal(others.sort(), ['lost+found', 'other.pid']);
+});
+
 test('refusals name the folder and say what to do', async () => {
   const folder = freshFolder();
   const refusal = async (): Promise<unknown> => {

@@ -1,0 +1,19 @@
+/** A new node replaces no file that it has not written. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf } from '../../src/base/index.js';
+import { startNode } from '../../src/index.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+
+test('a folder with a file events.log of others is refused', async () => {
+  const directory = temporaryFolder();
+  const path = join(directory, 'events.log');
+  writeFileSync(path, 'mine');
+  const started = startNode({ directory, listen: '127.0.0.1:0', certificates: null });
+  assert.is(await started.then((node) => node.stop(), codeOf), 'THEMIS_FOLDER_INVALID');
+  assert.is(readFileSync(path, 'utf8'), 'mine');
+});
+
+test.run();
