@@ -145,7 +145,8 @@ function checkCluster(check: Check): Finding[] {
       const gone = missing.find((one) => one.node === node);
       if (gone === undefined) {
         findings.push(good(topic, 'its folder is the newest'));
-        findings.push(...named(topic, checkClosed({ ...check, folder: nodeFolder(folder, node) })));
+        const own = { ...check, folder: nodeFolder(folder, node) };
+        findings.push(...named(topic, checkClosed(own, groups)));
       } else findings.push(fail(topic, gone.why, missingAdvice[gone.kind]));
     }
     const text = `${left} of ${nodes} nodes have their folders, ${plural(groups - 1, 'shard')}`;
@@ -157,10 +158,11 @@ function checkCluster(check: Check): Finding[] {
 }
 
 /** Problems only: a node may have many shards. */
-function checkShards(check: Check, identity: Identity): Finding[] {
+function checkShards(check: Check, identity: Identity, expected: number): Finding[] {
   const { files, folder } = check;
   const names = files.stat(`${folder}/shards`) === null ? [] : files.list(`${folder}/shards`);
-  const groups = names.flatMap((name) => /^group-(\d+)$/.exec(name)?.slice(1).map(Number) ?? []);
+  const found = names.flatMap((name) => /^group-(\d+)$/.exec(name)?.slice(1).map(Number) ?? []);
+  const groups = [...new Set([...found, ...Array(expected).keys()])];
   const problems = groups
     .sort((a, b) => a - b)
     .flatMap((group) => {
@@ -175,7 +177,8 @@ function named(whose: string, findings: readonly Finding[]): Finding[] {
   return findings.map((finding) => ({ ...finding, topic: `${whose} ${finding.topic}` }));
 }
 
-function checkClosed(check: Check): Finding[] {
+/** `groups`: how many a node is known to have, whichever folders are there. */
+function checkClosed(check: Check, groups = 0): Finding[] {
   const { folder, files, kernel } = check;
   const [identity, findings] = checkIdentity(check);
   if (identity === null) return findings;
@@ -183,7 +186,10 @@ function checkClosed(check: Check): Finding[] {
     ...findings,
     ...checkLog(check, identity),
     ...(isNodeFolder(files, folder)
-      ? [nodeFileFinding(check), ...attemptAll('shards', () => checkShards(check, identity))]
+      ? [
+          nodeFileFinding(check),
+          ...attemptAll('shards', () => checkShards(check, identity, groups)),
+        ]
       : checkState(check, identity)),
     ...attemptAll('devices', () => checkDevices({ files, folder, kernel: kernel.kernel })),
   ];
@@ -330,7 +336,8 @@ function snapshotsFinding(check: Check, identity: Identity): Finding {
 }
 
 function stateFinding({ files, folder, kernel }: Check): Finding {
-  const audit = auditLevelDb(files, findState(files, folder), kernel.kernel);
+  const path = files.stat(folder) === null ? folder : findState(files, folder);
+  const audit = auditLevelDb(files, path, kernel.kernel);
   switch (audit.kind) {
     case 'absent':
       return warn('state', 'there is none', 'the next open rebuilds it from snapshot and log');

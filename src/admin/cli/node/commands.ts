@@ -11,9 +11,9 @@ const node: Command = {
   about:
     'Runs a node until it gets a signal. Nodes with empty folders and the same --peers found a ' +
     'cluster. Once it is a member, a node remembers its settings: later starts need --dir ' +
-    'alone. The first signal ' +
-    'lets other nodes take over what this one leads; scans that are open here and gRPC calls ' +
-    'have to be repeated. A second one stops it at once, which is as safe as a crash.',
+    'alone. The first signal lets other nodes take over what this one leads; scans that are ' +
+    'open here and gRPC calls have to be repeated. A second one stops it at once, which is as ' +
+    'safe as a crash.',
   arguments: [],
   flags: nodeFlags,
   examples: [

@@ -1,5 +1,5 @@
 /** The checks of a folder that is open, or a node's; run.test.ts has the rest. */
-import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -42,6 +42,15 @@ test('a state that moved to another folder is found there, and a lost log is mis
   const findings: Finding[] = JSON.parse(out).findings;
   assert.is(findings.find(({ topic }) => topic === 'state')?.verdict, 'OK');
   assert.is(findings.find(({ topic }) => topic === 'log')?.text, 'its files are missing');
+});
+
+test('a shard whose folder is gone from a replica is missed', async () => {
+  const cwd = temporaryFolder();
+  await (await open(join(cwd, 'd'), { replicas: 3, shards: 2, segmentBytes: 8 << 20 })).close();
+  rmSync(join(cwd, 'd/node-2/shards/group-1'), { recursive: true });
+  const { out } = await runCli(['doctor', '--dir', 'd', '--json'], { cwd });
+  const findings: Finding[] = JSON.parse(out).findings;
+  assert.is(findings.find(({ topic }) => topic === 'node 2 group 1 state')?.verdict, 'WARN');
 });
 
 test('the shards of a node are checked', async () => {
