@@ -19,6 +19,8 @@ export class NodeEvents {
   readonly #away = new Set<number>();
   #directory: NodeMembership | null;
   #problems: readonly string[] = [];
+  /** The id of the last other cluster that claimed this node's address. */
+  #claimant: string | null = null;
 
   /** `directory`: as the node's folder has it. `zone`: this node's. */
   constructor(events: EventRecorder, directory: NodeMembership | null, zone: string) {
@@ -83,6 +85,17 @@ export class NodeEvents {
         this.#events.record('info', 'node reachable', `${subject} answers again.`, { peer });
       }
     }
+  }
+
+  /** A node of another cluster has called. `address`: this node's. */
+  stranger({ clusterId, nodes }: NodeMembership, address: string): void {
+    const listed = nodes.find((one) => one.address === address && one.state !== 'LEFT');
+    if (listed === undefined || this.#directory === null || clusterId === this.#claimant) return;
+    this.#claimant = clusterId;
+    const message =
+      `Another cluster, ${clusterId}, lists ${address} as its node ${listed.node}, so its ` +
+      'clients may come here. To replace that node, start on an empty folder with its peers.';
+    this.#events.record('error', 'address claimed', message, { cluster: clusterId });
   }
 
   /** `problems`: findings about certificates and the audit log. */

@@ -5,6 +5,7 @@ import { type RepairCounts, repairCountsOf } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { EventQuery } from '../events/index.js';
 import { packageVersion } from '../io/index.js';
+import type { NodeMembership } from '../metadata/index.js';
 import type { NodeEngine, ReplicaSummary } from '../node/index.js';
 import { askEvents, type GatheredEvents } from '../session/index.js';
 import type { Health, NodeReport } from '../shard/index.js';
@@ -145,6 +146,10 @@ export class NodeObserver {
   events(query: EventQuery): Promise<GatheredEvents> {
     const { events, timers } = this.#deps.environment;
     return askEvents(this.#watch.others(), { query, timers, own: events.all });
+  }
+
+  metStranger(other: NodeMembership): void {
+    this.#events.stranger(other, this.#deps.node.address);
   }
 
   repairCounts(): RepairCounts {

@@ -392,6 +392,7 @@ export class NodeProcess implements RunningNode {
     }
     const isSame = membership.clusterId === this.#record.current?.clusterId;
     if (isSame) this.#journals.learn(journals);
+    else this.observer.metStranger(membership);
     if (isSame && this.#phase === 'ready') this.#retire(led);
   }
 

@@ -19,6 +19,7 @@ export function checkEventQuery({ sinceMs, level, limit }: EventQuery): EventQue
 
 /** Each node records these about itself, so equal texts are different events. */
 const ownEvents = new Set([
+  'address claimed',
   'connections refused',
   'disk full',
   'disk has room',

@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, hostPortOf, messageOf, must } from '../../src/base/index.js';
 import { refuseTakenAddress } from '../../src/cluster/taken-address.js';
-import { connect, startNode } from '../../src/index.js';
+import { connect, type NodeOptions, startNode } from '../../src/index.js';
 import {
   foundingTopology,
   type NodeMembership,
@@ -16,6 +16,7 @@ import {
 } from '../../src/metadata/index.js';
 import { NodeWorld } from '../cluster/node-world.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { until } from '../promises/trial.js';
 import { freeAddresses } from './free-ports.js';
 
 test('nodes behind forwarded ports found a cluster, which lists those ports', async () => {
@@ -126,6 +127,33 @@ test('an address is free if its node has left, is fenced, or has moved, too', as
     const code = await refuseTakenAddress(advertised, own, () => calls).catch(codeOf);
     assert.is(code, isRefused ? 'THEMIS_PORT_UNAVAILABLE' : undefined, JSON.stringify(change));
   }
+});
+
+test('a node that founds a cluster at the address of a member says so, once', async () => {
+  const root = temporaryFolder();
+  const [first = '', second = ''] = await freeAddresses(2);
+  const engine = { computeThreads: 1, segmentBytes: 2 << 20 };
+  const start = async (name: string, listen: string, more: Partial<NodeOptions>) => {
+    const directory = join(root, name);
+    const node = await startNode({ directory, listen, certificates: null, engine, ...more });
+    await node.whenReady();
+    return node;
+  };
+  const founder = await start('founder', first, { shards: 1 });
+  const joiner = await start('joiner', second, { peers: [first] });
+  await founder.stop();
+  const claims: string[] = [];
+  const wiped = await start('wiped', first, {
+    shards: 1,
+    onEvent: ({ event, message }) => event === 'address claimed' && claims.push(message),
+  });
+  try {
+    await until('the warning', () => claims.length > 0);
+  } finally {
+    await Promise.all([wiped.stop(), joiner.stop()]);
+  }
+  assert.is(claims.length, 1);
+  assert.match(claims[0] ?? '', `lists ${first} as its node 1`);
 });
 
 test.run();
