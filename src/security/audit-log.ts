@@ -16,6 +16,8 @@ export interface AuditEntry {
   /** host:port */
   readonly from: string;
   readonly what: string;
+  /** The fields of a gRPC call; one that lacks its role is refused before they are read. */
+  readonly request?: unknown;
   /** The name of gRPC's status: `OK`, `PERMISSION_DENIED`, ... */
   readonly outcome: string;
 }

@@ -105,7 +105,7 @@ test('certificates of `themis cert init` make a cluster, which logs changes', as
   const [refused, allowed, ...inSessions] = lines.map((line) => JSON.parse(line));
   assert.equal([refused.who, refused.outcome], ['client web of themis', 'PERMISSION_DENIED']);
   assert.match(refused.what, /MetadataService\/KeepNode$/);
-  assert.is(allowed.who, 'client admin of themis');
+  assert.equal([allowed.who, allowed.request], ['client admin of themis', { node: 2 }]);
   const found = inSessions.map(({ who, what, outcome }) => [who, what.split('/').at(-1), outcome]);
   assert.equal(found, [
     ['client reader of themis', 'takeSnapshot', 'PERMISSION_DENIED'],

@@ -10,10 +10,10 @@ import type { ServerCall } from './server-call.js';
 
 export function auditing(log: AuditLog): Interceptor {
   return {
-    end({ path, peer }, { code }) {
+    end({ path, peer, request }, { code }) {
       if (!isAdministrative(path)) return;
       const who = peer.name ?? 'unknown';
-      log.record({ who, from: peer.address, what: path, outcome: statusNameOf(code) });
+      log.record({ who, from: peer.address, what: path, request, outcome: statusNameOf(code) });
     },
   };
 }

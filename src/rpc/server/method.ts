@@ -50,7 +50,9 @@ export function unary<Request, Response>(
     kind: 'unary',
     path: `/${service.fullName}/${name}`,
     run: (request, call) => {
-      const response = handle(decoded(requestType, request), call);
+      const asked = decoded(requestType, request);
+      call.request = asked;
+      const response = handle(asked, call);
       return response instanceof Promise ? response.then(encode) : encode(response);
     },
   };

@@ -26,6 +26,8 @@ export class ServerCall {
   readonly #deps: ServerCallDeps;
   #abort: AbortController | null = null;
   #hasEnded = false;
+  /** Of a unary call, once it is decoded. */
+  request: unknown;
   /** In the runner's roster. */
   place = -1;
   /** Called once, with the error unless the call succeeded. */
