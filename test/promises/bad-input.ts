@@ -185,6 +185,7 @@ export const badInput: Topic = {
         wrong<object>({ timeout: 1 }),
       );
       await db.keys(wrong<object>({ ...range, prefix })).all();
+      await db.watch(wrong<object>({ ...range, revision: 1 })).close();
     }
     const advice = warnings.flatMap(
       (text) => /^Themis ignores the option (.*)\?$/.exec(text)?.[1] ?? [],
@@ -195,6 +196,7 @@ export const badInput: Topic = {
       'timeout; did you mean timeoutMs',
       'expires; did you mean expiresMs',
       'prefix; did you mean gte and lt',
+      'revision; did you mean since',
     ]);
   },
 

@@ -215,6 +215,24 @@ export const sagas: Topic = {
     await refused('THEMIS_CONFIG_INVALID', db.saga(prefix, null, fenced));
   },
 
+  'the transaction of a step ends after attemptsMax conflicts': async ({
+    db,
+    prefix,
+    keys: [a],
+  }) => {
+    let calls = 0;
+    const work = async (tx: Transaction) => {
+      await tx.get(a);
+      await db.put(a, `beside ${++calls}`);
+      await tx.put(a, 'v');
+    };
+    const run: Step['run'] = ({ transaction }) => outcome(transaction(work, { attemptsMax: 2 }));
+    assert.equal(
+      [await saga(db, prefix, { run })(), calls],
+      [{ s0: 'THEMIS_TRANSACTION_CONFLICT' }, 2],
+    );
+  },
+
   'a function has one transaction': async ({ db, prefix, keys: [a, b] }) => {
     const run: Step['run'] = async ({ transaction }) => {
       for (const key of [a, b]) await transaction((tx) => tx.put(key, 'v'));
