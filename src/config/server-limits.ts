@@ -68,6 +68,8 @@ export const rpcTimeoutMs = 60_000;
 export const rpcDeadlineCheckMs = 50;
 /** Bytes queued on one stream before its sender has to wait. */
 export const rpcWaitingBytesMax = 4 * MiB;
+/** The same for a scan or watch over gRPC, of which a connection may have thousands. */
+export const rpcListWaitingBytesMax = 512 * KiB;
 /** Flow-control window of one stream of HTTP/2. */
 export const rpcWindowBytes = 4 * MiB;
 /** Flow-control window of a connection. */

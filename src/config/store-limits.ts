@@ -114,6 +114,8 @@ export const stateWriteBufferBytes = shareOfMemory(1 / 128, { least: MiB, most: 
 export const stateFileBytes = 16 * MiB;
 /** Bytes that an iterator of the state fetches in one thread hop. */
 export const stateFetchBytes = 64 * KiB;
+/** A cursor that merges others ends its page with the entry that reaches this size. */
+export const mergedPageBytes = MiB;
 /** Gets of one tick that share a thread hop; more are spread over several threads. */
 export const readBatchKeysMax = 256;
 /** Nodes that the pending index starts with; it doubles up to pendingOperationsMax. */

@@ -3,9 +3,10 @@
 import { AbstractIterator, type AbstractLevel } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import { valueOfKey } from '../blob/index.js';
+import { limits } from '../config/index.js';
 import { LeasedCursor, type PublicStore } from '../shard/index.js';
 import { kinds, unmeasured } from '../slo/index.js';
-import { BlobReference, type StoreCursor } from '../state/index.js';
+import { BlobReference, bytesOfEntry, type StoreCursor } from '../state/index.js';
 import type { IteratorOptions } from './level-options.js';
 import { onAbort } from './signals.js';
 
@@ -32,6 +33,8 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
   #cache: StoredEntry[] = [];
   #at = 0;
   #first = true;
+  /** The last page ended because of its bytes. `nextv` continues, since its caller set the size. */
+  #isPageFull = false;
   /** A read that the signal has left behind; the cursor closes after it. */
   #abandoned: Promise<unknown> | null = null;
 
@@ -67,7 +70,12 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
       this.#at += taken.length;
       return this.#wholeEntries(taken);
     }
-    return this.#wholeEntries(await this.#fetch(Math.min(size, pageEntriesMax)));
+    const count = Math.min(size, pageEntriesMax);
+    const entries = await this.#fetch(count);
+    while (this.#isPageFull) {
+      for (const entry of await this.#fetch(count - entries.length)) entries.push(entry);
+    }
+    return this.#wholeEntries(entries);
   }
 
   _seek(target: Uint8Array): void {
@@ -121,8 +129,12 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     this.#checkAborted();
     const calls = this.#store.calls ?? unmeasured;
     const page = calls.end(kinds.scan, calls.begin(kinds.scan), this.#cursor.nextv(size));
-    const entries: StoredEntry[] = await this.#untilAborted(page);
+    const read = await this.#untilAborted(page);
     this.#checkAborted();
+    this.#isPageFull =
+      read.length < size &&
+      read.reduce((sum, entry) => sum + bytesOfEntry(entry), 0) >= limits.mergedPageBytes;
+    const entries: StoredEntry[] = read;
     if (!this.#expiries) for (const entry of entries) if (entry.length > 2) entry.length = 2;
     if (!this.#keys) for (const entry of entries) entry[0] = undefined;
     if (!this.#values) for (const entry of entries) entry[1] = undefined;

@@ -95,7 +95,14 @@ export {
 export { type Expiry, historyBound, toStoredKey, versionsKey } from './state-key.js';
 export type { BlobEntry, StateMeta } from './state-record.js';
 export { StateLoop } from './state-thread.js';
-export { filtered, pagesOf, readBy, type StoreCursor, type StoreEntry } from './store-cursor.js';
+export {
+  bytesOfEntry,
+  filtered,
+  pagesOf,
+  readBy,
+  type StoreCursor,
+  type StoreEntry,
+} from './store-cursor.js';
 export {
   BlobReference,
   blobOf,

@@ -13,6 +13,12 @@ export interface StoreCursor {
   onClose?: () => void;
 }
 
+/** A large value does not count: it is read later. */
+export function bytesOfEntry(entry: StoreEntry): number {
+  const value = entry[1];
+  return entry[0].length + (value instanceof Uint8Array ? value.length : 0);
+}
+
 /** The same cursor, read in another way. */
 export function readBy(cursor: StoreCursor, nextv: StoreCursor['nextv']): StoreCursor {
   return { nextv, seek: (target) => cursor.seek(target), close: () => cursor.close() };

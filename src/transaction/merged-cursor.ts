@@ -1,6 +1,7 @@
 /** A cursor over several shards, in the order of keys. Each shard is read at one version. */
 import { compareBytes } from '../base/index.js';
-import type { StoreCursor, StoreEntry } from '../state/index.js';
+import { limits } from '../config/index.js';
+import { bytesOfEntry, type StoreCursor, type StoreEntry } from '../state/index.js';
 
 interface Source {
   readonly cursor: StoreCursor;
@@ -33,11 +34,13 @@ export class MergedCursor implements StoreCursor {
   async nextv(count: number): Promise<StoreEntry[]> {
     this.#seekAll();
     const entries: StoreEntry[] = [];
-    while (entries.length < count) {
+    for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes; ) {
       if (this.#sources.some(isEmpty)) await fill(this.#sources, count);
       const next = this.#nextOf();
       if (next === null) break;
-      entries.push(next.buffer[next.at++] as StoreEntry);
+      const entry = next.buffer[next.at++] as StoreEntry;
+      entries.push(entry);
+      bytes += bytesOfEntry(entry);
     }
     return entries;
   }

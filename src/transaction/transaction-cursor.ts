@@ -3,7 +3,8 @@
  * its creation. Its span covers everything that it has read, gaps included.
  */
 import { must } from '../base/index.js';
-import type { KeyRange, StoreCursor, StoreEntry } from '../state/index.js';
+import { limits } from '../config/index.js';
+import { bytesOfEntry, type KeyRange, type StoreCursor, type StoreEntry } from '../state/index.js';
 import { isInRange, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
 import type { OwnEntry } from './write-set.js';
 
@@ -47,7 +48,8 @@ export class TransactionCursor implements StoreCursor {
 
   async nextv(count: number): Promise<StoreEntry[]> {
     const entries: StoreEntry[] = [];
-    while (entries.length < count) {
+    // Only stored entries count: the transaction's own are in memory anyway.
+    for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes; ) {
       if (this.#storedAt === this.#stored.length && !this.#isDone) {
         await this.#fetch(count - entries.length);
       }
@@ -56,6 +58,7 @@ export class TransactionCursor implements StoreCursor {
       if (stored === undefined && own === undefined) break;
       if (stored !== undefined && (own === undefined || this.#isBefore(stored.name, own.name))) {
         entries.push(stored.entry);
+        bytes += bytesOfEntry(stored.entry);
         this.#storedAt++;
         continue;
       }

@@ -141,6 +141,16 @@ export const reads: Topic = {
     }
   },
 
+  'scans of long values lose nothing, and fill the pages of a transaction': async (trial) => {
+    const { db, prefix, range } = trial;
+    const keys = Array.from({ length: 60 }, (_, at) => `${prefix}${100 + at}`);
+    await db.batch(keys.map((key) => put(key, 'v'.repeat(50_000))));
+    const found: string[] = [];
+    for await (const [key] of db.iterator(range)) found.push(key);
+    const page = await db.transaction((tx) => tx.keys(range).nextv(50));
+    assert.equal([found, page], [keys, keys.slice(0, 50)]);
+  },
+
   'a seek outside of the range ends an iterator': async ({ db, prefix, own }) => {
     const keys = numbered(prefix, 12);
     await fill(db, keys);

@@ -32,6 +32,7 @@ export class GrpcStream implements ServerStream {
   #isInLoop = false;
   #isAwaited = false;
   #waitingBytes = 0;
+  #waitingBytesMax = limits.rpcListWaitingBytesMax;
   /** Received since the last whole message. */
   #partialBytes = 0;
 
@@ -56,7 +57,9 @@ export class GrpcStream implements ServerStream {
     });
   }
 
+  /** Only calls with messages both ways are accepted; a connection has few of them. */
   accept(): void {
+    this.#waitingBytesMax = limits.rpcWaitingBytesMax;
     this.#call.sendMetadata(new Metadata());
   }
 
@@ -66,11 +69,11 @@ export class GrpcStream implements ServerStream {
     this.#waitingBytes += bytes;
     this.#call.sendMessage(message, () => {
       this.#waitingBytes -= bytes;
-      if (!this.#isAwaited || this.#waitingBytes >= limits.rpcWaitingBytesMax / 2) return;
+      if (!this.#isAwaited || this.#waitingBytes >= this.#waitingBytesMax / 2) return;
       this.#isAwaited = false;
       this.#guarded(() => this.listener.drained());
     });
-    this.#isAwaited ||= this.#waitingBytes >= limits.rpcWaitingBytesMax;
+    this.#isAwaited ||= this.#waitingBytes >= this.#waitingBytesMax;
     return !this.#isAwaited;
   }
 
