@@ -1,7 +1,7 @@
 /** Records a clear, with the time to restore to if it was a mistake. */
 import { bufferOf, messageOf } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { KeyRange } from '../state/index.js';
+import { isReserved, type KeyRange } from '../state/index.js';
 import type { Backend } from './backend/backend.js';
 
 /** `shard`: null in a store without replicas. `clear` resolves with the number of deleted keys. */
@@ -28,8 +28,9 @@ export async function recordedClear(
   }
 }
 
+/** A range without an upper bound ends at the reserved keys. */
 function keyText(key: Uint8Array | undefined): string | null {
-  if (key === undefined || key.length === 0) return null;
+  if (key === undefined || key.length === 0 || isReserved(key)) return null;
   const text = bufferOf(key).toString('utf8', 0, limits.eventKeyBytesMax);
   return key.length > limits.eventKeyBytesMax ? `${text}...` : text;
 }

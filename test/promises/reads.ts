@@ -343,6 +343,10 @@ export const reads: Topic = {
       [last?.level, last?.details['from'], last?.details['keys']],
       ['info', range.gte, 1],
     );
+    await db.clear({ gt: '\u{10ffff}' });
+    const events = await db.events({ level: 'debug' });
+    const open = events.findLast(({ event }) => event === 'keys cleared');
+    assert.equal([open?.details['from'], open?.details['to']], ['\u{10ffff}', null]);
   },
 
   'the store reports its contents, sizes and health': async ({ db, keys: [a], range }) => {
