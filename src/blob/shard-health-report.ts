@@ -18,7 +18,10 @@ export interface ShardHealthReport {
   readonly documentsUnrecoverable: number;
   /** How many more fragments every degraded document may lose; null when none is degraded. */
   readonly redundancyLeft: number | null;
-  /** Wall clock in milliseconds, of the last survey and of the last repair; null for never. */
+  /**
+   * Wall clock in milliseconds, of the last survey and of the last repair; null for never. A survey
+   * counts until a node starts.
+   */
   readonly lastScan: number | null;
   readonly lastRepair: number | null;
   readonly lastError: string | null;

@@ -93,6 +93,8 @@ export class ShardRepair {
    */
   #writtenParity: [recent: number, earlier: number] = [Infinity, Infinity];
   #placeChanges = 0;
+  /** Those of the places when the last complete survey began. */
+  #surveyedStarts: string | undefined;
   #isRunning = false;
 
   constructor(deps: ShardRepairDeps) {
@@ -128,6 +130,11 @@ export class ShardRepair {
     return this.#counts;
   }
 
+  /** A place has started since the last survey began, perhaps without its fragments. */
+  get isOutdated(): boolean {
+    return this.#surveyedStarts !== this.#deps.places.starts;
+  }
+
   /** For each value that lacks fragments, how many more it can lose. */
   get spares(): number[] {
     return [...this.#incomplete.values()];
@@ -145,7 +152,8 @@ export class ShardRepair {
   }
 
   get report(): ShardHealthReport {
-    const { lastScan, lastRepair, lastError } = this.#tally;
+    const { lastRepair, lastError } = this.#tally;
+    const lastScan = this.isOutdated ? null : this.#tally.lastScan;
     const hasWork = this.#running.size > 0 || this.#queue.hasReady(this.#now);
     const report = healthReport({
       ...this.#deps.places.health,
@@ -267,6 +275,7 @@ export class ShardRepair {
   async #runSurvey(): Promise<SurveyCounts> {
     const { catalog, listener } = this.#deps;
     const changes = this.#placeChanges;
+    const { starts } = this.#deps.places;
     const ended = listener.surveying?.();
     const unseen = new Set(this.#incomplete.keys());
     const counts = { scanned: 0, unreadable: 0, bytes: 0, widthMax: 0, parityMin: Infinity };
@@ -296,6 +305,7 @@ export class ShardRepair {
     for (const blob of unseen) this.#forget(blob);
     this.#tally.surveyed(counts.scanned);
     this.#counts = counts;
+    this.#surveyedStarts = starts;
     this.#writtenParity = [Infinity, this.#writtenParity[0]];
     isWhole &&= changes === this.#placeChanges && counts.unreadable === 0;
     if (isWhole) this.#tally.allIsWhole();

@@ -1,16 +1,16 @@
 /** The other nodes of the cluster that keep fragments of large values. */
 import { ThemisError } from '../base/index.js';
 import type { FramePort } from '../io/index.js';
-import type { NodeRecord } from '../metadata/index.js';
+import type { NodeMembership, NodeRecord } from '../metadata/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { RemoteFragments, RemoteNode } from '../session/index.js';
+import { otherNodes } from './known-nodes.js';
 import { heldByServer } from './node-links.js';
 
 export interface FragmentPeersDeps {
   readonly policy: CallPolicy;
   readonly openSession: (peer: NodeRecord) => FramePort;
-  /** All other nodes of the cluster. */
-  readonly records: () => readonly NodeRecord[];
+  readonly membership: () => NodeMembership | null;
   readonly isHeard: (record: NodeRecord) => boolean;
 }
 
@@ -29,7 +29,7 @@ export class FragmentPeers {
   }
 
   all(): RemoteFragments[] {
-    const present = this.#deps.records().filter(({ state }) => {
+    const present = otherNodes(this.#deps.membership()).filter(({ state }) => {
       return state === 'ACTIVE' || state === 'DRAINING';
     });
     return present.map((record) => this.#peer(record).fragments);
@@ -37,7 +37,7 @@ export class FragmentPeers {
 
   /** Opens a session with a node. Throws THEMIS_UNAVAILABLE for an unknown one. */
   open(number: number): FramePort {
-    const record = this.#deps.records().find(({ node }) => node === number);
+    const record = otherNodes(this.#deps.membership()).find(({ node }) => node === number);
     if (record !== undefined) return this.#deps.openSession(record);
     throw new ThemisError('THEMIS_UNAVAILABLE', `This node knows no other node ${number}.`);
   }
@@ -51,7 +51,7 @@ export class FragmentPeers {
     const known = this.#peers.get(number);
     if (known?.record.address === address && known.record.state === state) return known;
     known?.remote.close();
-    const { policy, openSession, isHeard } = this.#deps;
+    const { policy, openSession, isHeard, membership } = this.#deps;
     const connect = (): FramePort => openSession(record);
     const remote = new RemoteNode({
       number,
@@ -64,6 +64,10 @@ export class FragmentPeers {
       remote,
       isLeaving: state === 'DRAINING',
       isHeard: () => isHeard(record),
+      start: () => {
+        const start = membership()?.starts.find(({ node }) => node === number);
+        return `${start?.incarnation}.${start?.boot}`;
+      },
       policy,
     });
     const peer = { record, remote, fragments };

@@ -30,7 +30,6 @@ import {
   foundingPlanOf,
   identityOf,
   introductionOf,
-  otherNodes,
   placedGroups,
   sharesShard,
   wantedMembers,
@@ -111,7 +110,7 @@ export class NodeProcess implements RunningNode {
     this.#peers = new FragmentPeers({
       policy: this.#policy,
       openSession: (peer) => this.#openSession(peer),
-      records: () => otherNodes(record.current),
+      membership: () => record.current,
       isHeard: (record) => this.#isReachable(record),
     });
     this.#calls = new ServedNode({

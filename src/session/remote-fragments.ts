@@ -14,6 +14,7 @@ export interface RemoteFragmentsDeps {
   readonly remote: RemoteNode;
   /** See FragmentNode. */
   readonly isLeaving: boolean;
+  readonly start: () => string;
   /** Whether the node's heartbeats arrive; on a busy machine they may pause briefly. */
   readonly isHeard: () => boolean;
   readonly policy: CallPolicy;
@@ -35,6 +36,10 @@ export class RemoteFragments implements FragmentNode {
 
   get node(): number {
     return this.#deps.remote.number;
+  }
+
+  get start(): string {
+    return this.#deps.start();
   }
 
   get isLeaving(): boolean {

@@ -1,11 +1,12 @@
 /** Large values while nodes leave the cluster, and are lost. */
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
-import { renameSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, messageOf, must } from '../../src/base/index.js';
 import { ClusterValues } from '../../src/node/values/cluster-values.js';
+import { until } from '../promises/trial.js';
 import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 
@@ -62,6 +63,32 @@ test('a value that a lone node took outlives that node after others have joined'
     const later = await clientOf(world);
     assert.ok(value.equals(must(await later.get(key), 'the second fragment is left')));
     await later.close();
+  } finally {
+    await world.close();
+  }
+});
+
+test('fragments are rebuilt when a node restarts without them before it is missed', async () => {
+  const world = new NodeWorld(3);
+  try {
+    await world.startAll([1, 2, 3], { shards: 1 });
+    const client = await clientOf(world);
+    const keys = Array.from({ length: 6 }, (_, at) => Buffer.from(`film ${at}`));
+    for (const name of keys) await client.put(name, value.subarray(0, 2 * MiB));
+    await client.blobs.repair({ kind: 'survey' }, () => undefined);
+    const leader = world.running
+      .get(1)
+      ?.status()
+      .groups.find(({ group }) => group === 1)?.leader;
+    const follower = leader === 3 ? 2 : 3;
+    await world.stop(follower);
+    rmSync(join(world.folder(follower), 'device-0'), { recursive: true });
+    rmSync(join(world.folder(follower), 'devices'));
+    await world.startAll([follower], { shards: 1 });
+    for (const name of keys) {
+      await until('the repair', async () => (await client.stat(name))?.large?.present === 2);
+    }
+    await client.close();
   } finally {
     await world.close();
   }

@@ -84,12 +84,19 @@ export class ClusterPlaces implements FragmentPlaces {
     return this.#deps.nodes().flatMap(({ node, isReachable }) => (isReachable ? [node] : []));
   }
 
-  /** Changes whenever a node joins, leaves, changes its zone, or becomes (un)reachable. */
+  get starts(): string {
+    return this.#deps
+      .nodes()
+      .map(({ start }) => start)
+      .join();
+  }
+
+  /** Changes whenever a node joins, leaves, starts, changes its zone, or becomes (un)reachable. */
   get membership(): string {
     const nodes = this.#deps.nodes();
     const zones = this.#deps.zones();
     return nodes
-      .map((one) => `${one.node} ${one.isReachable} ${one.isLeaving} ${zones.get(one.node)}`)
+      .map((one) => [one.node, one.start, one.isReachable, one.isLeaving, zones.get(one.node)])
       .join();
   }
 

@@ -52,6 +52,8 @@ export class LocalFragments implements FragmentNode {
   readonly recent: RecentValues;
   /** A node never treats itself as leaving. */
   readonly isLeaving = false;
+  /** Only one start is ever seen from inside. */
+  readonly start = '';
 
   constructor(deps: LocalFragmentsDeps) {
     this.#deps = deps;

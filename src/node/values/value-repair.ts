@@ -70,7 +70,8 @@ export class ValueRepair {
   /** Null while another replica leads, or when every value can lose another fragment. */
   get risk(): ValueRisk | null {
     if (this.#term === null) return null;
-    const { repair, surveyed } = this.#term;
+    const { repair } = this.#term;
+    const surveyed = repair.isOutdated ? [] : this.#term.surveyed;
     const { spares } = repair;
     const [isFragile, isLost] = [spares.includes(0), spares.some((spare) => spare < 0)];
     const isSafe = surveyed.length > 0 && !isFragile && !isLost;
