@@ -51,7 +51,8 @@ export function selectEvents(events: readonly ThemisEvent[], query: EventQuery):
     .sort((a, b) => a.timeMs - b.timeMs)
     .filter(isFirst)
     .filter(({ timeMs }) => timeMs >= sinceMs);
-  return limit === undefined ? selected : selected.slice(-limit);
+  const newest = limit === undefined ? selected : selected.slice(-limit);
+  return newest.map((event) => ({ ...event, details: { ...event.details } }));
 }
 
 function invalid(message: string): ThemisError {

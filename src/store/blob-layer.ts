@@ -44,6 +44,8 @@ export interface BlobLayerDeps {
   readonly catalog: BlobCatalog;
   /** Resolves when the log as it was at the open is applied. */
   readonly recovered: () => Promise<void>;
+  /** Resolves when the catalog has every commit, or cannot get it because the disk is full. */
+  readonly applied: () => Promise<unknown>;
   /** See StateClient. */
   readonly unlessStalled: (work: Promise<void>) => Promise<void>;
   /** Makes all committed entries durable. */
@@ -101,6 +103,7 @@ export class BlobLayer implements BlobSource, BlobSink {
   async repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
     const { repair } = await this.#open();
     await this.#collecting;
+    await this.#deps.applied();
     return repair.run(request, onChange);
   }
 

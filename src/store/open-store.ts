@@ -408,6 +408,7 @@ function createBlobLayer(
     identity: setting.identity,
     catalog: new BlobCatalog(readHandle, backend.kernel.kernel),
     recovered: () => state.whenApplied(lastIndex),
+    applied: () => state.tryToApply(replicated.committedIndex),
     unlessStalled: (work) => state.unlessStalled(work),
     syncLog: () => log.sync(),
     find: async (key) => {
