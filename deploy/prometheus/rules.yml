@@ -123,7 +123,7 @@ groups:
           summary: 'A certificate of {{ $labels.instance }} expires within seven days.'
           runbook: docs/RUNBOOKS.md#themiscertificateexpires
       - alert: ThemisArchiveLags
-        expr: min by (job) (themis_archive_lag_seconds) > 30
+        expr: min by (job, store) (themis_archive_lag_seconds) > 30
         for: 2m
         keep_firing_for: 5m
         labels: { severity: warning }
@@ -131,7 +131,7 @@ groups:
           summary: 'New writes of {{ $labels.job }} are not in its archive.'
           runbook: docs/RUNBOOKS.md#themisarchivelags
       - alert: ThemisArchiveFenced
-        expr: max by (job) (themis_archive_fenced) == 1
+        expr: max by (job, store) (themis_archive_fenced) == 1
         for: 1m
         keep_firing_for: 5m
         labels: { severity: critical }

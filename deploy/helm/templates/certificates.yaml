@@ -1,4 +1,5 @@
 {{- with .Values.certificates.issuer }}
+{{- $_ := required "certificates.issuer needs a name" .name }}
 {{- $name := $.Release.Name }}
 {{- $cluster := printf "%s.%s" $name $.Release.Namespace }}
 apiVersion: cert-manager.io/v1

@@ -1,5 +1,8 @@
 {{- $name := .Release.Name }}
 {{- $archive := .Values.archive }}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$" $name) }}
+{{- fail "the release name must begin with a letter, and have no dot and 52 characters at most" }}
+{{- end }}
 {{- if and $archive.url (not $archive.credentialsSecret) }}
 {{- fail "archive.url needs archive.credentialsSecret" }}
 {{- end }}
