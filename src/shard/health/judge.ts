@@ -55,7 +55,9 @@ function judgeSingle({ isFailed, caveats, devices, values, ...report }: SingleRe
 
 function judgeCluster(cluster: ClusterReport): Health {
   const { embedded } = cluster;
-  const values = cluster.nodes.flatMap(({ report }) => report?.shards ?? []);
+  const values = cluster.nodes
+    .flatMap(({ report }) => report?.shards ?? [])
+    .sort((a, b) => Number(a.shardId) - Number(b.shardId));
   const sum = sumOfReports(values);
   const groups = judgeGroups(cluster);
   const nodes = judgeNodes(cluster, groups, values);

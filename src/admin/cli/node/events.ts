@@ -19,7 +19,7 @@ export function reporter({ terminal, isJson, environment, settings }: CommandCon
     if (!isAtLeast(level, least)) return;
     const time = new Date(environment.clock.wallMs()).toISOString();
     const line = isJson
-      ? JSON.stringify({ time, level, ...event })
+      ? JSON.stringify({ time, level, ...event, message: event['message'] ?? text })
       : `${time.slice(0, 19)}Z ${text}`;
     try {
       await terminal.write(`${line}\n`);
