@@ -32,13 +32,29 @@ function isExecutable(path: string): boolean {
   }
 }
 
-/** The program gets no arguments and no shell. */
+/**
+ * Kills a process group if this process ends before it calls the result, even by SIGKILL: the
+ * shell's input then ends without a line.
+ */
+function guardGroup(pid: number): () => void {
+  const script = 'read line || kill -s KILL -- "-$0"';
+  const guard = spawn('/bin/sh', ['-c', script, `${pid}`], {
+    detached: true,
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+  // Without a shell the program runs unguarded.
+  for (const source of [guard, guard.stdin]) source?.on('error', () => undefined);
+  return () => guard.stdin?.end('\n');
+}
+
+/** The program gets no arguments and no shell, and ends with this process. */
 export function programAt(path: string): RunProgram {
   return (input, signal) => {
     return new Promise<ProgramEnd>((end) => {
       signal.throwIfAborted();
       // A process group of its own, so that one signal reaches its children, too.
       const child = spawn(path, [], { detached: true });
+      if (child.pid !== undefined) child.once('exit', guardGroup(child.pid));
       const kill = (): void => {
         end({ kind: 'failed', why: 'was killed', output: output.trim() });
         try {

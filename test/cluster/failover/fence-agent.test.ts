@@ -1,7 +1,8 @@
 /** Programs as fence agents: two of ClusterLabs, on a file and a played device, and scripts. */
 // real-time: agents are processes, and their timeout runs on the real clock
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -12,6 +13,7 @@ import type { NodeOptions } from '../../../src/cluster/index.js';
 import { findProgram, nodeBackgroundFiles, nodeTimers } from '../../../src/io/index.js';
 import { powerPolicyOf } from '../../../src/server/power-policy.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { until } from '../../promises/trial.js';
 import { issueFor, node } from '../../security/certificates.js';
 import { clusterOf } from './views.js';
 
@@ -22,6 +24,16 @@ test.after(() => rmSync(folder, { recursive: true }));
 function file(name: string, text: string): string {
   writeFileSync(join(folder, name), text, { mode: 0o700 });
   return join(folder, name);
+}
+
+/** `name`: a file with the id of the process. */
+function isRunning(name: string): boolean {
+  const pid = readFileSync(join(folder, name), 'utf8').trim();
+  try {
+    return readFileSync(`/proc/${pid}/cmdline`).length > 0;
+  } catch {
+    return false;
+  }
 }
 
 /** Calls the agent for node 3. */
@@ -80,15 +92,17 @@ test('an agent that hangs is killed with its children', async () => {
   const script = `#!/bin/sh\necho dialing\nsleep 60 &\necho $! > ${folder}/child\nwait\n`;
   const call = await agentOf({ fenceAgent: file('hangs', script), fenceTimeoutSeconds: 1 });
   assert.is(await call('off'), 'hangs (off) did not end within 1 s: dialing');
-  const status = `/proc/${readFileSync(join(folder, 'child'), 'utf8').trim()}/cmdline`;
-  const isRunning = (): boolean => {
-    try {
-      return existsSync(status) && readFileSync(status).length > 0;
-    } catch {
-      return false;
-    }
-  };
-  while (isRunning()) await new Promise(setImmediate);
+  await until('its child has ended', () => !isRunning('child'));
+});
+
+test('an agent ends with its node, even if that is killed', async () => {
+  const script = `#!/bin/sh\ncat\nsleep 100 &\necho $! > ${folder}/orphan\nkill -9 $PPID\nwait\n`;
+  const io = JSON.stringify(new URL('../../../src/io/index.js', import.meta.url));
+  const run = `programAt(process.argv[1])('', new AbortController().signal)`;
+  const source = `import { programAt } from ${io}; await ${run};`;
+  const words = ['--input-type=module', '-e', source, file('kills', script)];
+  assert.equal(await once(spawn(process.execPath, words), 'exit'), [null, 'SIGKILL']);
+  await until('its child has ended', () => !isRunning('orphan'));
 });
 
 test('the exit of an agent counts, although its child keeps the output open', async () => {
