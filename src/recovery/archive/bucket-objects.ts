@@ -35,6 +35,8 @@ const answerMs = 10_000;
 const bodyMs = 120_000;
 /** With 409, S3 answers the loser of two conditional writes that overlap. */
 const transient: ReadonlySet<number> = new Set([408, 409, 429, 500, 502, 503, 504]);
+/** Codes that S3 and its relatives send with the status 400. */
+const transientCode = /<Code>(RequestTimeout|IncompleteBody|SlowDown|\w*Throttl)/;
 
 export class BucketObjects implements ObjectStore {
   readonly #place: BucketPlace;
@@ -94,8 +96,7 @@ export class BucketObjects implements ObjectStore {
         if (doubt === null) return answer;
         answer = `${refusalOf(answer)} ${doubt}; check the endpoint and any gateway before it`;
       }
-      const isTransient = typeof answer === 'string' || transient.has(answer.status);
-      if (!isTransient || attempt === attemptsMax || signal.aborted) {
+      if (!isTransient(answer) || attempt === attemptsMax || signal.aborted) {
         throw failed(typeof answer === 'string' ? answer : refusalOf(answer));
       }
       await pause(timers, retryDelayMs(random, attempt - 1, retryMs, retryMsMax));
@@ -136,6 +137,11 @@ export class BucketObjects implements ObjectStore {
 function isAnswer({ status, body }: BucketAnswer, { accepts }: BucketRequest): boolean {
   if (status >= 200 && status < 300) return true;
   return status === accepts && !body.includes('NoSuchBucket');
+}
+
+function isTransient(answer: BucketAnswer | string): boolean {
+  if (typeof answer === 'string' || transient.has(answer.status)) return true;
+  return transientCode.test(answer.body.toString('utf8', 0, 4_096));
 }
 
 /** Why a good status proves nothing: a gateway may send it with a page, and S3 with an error. */

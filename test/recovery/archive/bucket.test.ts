@@ -16,9 +16,9 @@ async function throughFaults(bucket: TestBucket, at: At): Promise<void> {
   const archive = 's3://backups/shop/a=1';
   const keyFile = at('key');
   writeFileSync(keyFile, 'k'.repeat(32));
-  const faults: readonly Fault[] = ['throttle', 'lose', 'fail'];
+  const faults: readonly Fault[] = ['throttle', 'lose', 'timeout', 'fail'];
   let requests = 0;
-  bucket.faultOf = () => (++requests % 7 === 0 ? (faults[requests % 3] as Fault) : 'none');
+  bucket.faultOf = () => (++requests % 7 === 0 ? (faults[requests % 4] as Fault) : 'none');
   const options = { archive, archiveKeyFile: keyFile, archiveRetentionSeconds: isReal ? 10 : 60 };
   const stepped = await Stepped.open(at('db'), options);
   await stepped.stepUntil(() => stepped.archiver.status().state === 'shipping');

@@ -21,7 +21,7 @@ type Handler = (incoming: IncomingMessage, body: Buffer) => Promise<Reply | 'cut
 
 /** `lose`: the server does it, and the answer is lost. `overwrite`: conditions are ignored. */
 export type Fault =
-  | ('none' | 'throttle' | 'fail' | 'lose' | 'hang' | 'deny' | 'overwrite')
+  | ('none' | 'throttle' | 'timeout' | 'fail' | 'lose' | 'hang' | 'deny' | 'overwrite')
   | keyof typeof impostors;
 
 /** Answers that look like success or absence, to requests that the server has not carried out. */
@@ -49,6 +49,7 @@ export async function startBucket(folder: string): Promise<TestBucket> {
     const fault = bucket.faultOf(method);
     if (fault === 'hang') return new Promise(() => undefined);
     if (fault === 'throttle') return [503, '<Error><Code>SlowDown</Code></Error>'];
+    if (fault === 'timeout') return [400, '<Error><Code>RequestTimeout</Code></Error>'];
     if (fault in impostors) return impostors[fault as keyof typeof impostors];
     if (fault === 'fail') return [500];
     if (fault === 'deny') return [403, '<Error><Code>AccessDenied</Code></Error>'];
