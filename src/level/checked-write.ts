@@ -2,7 +2,7 @@
 import { ThemisError } from '../base/index.js';
 import { checkFence, type Fence, ownFence } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
-import { checkKey, expiryOf, type Lifetime } from '../shard/index.js';
+import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../shard/index.js';
 import { checkUserKey } from '../state/index.js';
 import type { TransactionOperation, VersionRead } from '../transaction/index.js';
 import { expectedVersion, type WriteConditions } from './conditional-writes.js';
@@ -36,6 +36,7 @@ export function checkedWrite(
   const conditions: VersionRead[] = [];
   let signals = withSignal(null, options);
   let fences = withFence(noFences, options.lease);
+  const now = encoded.length > 1 ? stoppedClock(clock) : clock;
   const operations = encoded.map((operation): TransactionOperation => {
     const { key } = operation;
     // Each level removes a sublevel that lies below it.
@@ -48,7 +49,7 @@ export function checkedWrite(
     fences = withFence(fences, operation.lease);
     // A delete may have a lifetime from the options of its batch.
     if (operation.type === 'del') return { type: 'del', key };
-    return { type: 'put', key, value: operation.value, expiresMs: expiryOf(operation, clock) };
+    return { type: 'put', key, value: operation.value, expiresMs: expiryOf(operation, now) };
   });
   const all = [...(signals ?? [])];
   const signal = all.length > 1 ? AbortSignal.any(all) : all[0];

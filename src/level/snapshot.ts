@@ -44,7 +44,7 @@ export class ThemisSnapshot extends Snapshot {
   versionIn(store: object): number {
     this.#lease.check();
     if (store === this.#store) return this.version;
-    const message = 'The option snapshot is of another database; take one of this database.';
+    const message = 'The snapshot is of another database, or from before a close; take a new one.';
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
 

@@ -14,7 +14,7 @@ import type { ThemisOptions } from '../config/index.js';
 import { HeldLeases } from '../fencing/index.js';
 import { type Clock, holdProcess, nodeTimers } from '../io/index.js';
 import { outlastCallers } from '../session/index.js';
-import { expiryOf, type PublicStore, type RemoteClock } from '../shard/index.js';
+import { expiryOf, type PublicStore, type RemoteClock, stoppedClock } from '../shard/index.js';
 import { type CallTimer, kinds, unmeasured } from '../slo/index.js';
 import { checkUserKey, ownKey, ownRange } from '../state/index.js';
 import type { TransactionOperation } from '../transaction/index.js';
@@ -312,7 +312,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       set,
     );
     const lifetimes = encoded.map(({ ttlMs, expiresMs }) => ({ ttlMs, expiresMs }));
-    const clock = store.expiryClock as RemoteClock;
+    const clock = stoppedClock(store.expiryClock as RemoteClock);
     return (operations) =>
       operations.map((one, at) => {
         return one.type === 'del'

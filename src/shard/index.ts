@@ -134,6 +134,7 @@ export {
   expiryOf,
   isTime,
   type Lifetime,
+  stoppedClock,
 } from './time-to-live.js';
 export { lostBeforeWrite, type ValueChunks, type ValueService } from './value-service.js';
 export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';

@@ -60,6 +60,12 @@ export function expiryOf(
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
+/** A clock that stays at its first reading, so that the values of one write expire together. */
+export function stoppedClock(clock: Pick<Clock, 'wallMs'>): Pick<Clock, 'wallMs'> {
+  let nowMs: number | undefined;
+  return { wallMs: () => (nowMs ??= clock.wallMs()) };
+}
+
 /** Whether `expiresMs` may be this. */
 export function isTime(value: unknown): value is number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value)) return false;

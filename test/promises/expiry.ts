@@ -43,6 +43,21 @@ function hoursLeft(entry: { readonly expiresMs: number | undefined } | undefined
 }
 
 export const expiry: Topic = {
+  'the values of one batch expire together': async ({ db, prefix }) => {
+    const keys = Array.from({ length: 5_000 }, (_, at) => `${prefix}${at}`);
+    const ends = [keys[0] ?? '', keys.at(-1) ?? ''];
+    const [puts, options] = [keys.map((key) => put(key, 'v')), { ttlMs: hourMs }];
+    for (const write of [
+      () => db.batch(puts, options),
+      () => db.transaction((tx) => tx.batch(puts, options)),
+    ]) {
+      await write();
+      const [first, last] = await Promise.all(ends.map((key) => db.getEntry(key)));
+      assert.type(first?.expiresMs, 'number');
+      assert.is(last?.expiresMs, first?.expiresMs);
+    }
+  },
+
   'the writes of a hook have no lifetime but their own': async ({ db, prefix }) => {
     const level = db.sublevel(prefix);
     level.hooks.prewrite.add(({ key }, batch) => {
