@@ -31,7 +31,8 @@ export async function startNodeOn(
     refuseRecovering(environment.machine.fileSystem, directory);
     const membership = await folder.read();
     if (membership?.replicas !== undefined && environment.owner === undefined) {
-      const message = `${directory} is one node of a store with replicas. Open the folder that it lies in.`;
+      const advice = 'Open the store that contains it, or links to it.';
+      const message = `${directory} is one node of a store with replicas. ${advice}`;
       throw new ThemisError('THEMIS_FOLDER_INVALID', message);
     }
     const known = membership?.nodes.find(({ node }) => node === membership.self.node);

@@ -105,8 +105,9 @@ export function clusterBackendsFor(options: ValidatedOptions, use: StoreUse = {}
 /** A write to one node that the others do not get would break its replicas. */
 function refuseNode(location: string): void {
   if (!existsIn(location, nodeFileName) && !existsIn(location, memberName)) return;
-  const advice = isCluster(dirname(location))
-    ? 'Open the folder that it lies in.'
+  const isEmbedded = existsIn(location, memberName) || isCluster(dirname(location));
+  const advice = isEmbedded
+    ? 'Open the store that contains it, or links to it.'
     : 'Use its cluster through connect or --endpoints, while "themis node" runs on it. ' +
       'To get the data of a stopped node, run "themis backup --dir" on it.';
   throw new ThemisError('THEMIS_FOLDER_INVALID', `${location} is one node of a cluster. ${advice}`);

@@ -4,7 +4,7 @@ import { isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../events/index.js';
 import { type FramePort, RunDeadline, type Timers, within } from '../io/index.js';
-import type { NodeAnswer, NodeReport } from '../shard/index.js';
+import { foreignCause, type NodeAnswer, type NodeReport } from '../shard/index.js';
 import { RemoteNode, type RemoteNodeDeps } from './remote-node.js';
 
 export interface GatheredEvents {
@@ -28,7 +28,10 @@ export async function askReport(node: RemoteNode, patience?: Patience): Promise<
     };
   } catch (error) {
     if (!isThemisError(error)) throw error;
-    return { node: node.number, report: null, why: error.message };
+    const foreign = foreignCause(error);
+    const advice = 'If the node has founded that cluster, start it on an empty folder with peers.';
+    const why = foreign === null ? error.message : `${foreign.message} ${advice}`;
+    return { node: node.number, report: null, why };
   }
 }
 

@@ -149,6 +149,9 @@ test('a node that founds a cluster at the address of a member says so, once', as
   });
   try {
     await until('the warning', () => claims.length > 0);
+    await until('the advice', async () => {
+      return (await joiner.health()).findings.some((one) => one.includes('on an empty folder'));
+    });
   } finally {
     await Promise.all([wiped.stop(), joiner.stop()]);
   }

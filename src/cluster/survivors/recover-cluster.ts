@@ -152,7 +152,7 @@ function checkNeeded(
 ): void {
   const { nodes, replicas } = newestOf(folders);
   if (replicas !== undefined) {
-    const advice = "Open the folder that it lies in with recovery: 'unsafe-recover'.";
+    const advice = "Open that store with recovery: 'unsafe-recover'.";
     const message = `${folders[0]?.directory} is one node of a store with replicas. ${advice}`;
     throw new ThemisError('THEMIS_FOLDER_INVALID', message);
   }
