@@ -21,8 +21,10 @@ import {
   withLastBoot,
 } from './handshake.js';
 import type { KnownJournals } from './known-journals.js';
+import { foundingPlanOf } from './known-nodes.js';
 import { recoveryAdvice, whyEndLost } from './leaderless.js';
 import type { MembershipRecord } from './membership-record.js';
+import type { NodeOptions } from './node.js';
 
 /** Default number of shards of a new cluster. */
 const shardsDefault = 4;
@@ -31,9 +33,7 @@ const clusterIdBytes = 16;
 export interface PlaceDeps {
   readonly address: string;
   readonly zone: string;
-  /** The option `peers`. */
-  readonly given: readonly string[];
-  readonly plan: FoundingPlan | null;
+  readonly options: NodeOptions;
   readonly folder: NodeFolder;
   readonly record: MembershipRecord;
   readonly gossip: Gossip;
@@ -56,6 +56,7 @@ export interface PlaceDeps {
 
 export class PlaceFinder {
   readonly #deps: PlaceDeps;
+  readonly #plan: FoundingPlan | null;
   #damage: ThemisError | null = null;
   #takenSinceMs: number | null = null;
   #hasJoined = false;
@@ -64,6 +65,7 @@ export class PlaceFinder {
 
   constructor(deps: PlaceDeps) {
     this.#deps = deps;
+    this.#plan = foundingPlanOf(deps.options, deps.address);
   }
 
   /** Resolves with an engine whose start the others have stored; it sends nothing yet. */
@@ -98,9 +100,16 @@ export class PlaceFinder {
   }
 
   #state() {
-    const { address, given, plan, record, folder, gossip } = this.#deps;
+    const { address, options, record, folder, gossip } = this.#deps;
     const { current } = record;
-    const state = { address, given, plan, damage: this.#damage, answers: gossip.answers };
+    const state = {
+      address,
+      given: options.peers ?? [],
+      plan: this.#plan,
+      segmentBytes: options.engine?.segmentBytes,
+      damage: this.#damage,
+      answers: gossip.answers,
+    };
     if (current === null) return { ...state, own: null };
     const own = withLastBoot(current, () => folder.lastBoot());
     if (typeof own !== 'string') return { ...state, own };
@@ -145,8 +154,8 @@ export class PlaceFinder {
   }
 
   #founded(): NodeMembership {
-    const { plan, random } = this.#deps;
-    const { peers, shards } = must(plan, 'a node that founds a cluster has a plan');
+    const { options, random } = this.#deps;
+    const { peers, shards } = must(this.#plan, 'a node that founds a cluster has a plan');
     const id = new Uint8Array(clusterIdBytes);
     random.stream('cluster id').fill(id);
     const count = shards ?? shardsDefault;
@@ -157,6 +166,7 @@ export class PlaceFinder {
       self: { node: 1, incarnation: 1, boot: 0 },
       groups: count + 1,
       founders: peers.length,
+      segmentBytes: options.engine?.segmentBytes ?? limits.segmentBytes,
       revision: 0,
       starts: [],
     };
@@ -222,11 +232,12 @@ export class PlaceFinder {
       return null;
     }
     try {
-      const { boot } = engine;
+      const { boot, segmentBytes } = engine.node.report;
       await record.update((now) => {
         if (now === null || isStopped()) return now;
         const self = { ...now.self, boot };
-        return { ...now, self, starts: newestStarts(now.starts, [{ ...self, address }]) };
+        const starts = newestStarts(now.starts, [{ ...self, address }]);
+        return { ...now, self, starts, segmentBytes };
       });
       while (!isStopped() && !isReplaced(record.membership)) {
         await gossip.round();

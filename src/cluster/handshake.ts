@@ -22,6 +22,7 @@
  *   folder only when they exit. `test/cluster/handshake-model.test.ts` tries every order.
  */
 import { must, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import {
   type FoundingPlan,
   type Introduction,
@@ -35,6 +36,8 @@ export interface HandshakeState {
   /** The option `peers` of this start. */
   readonly given: readonly string[];
   readonly plan: FoundingPlan | null;
+  /** The option `segmentBytes` of this start. */
+  readonly segmentBytes?: number | undefined;
   /** The membership in the folder; its `self` has the last start. Null for an empty folder. */
   readonly own: NodeMembership | null;
   /** Why the folder's data cannot be used, or null. */
@@ -75,6 +78,8 @@ export function withLastBoot(
 export function nextStep(state: HandshakeState): HandshakeStep {
   const { own, damage } = state;
   if (own === null) return firstStep(state);
+  const misfit = differentSegments(state, own);
+  if (misfit !== null) return misfit;
   const peers = membersOf(own.clusterId, state);
   const twin = twinOf(own.self, state, peers);
   if (twin !== null) return twin;
@@ -119,7 +124,7 @@ function running(state: HandshakeState): NodeMembership[] {
 function firstStep(state: HandshakeState): HandshakeStep {
   const { address, plan, answers } = state;
   const [cluster] = running(state);
-  if (cluster !== undefined) return joinStep(state, cluster);
+  if (cluster !== undefined) return differentSegments(state, cluster) ?? joinStep(state, cluster);
   if (plan === null || !plan.peers.includes(address)) {
     const hint = answers.has(address) ? `; one of them is this node: write it as ${address}` : '';
     return { kind: 'wait', why: `none of the peers has a cluster to join${hint}` };
@@ -132,7 +137,7 @@ function firstStep(state: HandshakeState): HandshakeStep {
   const ids = new Set(founded.map(({ clusterId }) => clusterId));
   if (ids.size > 1) return { kind: 'refuse', error: severalClusters(state) };
   const [from] = founded;
-  if (from !== undefined) return { kind: 'adopt', from };
+  if (from !== undefined) return differentSegments(state, from) ?? { kind: 'adopt', from };
   if (plan.peers[0] === address) return { kind: 'found' };
   return { kind: 'wait', why: `${plan.peers[0]} has not made the cluster yet` };
 }
@@ -270,6 +275,21 @@ function differentPlan(
     );
   }
   return null;
+}
+
+/** A leader accepts every command that fits its own log, so all logs need the same limit. */
+function differentSegments(
+  { segmentBytes: given }: HandshakeState,
+  { segmentBytes: known }: NodeMembership,
+): HandshakeStep | null {
+  if (given === undefined || known === undefined || given === known) return null;
+  if (Math.min(given, known) >= limits.fullSegmentBytes) return null;
+  const error = new ThemisError(
+    'THEMIS_CONFIG_INVALID',
+    `The cluster has segmentBytes ${known}, and this node was started with ${given}: a write ` +
+      `could fit one log and not the other. Start it with ${known}.`,
+  );
+  return { kind: 'refuse', error };
 }
 
 function severalClusters({ answers, own, address }: HandshakeState): ThemisError {

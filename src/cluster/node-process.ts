@@ -27,7 +27,6 @@ import { KnownJournals } from './known-journals.js';
 import {
   addressesOf,
   addressOf,
-  foundingPlanOf,
   identityOf,
   introductionOf,
   placedGroups,
@@ -237,8 +236,7 @@ export class NodeProcess implements RunningNode {
     const { links, clock, timers, random } = environment;
     const finder = new PlaceFinder({
       address: this.#address,
-      given: options.peers ?? [],
-      plan: foundingPlanOf(this.#deps.options, this.#address),
+      options,
       record: this.#record,
       gossip: this.#gossip,
       journals: this.#journals,

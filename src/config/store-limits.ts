@@ -53,6 +53,8 @@ export const sectorBytes = 512;
 export const blockBytes = 4 * KiB;
 /** Size of one log segment. */
 export const segmentBytes = 64 * MiB;
+/** The smallest segment that holds the longest command; smaller ones lower that limit. */
+export const fullSegmentBytes = commandBytesMax + 64 * KiB;
 /** Prepared segments that wait to be used. */
 export const spareSegments = 2;
 /** A batch is cut after this many bytes, unless one record alone is longer. */

@@ -36,6 +36,8 @@ export interface NodeMembership extends VersionedTopology {
   readonly founders: number;
   /** Replicas of every shard in an embedded cluster; absent for nodes that are processes. */
   readonly replicas?: number;
+  /** Size of the files of its log; a new log adopts it. Absent for earlier releases. */
+  readonly segmentBytes?: number;
   /** The newest start of each node that this one has stored. */
   readonly starts: readonly NodeStart[];
 }

@@ -109,7 +109,10 @@ export class NodeEngine {
   static async open(options: NodeEngineDeps): Promise<NodeEngine> {
     const { directory, membership } = options;
     const { snapshotSecondsMax = limits.nodeSnapshotSeconds } = options.options;
-    const machine = options.machine.engine(directory, { ...options.options, snapshotSecondsMax });
+    const adopted = membership.self.boot === 0 ? membership.segmentBytes : undefined;
+    const { segmentBytes = adopted } = options.options;
+    const settings = { ...options.options, snapshotSecondsMax, segmentBytes };
+    const machine = options.machine.engine(directory, settings);
     const { clusterId, self, groups, phase } = membership;
     const telemetry = options.telemetry ?? nodeTelemetry(groups, machine.own, 'replicas');
     let engine: NodeEngine | null = null;
@@ -192,11 +195,6 @@ export class NodeEngine {
 
   get largeValues(): LargeValues {
     return this.node.largeValues;
-  }
-
-  /** Grows with every open of the folder. */
-  get boot(): number {
-    return this.node.report.boot;
   }
 
   /** Durable records ever written to the first `groups` journals; a crash never lowers it. */

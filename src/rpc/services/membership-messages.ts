@@ -81,7 +81,7 @@ export function introductionOf(message: IntroductionMessage | undefined): Introd
 
 export function membershipMessage(membership: NodeMembership): Membership {
   const { clusterId, phase, self, groups, founders, revision } = membership;
-  const { nodes, shards, slots, starts } = membership;
+  const { nodes, shards, slots, starts, segmentBytes = 0 } = membership;
   return {
     clusterId: Buffer.from(clusterId, 'hex'),
     phase: phases[phase],
@@ -95,13 +95,14 @@ export function membershipMessage(membership: NodeMembership): Membership {
     }),
     slotMap: slots === null ? Buffer.alloc(0) : Buffer.from(slots.encode()),
     starts: [...starts],
+    segmentBytes,
   };
 }
 
 /** Throws THEMIS_MESSAGE_INVALID. */
 export function membershipOf(message: Membership | undefined): NodeMembership {
   const told = present(message, 'membership');
-  const { clusterId, phase, self, groups, founders, revision, starts } = told;
+  const { clusterId, phase, self, groups, founders, revision, starts, segmentBytes } = told;
   if (clusterId.length !== 16) throw invalid('The id of a cluster has 16 bytes.');
   return {
     clusterId: clusterId.toString('hex'),
@@ -112,6 +113,7 @@ export function membershipOf(message: Membership | undefined): NodeMembership {
     revision,
     ...topologyOf(told),
     starts,
+    ...(segmentBytes > 0 && { segmentBytes }),
   };
 }
 
