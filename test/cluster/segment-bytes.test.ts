@@ -26,7 +26,7 @@ async function refusalOf(world: NodeWorld, node: number, segmentBytes: number): 
   return refusal;
 }
 
-test('nodes that found, join or lose their folder take the size of the cluster, or are refused', async () => {
+test('a node with an empty folder takes the size of the cluster, or is refused', async () => {
   const world = new NodeWorld(3);
   try {
     await world.start(1, sized(MiB));
