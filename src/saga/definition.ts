@@ -115,10 +115,11 @@ function checkStep<Tx>(where: string, step: AnyStep<Tx>): void {
 
 /** Throws THEMIS_CONFIG_INVALID. */
 export function checkName(what: string, name: unknown): asserts name is string {
-  // Halves of surrogate pairs would all be stored as one character.
-  const isText = typeof name === 'string' && !/\p{Surrogate}/u.test(name);
-  if (isText && name.length > 0 && name.length <= limits.sagaNameMax) return;
-  throw invalid(`${what} must be a text of 1 to ${limits.sagaNameMax} characters.`);
+  if (typeof name !== 'string' || name.length === 0 || name.length > limits.sagaNameMax) {
+    throw invalid(`${what} must be a string with a length of 1 to ${limits.sagaNameMax}.`);
+  }
+  // Such halves would all be stored as one character.
+  if (/\p{Surrogate}/u.test(name)) throw invalid(`${what} contains half of a surrogate pair.`);
 }
 
 export function invalid(message: string): ThemisError {

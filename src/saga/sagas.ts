@@ -219,7 +219,8 @@ export class Sagas<Tx> {
       const record = running === undefined ? await this.#read(begun.id) : await running.ended;
       if (record !== null) {
         const { state, results } = record;
-        if (state.kind === 'completed') return results;
+        // Calls with one id share the record.
+        if (state.kind === 'completed') return structuredClone(results);
         if (!isCalled(state)) throw errorOf(record, running?.coordinator.cause);
       }
       if (this.#refusal !== null) throw this.#refusal;

@@ -143,10 +143,12 @@ export const sagas: Topic = {
     const run = saga(db, prefix, {
       run: ({ input, key }) => calls.push(key) && (input === 'bad' ? fail() : input),
     });
+    const outcomes = [...(await all([run(1), run(1)])), await run(2)];
     assert.equal(
-      [...(await all([run(1), run(1)])), await run(2)],
+      outcomes,
       times(3, () => ({ s0: 1 })),
     );
+    assert.is(new Set(outcomes).size, 3, 'each caller has its own copy');
     for (const input of ['bad', 'good']) await refused(compensated, run(input, `${prefix}2`));
     assert.is(new Set(calls).size, 2);
     assert.is(calls.length, 2);
