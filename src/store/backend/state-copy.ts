@@ -26,8 +26,9 @@ function movedNumbers(fileSystem: FileSystem, directory: string): number[] {
 
 /** The current folder of the state. */
 export function findState(fileSystem: FileSystem, directory: string): string {
-  const newest = movedNumbers(fileSystem, directory).at(-1);
   const path = stateDirectory(directory);
+  if (fileSystem.stat(directory) === null) return path;
+  const newest = movedNumbers(fileSystem, directory).at(-1);
   return newest === undefined ? path : `${path}.${newest}`;
 }
 

@@ -336,8 +336,7 @@ function snapshotsFinding(check: Check, identity: Identity): Finding {
 }
 
 function stateFinding({ files, folder, kernel }: Check): Finding {
-  const path = files.stat(folder) === null ? folder : findState(files, folder);
-  const audit = auditLevelDb(files, path, kernel.kernel);
+  const audit = auditLevelDb(files, findState(files, folder), kernel.kernel);
   switch (audit.kind) {
     case 'absent':
       return warn('state', 'there is none', 'the next open rebuilds it from snapshot and log');
