@@ -131,7 +131,7 @@ export function look(at: () => boolean): boolean {
   }
 }
 
-function refuseClusterOptions({ shards, memoryBytes, recovery }: ValidatedOptions): void {
+export function refuseClusterOptions({ shards, memoryBytes, recovery }: ValidatedOptions): void {
   const isForced = recovery === 'unsafe-recover';
   if (shards === undefined && memoryBytes === undefined && !isForced) return;
   const name = shards === undefined ? 'memoryBytes' : 'shards';

@@ -20,7 +20,7 @@ import {
 import { refuseHalfRestored, unfinishedRestore } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
 import { databaseOptions, isEmptyFolder, isNameOfData } from '../store/index.js';
-import { existsIn, look, openAnyStore } from './open-any-store.js';
+import { existsIn, look, openAnyStore, refuseClusterOptions } from './open-any-store.js';
 import { withOwnErrors } from './own-errors.js';
 import { Themis } from './themis.js';
 
@@ -141,7 +141,8 @@ export async function restoreFrom<K, V>(
 function checkTarget(target: unknown, { store, range }: SourceRestoreOptions): void {
   const invalid = (message: string) => new ThemisError('THEMIS_CONFIG_INVALID', message);
   if (typeof target === 'string') {
-    validateOptions(wholePath(target), store ?? {});
+    const options = validateOptions(wholePath(target), store ?? {});
+    if (options.replicas === undefined) refuseClusterOptions(options);
     if (archiveOptionNames.some((name) => store?.[name] !== undefined)) {
       throw invalid('store names an archive; give that when the restored store is opened.');
     }

@@ -1,11 +1,12 @@
 /** One log or a cluster: by the options, and for a folder that exists by what lies in it. */
 import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB } from '../../src/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../src/config/index.js';
 import { openAnyStore } from '../../src/engine/open-any-store.js';
+import { restore } from '../../src/engine/restore.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const key = Uint8Array.of(7);
@@ -53,7 +54,9 @@ test('a store without replicas stays one, and refuses what only a cluster has', 
   const location = join(temporaryFolder(), 'single');
   for (const options of [{ shards: 2 }, { recovery: 'unsafe-recover' }] as const) {
     assert.is(await codeOfOpen(location, options), 'THEMIS_CONFIG_INVALID');
-    assert.not.ok(existsSync(location), 'nothing was made');
+    const restored = await restore(temporaryFolder(), location, { store: options }).catch(String);
+    assert.match(String(restored), 'without replicas');
+    assert.equal(readdirSync(dirname(location)), [], 'nothing was made');
   }
   const store = await openIn(location);
   await store.close();
