@@ -104,16 +104,19 @@ function syncDirectory(path: string): void {
   }
 }
 
-function space(path: string): Space {
-  const found = fs.statfsSync(path);
+export function diskSpaceOf(found: fs.StatsFs): Pick<Space, 'freeBytes' | 'totalBytes'> {
   // Blocks are counted in fragments, which Node names from 26 on. `bsize` is the best size of a
   // transfer: the same on most file systems, 1 MiB on a shared folder of a virtual machine.
   const unit: unknown = Reflect.get(found, 'frsize');
   const blockBytes = typeof unit === 'number' ? unit : found.bsize;
+  return { freeBytes: found.bavail * blockBytes, totalBytes: found.blocks * blockBytes };
+}
+
+function space(path: string): Space {
+  const found = fs.statfsSync(path);
   const fileSystemId = String(fs.statSync(path, { bigint: true }).dev);
   return {
-    freeBytes: found.bavail * blockBytes,
-    totalBytes: found.blocks * blockBytes,
+    ...diskSpaceOf(found),
     copiesOnWrite: process.platform === 'linux' && copyingTypes.has(found.type),
     fileSystemId,
   };

@@ -4,6 +4,7 @@ import { performance } from 'node:perf_hooks';
 import type { BackgroundFiles } from './background-files.js';
 import { nodeBackgroundFiles } from './background-files-node.js';
 import { descriptorLimitIn } from './connection-bounds.js';
+import { diskSpaceOf } from './file-system-node.js';
 import { folderBytes } from './folder-size.js';
 
 export interface DiskSpace {
@@ -36,10 +37,7 @@ export interface HostMeter {
 export function nodeHostMeter(): HostMeter {
   return {
     files: nodeBackgroundFiles(),
-    space: async (path) => {
-      const { bavail, blocks, bsize } = await statfs(path);
-      return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
-    },
+    space: async (path) => diskSpaceOf(await statfs(path)),
     dataBytes: (path) => folderBytes(path, 'log'),
     busyMs: () => performance.eventLoopUtilization().active,
     process: processUse,
