@@ -125,14 +125,14 @@ function firstStep(state: HandshakeState): HandshakeStep {
   const { address, plan, answers } = state;
   const [cluster] = running(state);
   if (cluster !== undefined) return differentSegments(state, cluster) ?? joinStep(state, cluster);
+  const hint = answers.has(address) ? `; one of them is this node: write it as ${address}` : '';
   if (plan === null || !plan.peers.includes(address)) {
-    const hint = answers.has(address) ? `; one of them is this node: write it as ${address}` : '';
     return { kind: 'wait', why: `none of the peers has a cluster to join${hint}` };
   }
   const refusal = differentPlan(state, plan);
   if (refusal !== null) return { kind: 'refuse', error: refusal };
   const missing = missingOf(plan.peers, state);
-  if (missing.length > 0) return waitFor(missing);
+  if (missing.length > 0) return waitFor(missing, hint);
   const founded = [...answers.values()].flatMap(({ membership }) => membership ?? []);
   const ids = new Set(founded.map(({ clusterId }) => clusterId));
   if (ids.size > 1) return { kind: 'refuse', error: severalClusters(state) };
@@ -308,8 +308,8 @@ function missingOf(peers: readonly string[], { address, answers }: HandshakeStat
   return peers.filter((peer) => peer !== address && !answers.has(peer));
 }
 
-function waitFor(addresses: readonly string[]): HandshakeStep {
-  return { kind: 'wait', why: `waiting for ${addresses.join(', ')}` };
+function waitFor(addresses: readonly string[], hint = ''): HandshakeStep {
+  return { kind: 'wait', why: `waiting for ${addresses.join(', ')}${hint}` };
 }
 
 /** Each node's newest start in either list. Returns the first list itself if it is unchanged. */

@@ -116,6 +116,8 @@ test('a start that cannot go on names its own cause', () => {
   const otherShards = stepWith({ plan: { peers, shards: 2 } }, { plan: { peers, shards: 3 } });
   assert.match(otherShards, /need the same number of shards\.$/);
   assert.match(stepWith({}, { address: 'a:1' }), /one of them is this node/);
+  const twice = { peers: ['a:1', 'alias:1'], shards: null };
+  assert.match(stepWith({ plan: twice }, { address: 'a:1' }), /for alias:1; one of them is this/);
   const damage = new ThemisError('THEMIS_SUPERBLOCK_CORRUPT', 'It is damaged.');
   assert.match(stepWith({ own: membershipOf(1, ['ACTIVE']), damage }), /CORRUPT: .* the only copy/);
 });
