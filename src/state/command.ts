@@ -86,6 +86,11 @@ export function operationKind(memory: Uint8Array, offset: number): number {
   return kind <= operationKinds.blob || kind === operationKinds.expire ? kind : kind - expiryFlag;
 }
 
+/** For an operation of the pending index, which has only those expiries that take effect. */
+export function leavesNoValue(kind: number): boolean {
+  return kind === operationKinds.delete || kind === operationKinds.expire;
+}
+
 /** When the value expires, in milliseconds since 1970; 0 for never. */
 export function operationExpiry(memory: Uint8Array, offset: number): number {
   if ((memory[offset] as number) < expiryFlag) return 0;

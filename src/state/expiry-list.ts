@@ -14,6 +14,7 @@ import {
   commandHeaderBytes,
   commandOperations,
   isExpiryCommand,
+  nextOperation,
   operationBytes,
   operationExpiry,
   operationHeaderBytes,
@@ -23,6 +24,7 @@ import {
 } from './command.js';
 import type { KeyValueBatch, KeyValueStore } from './key-value-store.js';
 import type { OperationGroup } from './operation-group.js';
+import type { PendingIndex } from './pending-index.js';
 import { lapsedKey } from './reserved-keys.js';
 import { type Expiry, expiryKey, expiryOfKey, expiryRange, toStoredKey } from './state-key.js';
 import { checkCurrent, corrupt, currentExpiry } from './state-record.js';
@@ -80,6 +82,23 @@ export function lapsedCount(command: Uint8Array): number | null {
   if (Buffer.compare(key, lapsedKey) !== 0) return null;
   const count = operationExpiry(command, commandHeaderBytes) - 1;
   return Math.min(count, commandOperations(command, 0) - 1);
+}
+
+/**
+ * Indexes the expiries of a command that take effect, so that the caches drop their values, too.
+ * Whether the others delete anything, only the state knows.
+ */
+export function indexLapsed(
+  pending: PendingIndex,
+  memory: Uint8Array,
+  offset: number,
+  version: number,
+): void {
+  let at = offset + commandHeaderBytes;
+  for (let left = lapsedCount(memory.subarray(offset)) ?? 0; left > 0; left--) {
+    at = nextOperation(memory, at);
+    pending.add(at, version);
+  }
 }
 
 /**

@@ -37,7 +37,13 @@ export {
   writeExpiringOperation,
   writeOperation,
 } from './command.js';
-export { earliestExpiries, haveExpiries, lapsedCount, lapsedHeader } from './expiry-list.js';
+export {
+  earliestExpiries,
+  haveExpiries,
+  indexLapsed,
+  lapsedCount,
+  lapsedHeader,
+} from './expiry-list.js';
 export {
   asInternal,
   isUserRead,

@@ -3,6 +3,7 @@
  * those in the range is merged into what the state has.
  */
 import {
+  leavesNoValue,
   operationExpiry,
   operationHeaderBytes,
   operationKeyBytes,
@@ -117,7 +118,7 @@ function keyAt(memory: Uint8Array, offset: number): Buffer {
 function writeAt(memory: Uint8Array, offset: number): PendingWrite {
   const key = Buffer.from(keyAt(memory, offset));
   const kind = operationKind(memory, offset);
-  if (kind === operationKinds.delete) return { key, entry: null };
+  if (leavesNoValue(kind)) return { key, entry: null };
   const bytes = Buffer.from(operationValue(memory, offset));
   const value = kind === operationKinds.blob ? new BlobReference(bytes) : bytes;
   const expiresMs = operationExpiry(memory, offset);

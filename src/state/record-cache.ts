@@ -27,6 +27,7 @@ import { copiedPart } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Counter } from '../telemetry/index.js';
 import {
+  leavesNoValue,
   operationHeaderBytes,
   operationKeyBytes,
   operationKinds,
@@ -325,7 +326,7 @@ function bytesOf(keyBytes: number, valueBytes: number): number {
 
 /** The kind of the value that an operation of the pending index leaves, or -1 for none. */
 export function valueKindOf(operation: number): number {
-  if (operation === operationKinds.delete) return none;
+  if (leavesNoValue(operation)) return none;
   const isBlob = (operation & 2) !== 0;
   const isExpiring = operation > operationKinds.blob;
   return (isBlob ? valueKinds.blob : 0) + (isExpiring ? valueKinds.expiring : 0);

@@ -14,7 +14,13 @@
  */
 import type { Clock } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { operationExpiry, operationKind, operationKinds, operationValue } from './command.js';
+import {
+  leavesNoValue,
+  operationExpiry,
+  operationKind,
+  operationKinds,
+  operationValue,
+} from './command.js';
 import type { KeyRange, KeyValueStore } from './key-value-store.js';
 import type { LiveSnapshots } from './live-snapshots.js';
 import { costs, LoopBudget } from './loop-budget.js';
@@ -413,7 +419,7 @@ export class VersionedReader {
   ): StoredValue | undefined {
     const memory = this.#memory;
     const kind = operationKind(memory, offset);
-    if (kind === operationKinds.delete) return undefined;
+    if (leavesNoValue(kind)) return undefined;
     if (hasExpired(operationExpiry(memory, offset), key)) return undefined;
     const bytes = operationValue(memory, offset);
     const value = Buffer.allocUnsafe(bytes.length);

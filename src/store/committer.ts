@@ -30,6 +30,8 @@ import {
 } from '../shard/index.js';
 import {
   commandHeaderBytes,
+  indexLapsed,
+  isExpiryCommand,
   operationBytes,
   operationKinds,
   type PendingIndex,
@@ -399,8 +401,6 @@ export class Committer {
       const { type, key, expiresMs } = operation;
       const next = writeCommandOperation(memory, at, operation);
       const isExpiry = type === 'del' && expiresMs !== undefined;
-      // Only the state decides whether an expiry deletes the value; reads skip expired values
-      // anyway.
       if (!isExpiry) this.#pending.add(at, index);
       if (!isExpiry && expiresMs !== undefined) this.#expiring(expiresMs);
       // No transaction reads the records that stay with the shard.
@@ -408,6 +408,7 @@ export class Committer {
       if (staysWithShard(key) && compareBytes(key, versionFloorKey) === 0) this.floorWrites++;
       at = next;
     }
+    if (isExpiryCommand(memory, offset)) indexLapsed(this.#pending, memory, offset, index);
     return this.#log.propose(bytes, number);
   }
 

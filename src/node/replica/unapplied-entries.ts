@@ -7,6 +7,7 @@ import {
   blobOf,
   commandHeaderBytes,
   commandOperations,
+  indexLapsed,
   isExpiryCommand,
   nextOperation,
   operationKind,
@@ -35,11 +36,13 @@ export class UnappliedEntries {
 
   #add(offset: number, index: number): void {
     const memory = this.#memory;
-    // An expiry deletes only values that reads already hide.
-    if (isExpiryCommand(memory, offset)) return;
     const count = commandOperations(memory, offset);
     this.areIndexed &&= count <= this.#pending.room;
     if (!this.areIndexed) return;
+    if (isExpiryCommand(memory, offset)) {
+      indexLapsed(this.#pending, memory, offset, index);
+      return;
+    }
     for (let i = 0, at = offset + commandHeaderBytes; i < count; i++) {
       this.#pending.add(at, index);
       if (operationKind(memory, at) === operationKinds.blob) {

@@ -19,6 +19,21 @@ test('a large value gives back its room on the devices', async () => {
   await db.close();
 });
 
+test('a cached value that was deleted stays so when the clock is set back', async () => {
+  const world = await openWorld();
+  const { db, clock } = world;
+  await db.put('brief', '1', { ttlMs: 2_500 });
+  await db.put('renewed', '1', { ttlMs: 2_500 });
+  await db.put('renewed', '2');
+  await pass(world, 1);
+  const read = async () => [await db.get('brief'), await db.get('renewed'), await db.keys().all()];
+  for (const _ of [1, 2]) assert.equal(await read(), ['1', '2', ['brief', 'renewed']]);
+  await pass(world, 5);
+  clock.jumpWall(-60_000);
+  assert.equal(await read(), [undefined, '2', ['renewed']]);
+  await db.close();
+});
+
 test('a sublevel gives its time to live to whatever is put there, by whichever way', async () => {
   const world = await openWorld();
   const { db } = world;
