@@ -41,7 +41,7 @@ archive:
   # A secret whose entry `key` encrypts the archive.
   keySecret: ''
 
-# More flags of `themis node`.
+# More flags of `themis node`. A pod has 60 s to stop, so keep --drain-seconds below 50.
 flags: []
 
 nodeSelector: {}
