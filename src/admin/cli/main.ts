@@ -46,8 +46,10 @@ const environment: CommandEnvironment = {
     return (await import('../../engine/index.js')).open(folder, options);
   },
   startNode: async (options) => (await import('../../server/index.js')).startNode(options),
-  exitWithin(delayMs, exitCode = exitCodes.failure) {
-    environment.timers.after(delayMs, () => process.exit(exitCode));
+  exitWithin(delayMs, exitCode) {
+    environment.timers.after(delayMs, () => {
+      process.exit(exitCode ?? process.exitCode ?? exitCodes.failure);
+    });
   },
   connectStore: async (endpoints, options) => {
     const { connectWithin } = await import('../../client/index.js');
@@ -75,8 +77,12 @@ function interruptible(): AbortSignal {
   return controller.signal;
 }
 
+let isOutputBroken = false;
 for (const stream of [process.stdout, process.stderr]) {
   tolerateBrokenPipe(stream, (error) => {
+    // Each further write fails again, this report included if stderr is broken.
+    if (isOutputBroken) return;
+    isOutputBroken = true;
     const message = `The output cannot be written: ${messageOf(error)}`;
     process.stderr.write(failureLine(new ThemisError('THEMIS_IO', message)));
     process.exitCode = exitCodes.failure;

@@ -60,8 +60,9 @@ test('output that finds no space is reported once', async () => {
   if (!fs.existsSync('/dev/full')) return;
   const full = fs.openSync('/dev/full', 'w');
   const { exit, err } = await runCli(['get', 'k', '--dir', 'd'], { cwd, stdout: full });
+  const silent = await runCli(['--help'], { cwd, stdout: full, stderr: full });
   fs.closeSync(full);
-  assert.is(exit, 1);
+  assert.equal([exit, silent.exit], [1, 1]);
   assert.match(err, /^themis: THEMIS_IO: The output cannot be written: ENOSPC[^\n]+\n$/);
 });
 

@@ -18,6 +18,7 @@ export interface CliOptions {
   readonly stdin?: string | Buffer;
   /** A descriptor that takes the output; absent: the result has it. */
   readonly stdout?: number;
+  readonly stderr?: number;
 }
 
 /**
@@ -34,7 +35,7 @@ export function startCli(words: readonly string[], options: CliOptions): ChildPr
   const child = spawn(process.execPath, [program, ...words], {
     cwd: options.cwd,
     env: cleanEnvironment(options.env ?? {}),
-    stdio: [stdin, options.stdout ?? 'pipe', 'pipe'],
+    stdio: [stdin, options.stdout ?? 'pipe', options.stderr ?? 'pipe'],
   });
   child.stdin?.end(options.stdin);
   return child;

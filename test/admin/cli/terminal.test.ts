@@ -107,4 +107,11 @@ test('a failed write ends with PipeClosed, and all but closed readers are report
   }
 });
 
+test('a log drops lines while its reader is far behind', () => {
+  const stdout = new Writable({ write: () => undefined });
+  const terminal = createTerminal({ stdout, stderr: stdout, env: {} }, false);
+  for (let line = 0; line < 3_000; line++) terminal.log('x'.repeat(1024));
+  assert.is(stdout.writableLength, 2 ** 20);
+});
+
 test.run();

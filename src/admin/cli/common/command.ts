@@ -96,7 +96,10 @@ export interface CommandEnvironment {
   /** For a store that another process has open. */
   readonly attachStore: (folder: string) => Promise<Themis | Unattached>;
   readonly startNode: (options: NodeOptions) => Promise<RunningNode>;
-  /** Forces the process to exit after this delay, if it has not exited by then. */
+  /**
+   * Forces the process to exit after this delay, if it has not exited by then.
+   * Default code: that of the command, or a failure if it has not ended.
+   */
   readonly exitWithin: (delayMs: number, exitCode?: ExitCode) => void;
   /** For blocking work: a signal exits the process instead of aborting the command. */
   readonly exitOnSignal: () => void;

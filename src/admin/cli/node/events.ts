@@ -1,7 +1,6 @@
 /** Output of a running node: lines for people, or one JSON object a line (`--log json`). */
 import { type EventLevel, isAtLeast, type ThemisEvent } from '../../../events/index.js';
 import type { CommandContext } from '../common/command.js';
-import { PipeClosed } from '../text/terminal.js';
 
 export interface ReportedEvent {
   /** Stable, for programs. */
@@ -11,28 +10,23 @@ export interface ReportedEvent {
   readonly [detail: string]: unknown;
 }
 
-export type Report = (event: ReportedEvent, text: string) => Promise<void>;
+export type Report = (event: ReportedEvent, text: string) => void;
 
 export function reporter({ terminal, isJson, environment, settings }: CommandContext): Report {
   const least = settings.text('logLevel') as EventLevel;
-  return async ({ level = 'info', ...event }, text) => {
+  return ({ level = 'info', ...event }, text) => {
     if (!isAtLeast(level, least)) return;
     const time = new Date(environment.clock.wallMs()).toISOString();
     const line = isJson
       ? JSON.stringify({ time, level, ...event, message: event['message'] ?? text })
       : `${time.slice(0, 19)}Z ${text}`;
-    try {
-      await terminal.write(`${line}\n`);
-    } catch (error) {
-      // A node outlives the program that reads its output.
-      if (!(error instanceof PipeClosed)) throw error;
-    }
+    terminal.log(`${line}\n`);
   };
 }
 
 const prefixes = { debug: 'debug: ', info: '', warn: 'warning: ', error: 'error: ' } as const;
 
-export function reportEvent(report: Report, recorded: ThemisEvent): Promise<void> {
+export function reportEvent(report: Report, recorded: ThemisEvent): void {
   const { level, event, node, message, details } = recorded;
-  return report({ event, level, node, message, ...details }, prefixes[level] + message);
+  report({ event, level, node, message, ...details }, prefixes[level] + message);
 }

@@ -38,9 +38,9 @@ export async function run(context: CommandContext): Promise<void> {
   const { environment, settings } = context;
   const report = reporter(context);
   const callFailed = (failure: CallFailure): void => {
-    void report({ event: 'call failed', level: 'warn', ...failure }, failureText(failure));
+    report({ event: 'call failed', level: 'warn', ...failure }, failureText(failure));
   };
-  const onEvent = (event: ThemisEvent): void => void reportEvent(report, event);
+  const onEvent = (event: ThemisEvent): void => reportEvent(report, event);
   const options = { ...nodeOptions(context), callFailed, onEvent };
   const address = httpAddress(context);
   const drainMs = must(settings.number('drainSeconds'), '--drain-seconds has a default') * 1000;
@@ -63,7 +63,7 @@ export async function run(context: CommandContext): Promise<void> {
     rememberMove(context, options, started.address, report);
     const admin = adminApis.get(started);
     if (admin !== undefined) http?.mount(admin(http.host));
-    await introduce(options, node, http, observers);
+    introduce(options, node, http, observers);
     const timers = alignedTimers(environment.timers, environment.clock);
     const stopWatching = watch(node, timers, observers);
     try {
@@ -81,8 +81,10 @@ export async function run(context: CommandContext): Promise<void> {
     observers.manager.stop();
     await node?.stop();
     await http?.close();
+    // Output that nobody reads would keep the process.
+    environment.exitWithin(limits.nodeStopMs);
   }
-  await observers.report({ event: 'stopped' }, 'Stopped.');
+  observers.report({ event: 'stopped' }, 'Stopped.');
 }
 
 /** The cluster lists a member at its new address even if it never becomes ready there. */
@@ -137,7 +139,7 @@ function saveOrWarn(report: Report, save: () => void): void {
   } catch (error) {
     // A node with a full disk still serves reads and deletes.
     const message = `The settings were not saved (${messageOf(error)}); give them at the next start, too.`;
-    void report({ event: 'settings not saved', level: 'warn', message }, `warning: ${message}`);
+    report({ event: 'settings not saved', level: 'warn', message }, `warning: ${message}`);
   }
 }
 
@@ -159,12 +161,12 @@ function failureText({ method, peer, code, message, skipped }: CallFailure): str
   return `A call failed: ${what}${others}`;
 }
 
-async function introduce(
+function introduce(
   { directory, certificates, listen, advertise }: NodeOptions,
   { address }: RunningNode,
   http: HttpServer | null,
   { report, manager }: Observers,
-): Promise<void> {
+): void {
   const encryption =
     certificates === null ? 'without encryption' : `mutual TLS with ${certificates}`;
   const pairs: Pair[] = [['serves', `${address}, ${encryption}`]];
@@ -173,7 +175,7 @@ async function introduce(
   if (url !== null)
     pairs.push(['http', `${url}/livez, /readyz, /metrics, /metrics/sharding, /admin/health`]);
   const text = `Node in ${directory}\n${renderPairs(pairs, Infinity, '  ').trimEnd()}`;
-  await report({ event: 'started', directory, address, certificates, http: url }, text);
+  report({ event: 'started', directory, address, certificates, http: url }, text);
   // Sent before the cluster is up: otherwise its first node would wait for the others forever.
   manager.notify('READY=1');
 }
@@ -191,7 +193,7 @@ function watch(node: RunningNode, timers: Timers, { report, manager }: Observers
     reported = text;
     manager.notify(`STATUS=${text}`);
     const level = isReady || node.phase !== 'ready' ? 'info' : 'warn';
-    void report({ event: isReady ? 'ready' : 'not ready', level, reasons, notes }, text);
+    report({ event: isReady ? 'ready' : 'not ready', level, reasons, notes }, text);
   };
   const timer = timers.every(limits.nodeWatchMs, look);
   // A failure ends the command elsewhere.
@@ -208,16 +210,12 @@ async function drain(
 ): Promise<void> {
   manager.notify('STOPPING=1', 'STATUS=Stopping.');
   if (node.phase !== 'ready') return;
-  await report(
+  report(
     { event: 'draining', limitMs },
     'Draining: other nodes take over. A second signal stops at once.',
   );
   const drained = node.drain().then(() => true);
   const isDone = await within(timers, limitMs, drained, () => false);
-  if (isDone) await report({ event: 'drained' }, 'Drained.');
-  else
-    await report(
-      { event: 'drain ended', level: 'warn' },
-      'Not everything was handed over in time.',
-    );
+  if (isDone) report({ event: 'drained' }, 'Drained.');
+  else report({ event: 'drain ended', level: 'warn' }, 'Not everything was handed over in time.');
 }

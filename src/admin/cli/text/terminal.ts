@@ -31,6 +31,8 @@ export interface Terminal {
   write(data: string | Uint8Array): Promise<void>;
   /** Resolves when the system has the bytes: they arrive even if this process is then killed. */
   writeThrough(data: string | Uint8Array): Promise<void>;
+  /** Writes to stdout without waiting. Drops the text if the reader is gone, or far behind. */
+  log(text: string): void;
   /** Writes to stderr at once; for notes and errors. */
   note(text: string): void;
   /** Replaces the current line of stderr. Only if `noteColumns` is above 0. */
@@ -44,6 +46,7 @@ export interface TerminalStreams {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
+const unreadLogMax = 1024 * 1024;
 const clearLine = `\r${String.fromCharCode(27)}[2K`;
 
 export function createTerminal(streams: TerminalStreams, color: boolean): Terminal {
@@ -65,6 +68,9 @@ export function createTerminal(streams: TerminalStreams, color: boolean): Termin
     style: createStyle(isColored),
     write: (data) => writeTo(stdout, shown(data)),
     writeThrough: (data) => writeThroughTo(stdout, shown(data)),
+    log(text) {
+      if (stdout.writable && stdout.writableLength < unreadLogMax) stdout.write(shown(text));
+    },
     note(text) {
       stderr.write(escaped(text));
     },

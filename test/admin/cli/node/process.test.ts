@@ -2,6 +2,7 @@
 // real-time: node processes must elect leaders before their clients' deadlines
 
 import { type ChildProcess, spawnSync } from 'node:child_process';
+import { closeSync, constants, openSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
@@ -122,6 +123,29 @@ test('a node stops in every phase, and starts again with --dir alone', async () 
   assert.is((await again.event('started'))['address'], address);
   const exit = await ended(again, 'SIGTERM', 'SIGINT');
   assert.ok(exit === 130 || exit === 0, `exit code ${exit}`);
+});
+
+test('a node serves and stops while its output is not read, or cannot be written', async () => {
+  spawnSync('mkfifo', [`${cwd}/unread`]);
+  const unread = openSync(`${cwd}/unread`, constants.O_RDWR | constants.O_NONBLOCK);
+  assert.throws(() => {
+    for (;;) writeSync(unread, 'x');
+  }, /EAGAIN/);
+  const readOnly = openSync('/dev/null', 'r');
+  for (const [stdout, exit] of [
+    [unread, 0],
+    [readOnly, 1],
+  ] as const) {
+    const [listen = '', http = ''] = await freeAddresses(2);
+    const words = ['node', '--dir', `quiet-${exit}`, '--listen', listen, '--http', http];
+    const child = startCli([...words, '--insecure'], { cwd, env, stdout, stderr: stdout });
+    running.add(child);
+    child.once('close', () => running.delete(child));
+    // The port may not be open yet.
+    while (!(await fetch(`http://${http}/readyz`).catch(() => null))?.ok) await setTimeout(50);
+    assert.is(await ended({ child }, 'SIGTERM'), exit);
+    closeSync(stdout);
+  }
 });
 
 test.run();
