@@ -23,8 +23,7 @@ const enginePage = 'themis help engine';
 export function commandHelp(command: Command): string {
   const { path, summary, about, arguments: words, examples, exits } = command;
   const flags = command.flags.filter((flag) => flag.hidden !== true && !engineFlags.includes(flag));
-  const engine =
-    command.flags.length > 0 && command.flags.some((flag) => engineFlags.includes(flag));
+  const engine = command.flags.filter((flag) => engineFlags.includes(flag));
   const example = flags[0] ?? globalFlags[0];
   return page(`themis ${[...path, ...words.map(argumentText), '[flags]'].join(' ')}`, [
     paragraph(`${summary.charAt(0).toUpperCase()}${summary.slice(1)}.`),
@@ -39,10 +38,15 @@ export function commandHelp(command: Command): string {
     section('Flags', flags.map(flagPair)),
     section('Flags of every command', globalFlags.map(flagPair)),
     paragraph(about),
-    engine ? paragraph(`The engine's options are flags, too: see ${enginePage}.`) : '',
+    engine.length === 0 ? '' : paragraph(engineSentence(engine)),
     example === undefined ? '' : paragraph(settingsSentence(example)),
     exitCodesText([...exits, exitCodes.interrupted]),
   ]);
+}
+
+function engineSentence(taken: readonly Flag[]): string {
+  const which = taken.length < engineFlags.length ? `${taken.map(flagName).join(', ')} of ` : '';
+  return `It also takes ${which}the engine's options: see ${enginePage}.`;
 }
 
 /** The verbs of a noun, such as `themis object`. */
