@@ -105,9 +105,9 @@ export class DevicePlaces implements FragmentPlaces {
     }));
   }
 
-  tooFew({ blob, data, parity }: Manifest): ThemisError {
+  tooFew({ data, parity }: Manifest): ThemisError {
     const message =
-      `Blob ${blob} needs ${data + parity} devices that take writes, one for each fragment. ` +
+      `A large value needs ${data + parity} devices that take writes, one for each fragment. ` +
       'Replace the ones that failed, or add some.';
     return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
   }

@@ -129,10 +129,12 @@ export class BlobLayer implements BlobSource, BlobSink {
     const layout = decodeManifest(this.#deps.backend.kernel.kernel, manifest);
     const { data, parity, length } = layout;
     const stripes = stripeCount(layout);
+    const usable = devices.devices.flatMap((one) => (one.state === 'failed' ? [] : [one.number]));
     let present = 0;
     for (let stripe = 0; stripe < stripes; stripe++) {
       for (let number = 0; number < data + parity; number++) {
-        if (devices.locate(blob, stripe, number) !== null) present++;
+        const places = devices.places({ blob, stripe, number });
+        if (places.some(({ device }) => usable.includes(device))) present++;
       }
     }
     const fragments = stripes * (data + parity);

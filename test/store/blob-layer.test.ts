@@ -154,7 +154,8 @@ test('fragments of a write that was cut off before its name are collected', asyn
 });
 
 test('stat says what a key holds, and what of it is present', async () => {
-  const { store } = await openOn(newMachine(), onDevices);
+  const machine = newMachine();
+  const { store } = await openOn(machine, onDevices);
   await store.put(key, large('one'));
   await store.put(bytesOf('s'), bytesOf('small'));
   assert.equal(await store.stat(bytesOf('s')), { bytes: 5, large: null });
@@ -164,6 +165,9 @@ test('stat says what a key holds, and what of it is present', async () => {
   assert.ok(blob > 2 ** 32);
   assert.is(stat?.bytes, 2000);
   assert.equal(large_, { data: 2, parity: 1, stripes: 1, fragments: 3, present: 3 });
+  for (const path of devices) machine.files.removeTree(path);
+  await store.blobs.repair({ kind: 'scrub' }, () => undefined);
+  assert.is((await store.stat(key))?.large?.present, 0, 'failed devices do not count');
   await store.close();
 });
 
