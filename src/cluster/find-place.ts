@@ -216,7 +216,7 @@ export class PlaceFinder {
 
   /** Opens the folder and announces this start; null when the answers changed the next step. */
   async #open(): Promise<NodeEngine | null> {
-    const { address, record, gossip, openEngine, waits, isStopped } = this.#deps;
+    const { address, zone, record, gossip, openEngine, waits, isStopped } = this.#deps;
     const { own } = this.#state();
     waits('it reads its log');
     let engine: NodeEngine;
@@ -237,7 +237,7 @@ export class PlaceFinder {
         if (now === null || isStopped()) return now;
         const self = { ...now.self, boot };
         const starts = newestStarts(now.starts, [{ ...self, address }]);
-        return { ...now, self, starts, segmentBytes };
+        return { ...now, self, starts, segmentBytes, zone };
       });
       while (!isStopped() && !isReplaced(record.membership)) {
         await gossip.round();

@@ -51,7 +51,7 @@ export async function startNodeOn(
     const eventFile = isObserved ? await EventFile.open(directory, deps) : null;
     const node = new NodeProcess({
       options,
-      zone: options.zone ?? known?.zone ?? 'default',
+      zone: options.zone ?? membership?.zone ?? known?.zone ?? 'default',
       folder,
       membership,
       environment,

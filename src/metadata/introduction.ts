@@ -38,6 +38,8 @@ export interface NodeMembership extends VersionedTopology {
   readonly replicas?: number;
   /** Size of the files of its log; a new log adopts it. Absent for earlier releases. */
   readonly segmentBytes?: number;
+  /** The zone of its last start; the directory may learn it later. Not sent to other nodes. */
+  readonly zone?: string;
   /** The newest start of each node that this one has stored. */
   readonly starts: readonly NodeStart[];
 }
@@ -90,6 +92,8 @@ export interface NodeVitals {
   readonly isDiskFull?: boolean;
   /** Its log has room for elections only. */
   readonly isLogExhausted?: boolean;
+  /** Rises when it may have lost fragments since its start. */
+  readonly fragmentLosses?: number;
   /** Of the shards that it leads, if their large values were not surveyed yet or are at risk. */
   readonly risks: readonly ValueRisk[];
 }

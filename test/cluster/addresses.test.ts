@@ -41,4 +41,17 @@ test('one node moves, then all move and two of them swap; no node loses its data
   }
 });
 
+test('a node keeps the zone of a start that ended before the directory had it', async () => {
+  const world = new NodeWorld(1);
+  try {
+    for (const zone of ['a', 'b', undefined]) {
+      await world.stop(1);
+      await world.startAll([1], { zone });
+    }
+    await world.until(() => world.running.get(1)?.status().nodes[0]?.zone === 'b');
+  } finally {
+    await world.close();
+  }
+});
+
 test.run();

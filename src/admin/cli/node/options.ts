@@ -19,6 +19,8 @@ export function nodeOptions(context: CommandContext): NodeOptions {
     ...archiveOf(context),
     ...(settings.text('slo') === '' ? { slo: undefined } : {}),
   };
+  // Without a zone, the node would keep that of its folder.
+  const isZoneEnded = settings.value('forgetSettings') === true;
   return {
     directory: storeFolder(context),
     listen: settings.text('listen') ?? undefined,
@@ -27,7 +29,7 @@ export function nodeOptions(context: CommandContext): NodeOptions {
     announce: settings.text('announce') || undefined,
     peers: peers.length === 0 ? undefined : peers,
     certificates: certificatesOf(context),
-    zone: settings.text('zone') || undefined,
+    zone: settings.text('zone') || (isZoneEnded ? 'default' : undefined),
     shards: settings.number('shards') ?? undefined,
     engine,
     ...failoverOptions(settings),

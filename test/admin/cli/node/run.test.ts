@@ -173,7 +173,7 @@ test('--forget-settings leaves only what is given again', async () => {
     ['node', '--dir', 'd'],
   ]) {
     const { listen, zone, engine } = (await runOnce(machine, words)).options ?? {};
-    assert.equal([listen, zone, engine?.archive], ['127.0.0.1:7101', undefined, undefined]);
+    assert.equal([listen, zone, engine?.archive], ['127.0.0.1:7101', 'default', undefined]);
   }
 });
 
