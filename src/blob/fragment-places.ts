@@ -63,8 +63,8 @@ export interface FragmentPlaces {
   readonly blocker: ThemisError | null;
   /** A cluster of one node: a readable value has all the redundancy that it can have. */
   readonly isAlone?: boolean;
-  /** Changes when a place starts again. Absent where all places start with this process. */
-  readonly starts?: string;
+  /** Changes when a node may have lost fragments. Absent for devices, which report at once. */
+  readonly lossMarks?: string;
   /** `locate` presents a value with less parity as having this much, and repair adds the rest. */
   readonly parityMin?: number;
   /** Absent for nodes, whose states the cluster reports. */

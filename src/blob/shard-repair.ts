@@ -94,7 +94,7 @@ export class ShardRepair {
   #writtenParity: [recent: number, earlier: number] = [Infinity, Infinity];
   #placeChanges = 0;
   /** Those of the places when the last complete survey began. */
-  #surveyedStarts: string | undefined;
+  #surveyedMarks: string | undefined;
   #isRunning = false;
 
   constructor(deps: ShardRepairDeps) {
@@ -130,9 +130,9 @@ export class ShardRepair {
     return this.#counts;
   }
 
-  /** A place has started since the last survey began, perhaps without its fragments. */
+  /** A place may have lost fragments since the last survey began. */
   get isOutdated(): boolean {
-    return this.#surveyedStarts !== this.#deps.places.starts;
+    return this.#surveyedMarks !== this.#deps.places.lossMarks;
   }
 
   /** For each value that lacks fragments, how many more it can lose. */
@@ -275,7 +275,7 @@ export class ShardRepair {
   async #runSurvey(): Promise<SurveyCounts> {
     const { catalog, listener } = this.#deps;
     const changes = this.#placeChanges;
-    const { starts } = this.#deps.places;
+    const { lossMarks } = this.#deps.places;
     const ended = listener.surveying?.();
     const unseen = new Set(this.#incomplete.keys());
     const counts = { scanned: 0, unreadable: 0, bytes: 0, widthMax: 0, parityMin: Infinity };
@@ -305,7 +305,7 @@ export class ShardRepair {
     for (const blob of unseen) this.#forget(blob);
     this.#tally.surveyed(counts.scanned);
     this.#counts = counts;
-    this.#surveyedStarts = starts;
+    this.#surveyedMarks = lossMarks;
     this.#writtenParity = [Infinity, this.#writtenParity[0]];
     isWhole &&= changes === this.#placeChanges && counts.unreadable === 0;
     if (isWhole) this.#tally.allIsWhole();

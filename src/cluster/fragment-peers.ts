@@ -12,6 +12,7 @@ export interface FragmentPeersDeps {
   readonly openSession: (peer: NodeRecord) => FramePort;
   readonly membership: () => NodeMembership | null;
   readonly isHeard: (record: NodeRecord) => boolean;
+  readonly lossesOf: (node: number) => number;
 }
 
 interface FragmentPeer {
@@ -51,7 +52,7 @@ export class FragmentPeers {
     const known = this.#peers.get(number);
     if (known?.record.address === address && known.record.state === state) return known;
     known?.remote.close();
-    const { policy, openSession, isHeard, membership } = this.#deps;
+    const { policy, openSession, isHeard, lossesOf, membership } = this.#deps;
     const connect = (): FramePort => openSession(record);
     const remote = new RemoteNode({
       number,
@@ -64,9 +65,9 @@ export class FragmentPeers {
       remote,
       isLeaving: state === 'DRAINING',
       isHeard: () => isHeard(record),
-      start: () => {
+      lossMark: () => {
         const start = membership()?.starts.find(({ node }) => node === number);
-        return `${start?.incarnation}.${start?.boot}`;
+        return `${start?.incarnation}.${start?.boot}.${lossesOf(number)}`;
       },
       policy,
     });

@@ -23,6 +23,8 @@ export class Gossip {
   readonly fullNodes = new Set<number>();
   /** Those of them whose log had room for elections only. */
   readonly exhaustedNodes = new Set<number>();
+  /** See NodeVitals; by node, as it last answered. */
+  readonly fragmentLosses = new Map<number, number>();
   /** A sentence by address, where the last query failed because of a certificate. */
   readonly refusals = new Map<string, string>();
   /** Rises when a node misses a round, or answers with news. */
@@ -53,6 +55,7 @@ export class Gossip {
     const { membership, vitals } = other;
     if (membership === null || !isTakingPart(other)) return;
     const { node } = membership.self;
+    this.fragmentLosses.set(node, vitals?.fragmentLosses ?? 0);
     if (vitals?.isDiskFull === true) this.fullNodes.add(node);
     else this.fullNodes.delete(node);
     if (vitals?.isLogExhausted === true) this.exhaustedNodes.add(node);

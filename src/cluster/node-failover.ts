@@ -86,6 +86,7 @@ export class Failover {
       isDiskFull: engine()?.isDiskFull === true,
       isLogExhausted: engine()?.isLogExhausted === true,
       isStalled: log === 'hung' || log === 'full',
+      fragmentLosses: engine()?.largeValues.fragments.losses ?? 0,
       risks: engine()?.valueRisks ?? [],
     };
   }

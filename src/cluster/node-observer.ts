@@ -117,7 +117,8 @@ export class NodeObserver {
   signs(): string {
     const { gossip } = this.#deps;
     const { engine } = this.#state;
-    const disk = [engine?.logState, engine?.isDiskFull, engine?.largeValues.fragments.count];
+    const { count, losses } = engine?.largeValues.fragments ?? {};
+    const disk = [engine?.logState, engine?.isDiskFull, count, losses];
     const peers = [engine?.node.replicaNode?.viewVersion, gossip.changes];
     return [...disk, ...peers, ...this.#security()].join();
   }

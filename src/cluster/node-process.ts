@@ -111,6 +111,7 @@ export class NodeProcess implements RunningNode {
       openSession: (peer) => this.#openSession(peer),
       membership: () => record.current,
       isHeard: (record) => this.#isReachable(record),
+      lossesOf: (node) => this.#gossip.fragmentLosses.get(node) ?? 0,
     });
     this.#calls = new ServedNode({
       clock,

@@ -14,7 +14,7 @@ export interface RemoteFragmentsDeps {
   readonly remote: RemoteNode;
   /** See FragmentNode. */
   readonly isLeaving: boolean;
-  readonly start: () => string;
+  readonly lossMark: () => string;
   /** Whether the node's heartbeats arrive; on a busy machine they may pause briefly. */
   readonly isHeard: () => boolean;
   readonly policy: CallPolicy;
@@ -38,8 +38,8 @@ export class RemoteFragments implements FragmentNode {
     return this.#deps.remote.number;
   }
 
-  get start(): string {
-    return this.#deps.start();
+  get lossMark(): string {
+    return this.#deps.lossMark();
   }
 
   get isLeaving(): boolean {

@@ -30,8 +30,8 @@ export interface RepairFence {
 
 export interface FragmentNode {
   readonly node: number;
-  /** Changes with each start of the node, after which it may have lost fragments. */
-  readonly start: string;
+  /** Changes when it may have lost fragments: with a start, a failed device, or damage. */
+  readonly lossMark: string;
   /** False while its heartbeats do not arrive. */
   readonly isReachable: boolean;
   /** The node is leaving the cluster, so its fragments must move elsewhere. */

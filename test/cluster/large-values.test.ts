@@ -68,31 +68,42 @@ test('a value that a lone node took outlives that node after others have joined'
   }
 });
 
-test('fragments are rebuilt when a node restarts without them before it is missed', async () => {
-  const world = new NodeWorld(3);
-  try {
-    await world.startAll([1, 2, 3], { shards: 1 });
-    const client = await clientOf(world);
-    const keys = Array.from({ length: 6 }, (_, at) => Buffer.from(`film ${at}`));
-    for (const name of keys) await client.put(name, value.subarray(0, 2 * MiB));
-    await client.blobs.repair({ kind: 'survey' }, () => undefined);
-    const leader = world.running
-      .get(1)
-      ?.status()
-      .groups.find(({ group }) => group === 1)?.leader;
-    const follower = leader === 3 ? 2 : 3;
-    await world.stop(follower);
-    rmSync(join(world.folder(follower), 'device-0'), { recursive: true });
-    rmSync(join(world.folder(follower), 'devices'));
-    await world.startAll([follower], { shards: 1 });
-    for (const name of keys) {
-      await until('the repair', async () => (await client.stat(name))?.large?.present === 2);
-    }
-    await client.close();
-  } finally {
-    await world.close();
+const losses: Record<string, (world: NodeWorld, node: number) => Promise<unknown>> = {
+  'restarts without them before it is missed': async (world, node) => {
+    await world.stop(node);
+    rmSync(join(world.folder(node), 'device-0'), { recursive: true });
+    rmSync(join(world.folder(node), 'devices'));
+    await world.startAll([node], { shards: 1 });
+  },
+  'loses its device while it runs': async (world, node) => {
+    rmSync(join(world.folder(node), 'device-0'), { recursive: true });
+    const findings = async () => (await world.running.get(node)?.health())?.findings.join() ?? '';
+    await until('the failure', async () => (await findings()).includes('device-0 has failed'));
+  },
+};
+
+for (const [name, lose] of Object.entries(losses)) {
+  for (const role of ['leader', 'follower']) {
+    test(`fragments are rebuilt when a ${role} ${name}`, async () => {
+      const world = new NodeWorld(3);
+      try {
+        const [first] = await world.startAll([1, 2, 3], { shards: 1 });
+        const client = await clientOf(world);
+        const keys = Array.from({ length: 6 }, (_, at) => Buffer.from(`film ${at}`));
+        for (const key of keys) await client.put(key, value.subarray(0, 2 * MiB));
+        await client.blobs.repair({ kind: 'survey' }, () => undefined);
+        const leader = must(first.status().groups[1]?.leader, 'the shard was written to');
+        await lose(world, role === 'leader' ? leader : (leader % 3) + 1);
+        for (const key of keys) {
+          await until('the repair', async () => (await client.stat(key))?.large?.present === 2);
+        }
+        await client.close();
+      } finally {
+        await world.close();
+      }
+    });
   }
-});
+}
 
 test('a split keeps lost large values; errors name them, and writes heal', async () => {
   const world = new NodeWorld(1);

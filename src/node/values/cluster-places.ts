@@ -84,20 +84,20 @@ export class ClusterPlaces implements FragmentPlaces {
     return this.#deps.nodes().flatMap(({ node, isReachable }) => (isReachable ? [node] : []));
   }
 
-  get starts(): string {
+  get lossMarks(): string {
     return this.#deps
       .nodes()
-      .map(({ start }) => start)
+      .map(({ lossMark }) => lossMark)
       .join();
   }
 
-  /** Changes whenever a node joins, leaves, starts, changes its zone, or becomes (un)reachable. */
+  /** Changes with everything about the nodes after which a survey or a repair may end otherwise. */
   get membership(): string {
-    const nodes = this.#deps.nodes();
     const zones = this.#deps.zones();
-    return nodes
-      .map((one) => [one.node, one.start, one.isReachable, one.isLeaving, zones.get(one.node)])
-      .join();
+    const nodes = this.#deps.nodes().map(({ node, isReachable, isLeaving }) => {
+      return [node, isReachable, isLeaving, zones.get(node), this.#refusing.has(node)];
+    });
+    return `${nodes} ${this.lossMarks}`;
   }
 
   /** Throws THEMIS_UNAVAILABLE when a reachable node does not answer, or refuses the fence. */

@@ -52,8 +52,8 @@ export class LocalFragments implements FragmentNode {
   readonly recent: RecentValues;
   /** A node never treats itself as leaving. */
   readonly isLeaving = false;
-  /** Only one start is ever seen from inside. */
-  readonly start = '';
+  /** Counts changes of its devices, and fragments that were deleted as damaged. */
+  losses = 0;
 
   constructor(deps: LocalFragmentsDeps) {
     this.#deps = deps;
@@ -64,6 +64,10 @@ export class LocalFragments implements FragmentNode {
 
   get node(): number {
     return this.#deps.node;
+  }
+
+  get lossMark(): string {
+    return `${this.losses}`;
   }
 
   get isReachable(): boolean {
@@ -274,7 +278,9 @@ export class LocalFragments implements FragmentNode {
   ): void {
     if (read.kind === 'failed') devices.reportReadFailure(place.device, read.code, read.why);
     // Other errors concern the whole device, which may return.
-    if (read.kind !== 'failed' || read.code === 'EIO') devices.forgetFragment(name, place);
+    if (read.kind === 'failed' && read.code !== 'EIO') return;
+    devices.forgetFragment(name, place);
+    this.losses++;
   }
 
   /** Null while there are no devices, and so no fragments. */
@@ -317,6 +323,7 @@ export class LocalFragments implements FragmentNode {
       lockFolder: (path) => backend.lock(path),
       volumeBytes: backend.volumeBytes,
     });
+    devices.listener = { deviceChanged: () => this.losses++ };
     this.#opened = devices;
     if (this.#isAdmitted) await this.#remakeMissing(devices);
     return devices;

@@ -55,6 +55,7 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
       isCatchingUp: false,
       isDiskFull: false,
       isLogExhausted: false,
+      fragmentLosses: 0,
       ...vitals,
       risks: vitals.risks.map((risk) => ({ ...risk, surveyed: [...risk.surveyed] })),
     },
