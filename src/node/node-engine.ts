@@ -109,17 +109,16 @@ export class NodeEngine {
   static async open(options: NodeEngineDeps): Promise<NodeEngine> {
     const { directory, membership } = options;
     const { snapshotSecondsMax = limits.nodeSnapshotSeconds } = options.options;
+    const machine = options.machine.engine(directory, { ...options.options, snapshotSecondsMax });
     const adopted = membership.self.boot === 0 ? membership.segmentBytes : undefined;
-    const { segmentBytes = adopted } = options.options;
-    const settings = { ...options.options, snapshotSecondsMax, segmentBytes };
-    const machine = options.machine.engine(directory, settings);
+    const { segmentBytes = adopted } = machine.options;
     const { clusterId, self, groups, phase } = membership;
     const telemetry = options.telemetry ?? nodeTelemetry(groups, machine.own, 'replicas');
     let engine: NodeEngine | null = null;
     try {
       const node = await openClusterNode({
         backend: { ...withoutLock(machine.member()), events: options.events ?? machine.own.events },
-        options: machine.options,
+        options: { ...machine.options, segmentBytes },
         self: { node: self.node, incarnation: self.incarnation },
         directory,
         completeGroups: phase === 'member' ? groups : 0,

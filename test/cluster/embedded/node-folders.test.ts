@@ -420,4 +420,14 @@ test('format 1 with a lost majority is recovered', async () => {
   await store.close();
 });
 
+test('a node that lost its folder takes the segmentBytes of the others', async () => {
+  const disk = await closedCluster();
+  disk.fileSystem.removeTree(own);
+  const store = await openOnDisk(disk, clusterOptions({ segmentBytes: undefined }));
+  assert.equal(await whenWhole(store), [1, 2, 1]);
+  const sizes = store.cluster.nodes.map((node) => node?.report.segmentBytes);
+  await store.close();
+  assert.equal(sizes, [2 * MiB, 2 * MiB, 2 * MiB]);
+});
+
 test.run();
