@@ -26,19 +26,21 @@ const hole = Buffer.alloc(holeBytes);
  * Copies a folder recursively; durable when it resolves. Immutable files become hard links; other
  * files share blocks where the file system can (btrfs, XFS). Follows symbolic links, so that the
  * copy is self-contained, and private to its owner.
- * `gapBytesOf` bounds the zeros that may lie before more data of a file.
+ * `gapBytesOf` bounds the zeros that may lie before more data of a file, and `isCopied` selects
+ * among the entries of `source` itself.
  */
 export async function copyFolder(
   source: string,
   target: string,
   isNeverChanged: (name: string) => boolean,
   gapBytesOf: (name: string) => number = () => Infinity,
+  isCopied: (name: string) => boolean = () => true,
 ): Promise<void> {
   await mkdir(target, { mode: 0o700 });
-  for (const name of await readdir(source)) {
+  for (const name of (await readdir(source)).filter(isCopied)) {
     const [from, to] = [join(source, name), join(target, name)];
     const found = await stat(from);
-    if (found.isSocket()) continue;
+    if (found.isSocket() || found.isFIFO()) continue;
     if (found.isDirectory()) {
       await copyFolder(from, to, isNeverChanged, gapBytesOf);
       continue;

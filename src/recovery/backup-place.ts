@@ -18,7 +18,7 @@ import {
   removeFolder,
   wholePath,
 } from '../io/index.js';
-import { acquireFolderLock, type FolderLock, identityName } from '../store/index.js';
+import { acquireFolderLock, type FolderLock, identityName, isNameOfData } from '../store/index.js';
 import { backupName } from './copied-values.js';
 
 export interface PlaceOptions {
@@ -66,11 +66,7 @@ export class BackupPlace {
     if (fileSystem.stat(folder) !== null) fileSystem.rename(folder, this.#earlier);
     fileSystem.rename(this.store, folder);
     fileSystem.syncDirectory(dirname(folder));
-    const earlier = fileSystem.stat(this.#earlier) === null ? [] : fileSystem.list(this.#earlier);
-    for (const name of earlier.filter(isIgnoredName)) {
-      const kept = `${folder}/${name}`;
-      if (fileSystem.stat(kept) === null) fileSystem.rename(`${this.#earlier}/${name}`, kept);
-    }
+    if (fileSystem.stat(this.#earlier) !== null) await this.#removeEarlier();
     await removeFolder(this.#work);
   }
 
@@ -84,11 +80,23 @@ export class BackupPlace {
     this.#locks.push(await acquireFolderLock(this.#work));
     if (fileSystem.stat(this.#earlier) !== null) {
       if (fileSystem.stat(folder) === null) fileSystem.rename(this.#earlier, folder);
-      else await removeFolder(this.#earlier);
+      else await this.#removeEarlier();
     }
     if (fileSystem.stat(`${folder}/${backupName}`) === null) return;
     this.#locks.push(await acquireFolderLock(folder));
     if (fileSystem.stat(`${this.store}/${backupName}`) === null) await this.#copyEarlier();
+  }
+
+  /** Moves the user's own files to the complete copy first. */
+  async #removeEarlier(): Promise<void> {
+    const { fileSystem, folder } = this.#options;
+    const taken = new Set(fileSystem.list(folder));
+    for (const name of fileSystem.list(this.#earlier)) {
+      if (isOfBackup(name) || taken.has(name)) continue;
+      fileSystem.rename(`${this.#earlier}/${name}`, `${folder}/${name}`);
+    }
+    fileSystem.syncDirectory(folder);
+    await removeFolder(this.#earlier);
   }
 
   /** Reuses the data of the earlier backup instead of reading it from the store. */
@@ -96,7 +104,7 @@ export class BackupPlace {
     const copying = `${this.#work}/copying`;
     await removeFolder(copying);
     await removeFolder(this.store);
-    await copyFolder(this.#options.folder, copying, isNeverChanged, gapBytesOf);
+    await copyFolder(this.#options.folder, copying, isNeverChanged, gapBytesOf, isOfBackup);
     this.#options.fileSystem.rename(copying, this.store);
   }
 }
@@ -138,6 +146,10 @@ export function refuseUnfinishedCopy(location: string): void {
     `A restore or backup into ${location} is running or was interrupted. Wait for its end, or ` +
     `run it again; ${givingUp(wholePath(location), 'to give it up')}.`;
   throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
+}
+
+function isOfBackup(name: string): boolean {
+  return isNameOfData(name) || name === backupName || name === 'lock';
 }
 
 /** LevelDB writes its tables once, and removes them. */

@@ -1,5 +1,14 @@
 /** Files of version control and file managers make no folder foreign, and stay in it. */
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -37,6 +46,28 @@ test('in a store, its devices, its backup and the target of a restore', async ()
   assert.is(await restored.get('a'), large);
   await restored.close();
   for (const folder of [data, device, backup, target]) assertKept(folder);
+});
+
+test('a backup keeps links, pipes and files beside it, also if its swap was cut off', async () => {
+  const backup = join(temporaryFolder(), 'backup');
+  const db = await open(temporaryFolder());
+  await db.backup(backup);
+  const names = ['notes', 'dangling', 'self', 'pipe'];
+  writeFileSync(join(backup, 'notes'), 'mine');
+  symlinkSync('gone', join(backup, 'dangling'));
+  symlinkSync('.', join(backup, 'self'));
+  execFileSync('mkfifo', [join(backup, 'pipe')]);
+  const inodes = () => names.map((name) => lstatSync(join(backup, name)).ino);
+  const before = inodes();
+  await db.backup(backup);
+  assert.equal(inodes(), before);
+  const earlier = `${backup}.themis-new/earlier`;
+  mkdirSync(earlier, { recursive: true });
+  for (const name of names) renameSync(join(backup, name), join(earlier, name));
+  await db.backup(backup);
+  assert.equal(inodes(), before);
+  await restore(backup, temporaryFolder());
+  await db.close();
 });
 
 test('in a store with replicas, and in the folder of a node that was emptied', async () => {

@@ -229,7 +229,7 @@ function keyCheckOf(secret: Buffer | null, id: string): string | null {
 }
 
 export function archiveCorrupt(location: string, what: string): ThemisError {
-  const advice = 'Put it back from a copy; moments that do not need it can still be restored.';
+  const advice = 'Put it back from a copy; no moment that needs it can be restored until then.';
   const message = `The archive ${location} is damaged: ${what}. ${advice}`;
   return new ThemisError('THEMIS_ARCHIVE_CORRUPT', message);
 }
