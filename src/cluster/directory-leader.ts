@@ -23,7 +23,7 @@ import {
 } from '../metadata/index.js';
 import { renamed, upkeepOf } from './directory-upkeep.js';
 import { withFences } from './handshake.js';
-import { sharesShard } from './known-nodes.js';
+import { nodeAt, sharesShard } from './known-nodes.js';
 import type { MembershipRecord } from './membership-record.js';
 
 export interface DirectoryLeaderDeps {
@@ -133,9 +133,8 @@ export class DirectoryLeader {
 
   #nextName(topology: Topology, { address, zone, former }: JoinRequest): NodeRecord {
     const { nodes } = topology;
-    const known = nodes.find((record) => {
-      return former === null ? record.address === address : record.node === former.node;
-    });
+    const known =
+      former === null ? nodeAt(nodes, address) : nodes.find(({ node }) => node === former.node);
     if (known === undefined) {
       const node = former?.node ?? Math.max(...nodes.map((record) => record.node)) + 1;
       if (node <= limits.nodeNumberMax)

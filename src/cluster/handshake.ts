@@ -30,6 +30,7 @@ import {
   type NodeMembership,
   type NodeStart,
 } from '../metadata/index.js';
+import { nodeAt } from './known-nodes.js';
 
 export interface HandshakeState {
   readonly address: string;
@@ -143,7 +144,7 @@ function firstStep(state: HandshakeState): HandshakeStep {
 }
 
 function joinStep({ address, plan }: HandshakeState, cluster: NodeMembership): HandshakeStep {
-  const known = cluster.nodes.find((node) => node.address === address);
+  const known = nodeAt(cluster.nodes, address);
   if (known !== undefined)
     return { kind: 'join', why: `the folder of node ${known.node} is empty` };
   const same = cluster.nodes.find((node) => plainAddress(node.address) === plainAddress(address));
@@ -152,7 +153,8 @@ function joinStep({ address, plan }: HandshakeState, cluster: NodeMembership): H
     return { kind: 'refuse', error: new ThemisError('THEMIS_CONFIG_INVALID', message) };
   }
   if (plan === null || !plan.peers.includes(address)) return { kind: 'join', why: 'it is new' };
-  const nodes = cluster.nodes.map((node) => node.address).join(', ');
+  const present = cluster.nodes.filter(({ state }) => state !== 'LEFT');
+  const nodes = [...new Set(present.map((node) => node.address))].join(', ');
   const error = new ThemisError(
     'THEMIS_CONFIG_INVALID',
     `A cluster of ${nodes} exists already, and this node would found one of ` +

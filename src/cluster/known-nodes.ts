@@ -70,6 +70,14 @@ export function placedGroups(
   });
 }
 
+/** Nodes that left or were lost keep their last address, which another node may have taken. */
+export function nodeAt(nodes: readonly NodeRecord[], address: string): NodeRecord | undefined {
+  const rankOf = ({ state, isFenced }: NodeRecord): number => {
+    return state === 'LEFT' ? 3 : Number(state === 'LOST') + Number(isFenced === true);
+  };
+  return nodes.filter((one) => one.address === address).sort((a, b) => rankOf(a) - rankOf(b))[0];
+}
+
 export function identityOf(membership: NodeMembership | null): NodeIdentity | null {
   return membership && { clusterId: membership.clusterId, node: membership.self.node };
 }

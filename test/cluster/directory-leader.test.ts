@@ -16,20 +16,21 @@ import { newMachine, openOn } from '../crash/memory-machine.js';
 
 const addresses = ['a:1', 'b:1', 'c:1'];
 
+const membershipOf = (node: number): NodeMembership => ({
+  ...foundingTopology(addresses, 2),
+  clusterId: 'c',
+  phase: 'member',
+  self: { node, incarnation: 1, boot: 1 },
+  groups: 3,
+  founders: 3,
+  revision: 1,
+  starts: [],
+});
+
 test('a shard is split when all nodes are of this release, one shard at a time', async () => {
   const { store } = await openOn(newMachine());
   const directory = new ClusterDirectory(metadataStoreOn(store));
   await directory.update(() => foundingTopology(addresses, 2));
-  const membershipOf = (node: number): NodeMembership => ({
-    ...foundingTopology(addresses, 2),
-    clusterId: 'c',
-    phase: 'member',
-    self: { node, incarnation: 1, boot: 1 },
-    groups: 3,
-    founders: 3,
-    revision: 1,
-    starts: [],
-  });
   const old = new Set([3]);
   const leader = new DirectoryLeader({
     clock: nodeClock(),
@@ -55,6 +56,30 @@ test('a shard is split when all nodes are of this release, one shard at a time',
   assert.is(shards.at(-1)?.founders?.length, 3);
   assert.is(await split(2), 'THEMIS_UNAVAILABLE', 'until the first one is over');
   await store.close();
+});
+
+test('an empty folder joins as the member at its address, not as one that had it', async () => {
+  for (const former of [{ state: 'LEFT' }, { state: 'LOST', isFenced: true }] as const) {
+    const { store } = await openOn(newMachine());
+    const directory = new ClusterDirectory(metadataStoreOn(store));
+    const founded = foundingTopology(addresses, 2);
+    const nodes = founded.nodes.map((one) => {
+      if (one.node === 1) return one;
+      return { ...one, address: 'shared:1', ...(one.node === 2 && former) };
+    });
+    await directory.update(() => ({ ...founded, nodes }));
+    const leader = new DirectoryLeader({
+      clock: nodeClock(),
+      record: new MembershipRecord(membershipOf(1), async () => undefined),
+      directory: async () => directory,
+      introductions: () => [],
+      hears: () => false,
+      nodeLostMs: 1_000,
+    });
+    const { self } = await leader.join({ address: 'shared:1', zone: '', former: null });
+    assert.equal(self, { node: 3, incarnation: 2, boot: 0 });
+    await store.close();
+  }
 });
 
 test.run();
