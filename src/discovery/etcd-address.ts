@@ -84,7 +84,9 @@ export async function readEtcdSecrets(
   const wrong = texts.findIndex((text) => text?.includes('-----BEGIN ') === false);
   if (wrong >= 0) throw invalid(`names ${paths[wrong + 1]}, which is not in PEM`);
   try {
-    return { login, secureContext: createSecureContext({ ca, cert, key }) };
+    // As in `ca.crt`, an issuing CA is trusted without its root.
+    const options = { ca, cert, key, allowPartialTrustChain: ca !== undefined };
+    return { login, secureContext: createSecureContext(options) };
   } catch (error) {
     throw invalid(`names a cert and key that TLS refuses (${messageOf(error)})`, error);
   }

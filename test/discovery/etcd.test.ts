@@ -29,7 +29,7 @@ import {
   type Timers,
 } from '../../src/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { authority, issueFor, node } from '../security/certificates.js';
+import { authority, issueAuthority, issueFor, node } from '../security/certificates.js';
 
 const calls = nodeJsonCalls();
 const timers = nodeTimers();
@@ -42,13 +42,17 @@ test.after(() => release());
 
 const deps = { calls, files: nodeBackgroundFiles(), names: systemNames(), timers };
 
+/** It is trusted without its root. */
+const issuing = issueAuthority({ name: 'Issuing CA' }, authority);
 /** With users, etcd's gateway refuses a certificate that has a common name. */
-const issued = issueFor(node(1), { name: '' });
-const secrets = { ca: authority.certificate, cert: issued.certificate, key: issued.key };
+const issued = issueFor(node(1), { name: '' }, issuing);
+const secrets = { ca: issuing.certificate, cert: issued.certificate, key: issued.key };
 
 /** Sends one request with the certificate, and returns the first value of the answer. */
 async function ask(port: number, path: string, body: object): Promise<unknown> {
-  const access = { secureContext: createSecureContext(secrets) };
+  const access = {
+    secureContext: createSecureContext({ ...secrets, allowPartialTrustChain: true }),
+  };
   const url = new URL(`https://127.0.0.1:${port}/v3/${path}`);
   for await (const value of calls.post(url, body, new AbortController().signal, access))
     return value;
