@@ -2,7 +2,7 @@
  * The delay of the main event loop, measured in native code by a timer that should fire every few
  * milliseconds.
  */
-import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 
 /** Period of the timer; it is subtracted from each measurement. */
 const resolutionMs = 5;
@@ -17,7 +17,7 @@ export interface DelaySample {
 }
 
 export type DelaySource = Pick<
-  IntervalHistogram,
+  ReturnType<typeof monitorEventLoopDelay>,
   'enable' | 'disable' | 'reset' | 'percentile' | 'max' | 'mean' | 'count'
 >;
 
