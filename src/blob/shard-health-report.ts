@@ -20,7 +20,7 @@ export interface ShardHealthReport {
   readonly redundancyLeft: number | null;
   /**
    * Wall clock in milliseconds, of the last survey and of the last repair; null for never. A survey
-   * counts until a node starts.
+   * counts until a node may have lost fragments.
    */
   readonly lastScan: number | null;
   readonly lastRepair: number | null;

@@ -95,6 +95,8 @@ export class ShardRepair {
   #placeChanges = 0;
   /** Those of the places when the last complete survey began. */
   #surveyedMarks: string | undefined;
+  /** The last survey knew one node only, and so accepted values without a spare fragment. */
+  #wasAlone = false;
   #isRunning = false;
 
   constructor(deps: ShardRepairDeps) {
@@ -143,6 +145,7 @@ export class ShardRepair {
   /** Fragments that every whole value can lose; Infinity without values. */
   get parityMin(): number {
     const stored = Math.min(this.#counts?.parityMin ?? Infinity, ...this.#writtenParity);
+    if (this.#wasAlone && stored < Infinity) return 0;
     return Math.max(stored, this.#deps.places.parityMin ?? 0);
   }
 
@@ -275,7 +278,7 @@ export class ShardRepair {
   async #runSurvey(): Promise<SurveyCounts> {
     const { catalog, listener } = this.#deps;
     const changes = this.#placeChanges;
-    const { lossMarks } = this.#deps.places;
+    const { lossMarks, isAlone = false } = this.#deps.places;
     const ended = listener.surveying?.();
     const unseen = new Set(this.#incomplete.keys());
     const counts = { scanned: 0, unreadable: 0, bytes: 0, widthMax: 0, parityMin: Infinity };
@@ -306,6 +309,7 @@ export class ShardRepair {
     this.#tally.surveyed(counts.scanned);
     this.#counts = counts;
     this.#surveyedMarks = lossMarks;
+    this.#wasAlone = isAlone;
     this.#writtenParity = [Infinity, this.#writtenParity[0]];
     isWhole &&= changes === this.#placeChanges && counts.unreadable === 0;
     if (isWhole) this.#tally.allIsWhole();

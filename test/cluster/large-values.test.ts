@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, messageOf, must } from '../../src/base/index.js';
+import type { NodeProcess } from '../../src/cluster/index.js';
 import { ClusterValues } from '../../src/node/values/cluster-values.js';
 import { until } from '../promises/trial.js';
 import { clientOf } from '../server/client-of.js';
@@ -47,11 +48,12 @@ test('a node leaves when others have its fragments, and another one may be lost'
 test('a value that a lone node took outlives that node after others have joined', async () => {
   const world = new NodeWorld(1);
   try {
-    await world.startAll([1], { shards: 1, peers: undefined });
+    const [lone] = await world.startAll([1], { shards: 1, peers: undefined });
     const client = await clientOf(world);
     await client.put(key, value);
     assert.is((await client.blobs.repair({ kind: 'survey' }, () => undefined)).documentsFailed, 0);
     assert.equal((await client.health()).findings, []);
+    assert.is((lone as NodeProcess).observer.report().parityMin, 0, 'until it has a second copy');
     const [, , third] = await world.startAll([2, 3], { shards: undefined }, [1]);
     await world.until(
       () => third?.status().groups.every(({ voters }) => voters.length === 3) === true,

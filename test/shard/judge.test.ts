@@ -296,4 +296,13 @@ test('the tables fit 80 columns, and a finding stays text', () => {
   assert.match(lines.join('\n'), /^node 2 {2}refused$/m);
 });
 
+test('no node may stop before a survey has ended, also if one has failed', () => {
+  for (const lastError of [null, 'Node 2 did not say which fragments it has.']) {
+    const shards = [{ ...sumOfReports([]), shardId: '1', lastError }];
+    for (const { whyNotStop } of healthOf(3, { 1: { shards } }).nodes) {
+      assert.match(`${whyNotStop}`, 'survey of large values has not ended');
+    }
+  }
+});
+
 test.run();

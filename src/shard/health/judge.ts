@@ -79,6 +79,7 @@ function judgeCluster(cluster: ClusterReport): Health {
   const findings = [...new Set([...notes, ...whys, ...problems, ...outages, ...ofValues])];
   const verdict = verdictOf(outages.length > 0 || sum.status === 'FAILED', findings);
   const parity = parityOf(cluster);
+  const isExposed = parity === 0 && nodes.length > 1;
   const spares = [...used.map(({ mayFail }) => mayFail), sum.redundancyLeft ?? Infinity, parity];
   const mayFail = verdict === 'failed' ? 0 : Math.max(0, Math.min(...spares, nodes.length));
   const verb = `${numbers.length === 1 ? 'does' : 'do'} not ${embedded ? 'run' : 'answer'}`;
@@ -100,7 +101,7 @@ function judgeCluster(cluster: ClusterReport): Health {
     sentence: sentences[verdict],
     mayFail,
     findings,
-    caveats: [...(embedded?.caveats ?? caveats), ...(parity === 0 ? [withoutParity] : [])],
+    caveats: [...(embedded?.caveats ?? caveats), ...(isExposed ? [withoutParity] : [])],
     devices: [],
     shards: values,
     nodes,

@@ -110,6 +110,6 @@ function valuesAtRisk(values: readonly ShardHealthReport[], parity: number): str
   const exposed = values.filter(({ redundancyLeft }) => redundancyLeft === 0);
   const count = exposed.reduce((sum, { documentsDegraded }) => sum + documentsDegraded, 0);
   if (count > 0) return `The repair of ${counted(count, 'large value')} has not ended.`;
-  const isUnsurveyed = values.some(({ lastScan, lastError }) => (lastScan ?? lastError) === null);
-  return isUnsurveyed ? 'Large values are being surveyed.' : null;
+  const isUnsurveyed = values.some(({ lastScan }) => lastScan === null);
+  return isUnsurveyed ? 'The survey of large values has not ended.' : null;
 }
