@@ -2,6 +2,8 @@
  * themis-engine: an embedded storage engine that loses nothing it acknowledged and serves nothing
  * corrupt. The public API, by name.
  */
+// TypeScript 6 and later load no @types by themselves.
+/// <reference types="node" preserve="true" />
 export { type ErrorCode, ThemisError } from './base/index.js';
 export type { RepairJob, ShardHealthReport } from './blob/index.js';
 export { type ConnectOptions, connect } from './client/index.js';
