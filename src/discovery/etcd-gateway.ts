@@ -105,8 +105,10 @@ export class EtcdGateway {
       const url = new URL(path, this.#address.hosts[index]);
       const rest = this.#deps.calls.post(url, body, signal, { token, secureContext });
       const { done, value } = await rest.next();
-      if (done !== true) return { first: value, rest };
-      throw new ThemisError('THEMIS_UNAVAILABLE', `${url.host} closed the connection.`);
+      if (done !== true && isOfEtcd(value)) return { first: value, rest };
+      await rest.return();
+      const what = done === true ? 'closed the connection' : 'does not answer as etcd does';
+      throw new ThemisError('THEMIS_UNAVAILABLE', `${url.host} ${what}.`);
     };
     const kept = this.#token;
     if (login === null || kept !== undefined) {
@@ -134,6 +136,11 @@ async function tokenOf({ first, rest }: EtcdAnswer): Promise<string> {
 function withoutAuthentication(error: unknown): undefined {
   if (!messageOf(error).includes('authentication is not enabled')) throw error;
   return undefined;
+}
+
+/** A single answer has a header; a message of a stream has a result or an error. */
+function isOfEtcd(answer: unknown): boolean {
+  return ['header', 'result', 'error'].some((name) => member(answer, name) !== undefined);
 }
 
 function isRefusal(error: unknown): boolean {

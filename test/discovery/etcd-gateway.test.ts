@@ -8,7 +8,7 @@ import { Discovery, resolverOf } from '../../src/discovery/index.js';
 import { type JsonAccess, seededRandom } from '../../src/io/index.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
 
-type MemberState = 'serves' | 'hangs' | 'is down';
+type MemberState = 'serves' | 'hangs' | 'is down' | 'is no etcd';
 
 class Etcd {
   readonly time = new VirtualTime();
@@ -49,6 +49,7 @@ class Etcd {
       await once(signal, 'abort');
       this.open.delete(signal);
     }
+    if (state === 'is no etcd') yield {};
     if (state !== 'serves') throw new ThemisError('THEMIS_UNAVAILABLE', 'no answer');
     if (token !== undefined && token !== this.token) {
       throw new ThemisError('THEMIS_CONFIG_INVALID', 'invalid auth token');
@@ -66,6 +67,8 @@ test('one member of five is enough, and no request stays open at the others', as
     [['hangs', 'serves'], 'undefined', limits.etcdMemberMs],
     [['is down', 'is down', 'serves'], 'undefined', 0],
     [['hangs', 'hangs', 'hangs', 'hangs', 'serves'], 'undefined', 4 * limits.etcdMemberMs],
+    [['is no etcd', 'serves'], 'undefined', 0],
+    [['is no etcd', 'is down'], 'THEMIS_UNAVAILABLE', 0],
     [['is down', 'is down'], 'THEMIS_UNAVAILABLE', 0],
     [['hangs', 'is down'], 'THEMIS_UNAVAILABLE', limits.discoveryTimeoutMs],
   ];

@@ -154,9 +154,6 @@ test('a file that is not there, or not as it should be, is named', async () => {
 
 test('answers of etcd in another form are refused', async () => {
   const answers = [
-    null,
-    [],
-    {},
     { header: { revision: 'x' } },
     { header: { revision: '1' }, kvs: {} },
     { header: { revision: '1' }, kvs: [null] },
