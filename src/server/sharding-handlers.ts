@@ -64,11 +64,13 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
               value instanceof Uint8Array
                 ? value
                 : await cursor.use(() => valueOfKey(key, store().whole(value)));
+            // A long entry goes alone, so that it fits any message limit that `Get` fits.
+            if (entries.length > 0 && bytes + key.length + whole.length > pageBytes) {
+              yield { entries };
+              [entries, bytes] = [[], 0];
+            }
             entries.push({ key: bufferOf(key), value: bufferOf(whole) });
             bytes += key.length + whole.length;
-            if (bytes < pageBytes) continue;
-            yield { entries };
-            [entries, bytes] = [[], 0];
           }
           if (entries.length > 0) yield { entries };
         }

@@ -71,6 +71,23 @@ test('puts, reads, batches and scans work at every node', async () => {
   });
 });
 
+test('a scan sends a long entry in a message of its own', async () => {
+  await onSockets(1, async ([address = '']) => {
+    const channel = new RpcClient({ certificates: null, timers: nodeTimers() }).channel(address);
+    for (const [at, length] of [10, 10, 300_000, 10].entries()) {
+      const put = { key: Buffer.of(at + 1), value: Buffer.alloc(length), ttlMs: 0 };
+      await channel.call(service, methods.put, put, inTime);
+    }
+    const all = { range: undefined, limit: 0, reverse: false, maxStalenessMs: 0 };
+    const counts: number[] = [];
+    for await (const { entries } of channel.list(service, methods.scan, all, inTime)) {
+      counts.push(entries.length);
+    }
+    channel.close();
+    assert.equal(counts, [2, 1, 1]);
+  });
+});
+
 const bytes = (text: string): Buffer => Buffer.from(text);
 const putOf = (key: string, value: string) => ({ key: bytes(key), value: bytes(value), ttlMs: 0 });
 
