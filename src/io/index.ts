@@ -60,7 +60,7 @@ export {
 export { isIgnoredName } from './ignored-names.js';
 export type { InjectedDisk, InjectedFaults } from './injected-faults.js';
 export { type JsonAccess, type JsonCalls, nodeJsonCalls } from './json-calls.js';
-export { makeFolder, makeWithParents, parentOf } from './make-folder.js';
+export { deadLink, makeFolder, makeWithParents, parentOf } from './make-folder.js';
 export { claimFolder } from './name-lock.js';
 export { type NameLookup, systemNames } from './name-lookup.js';
 export { isNullDevice } from './null-device.js';

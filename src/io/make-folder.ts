@@ -1,5 +1,5 @@
 /** Creates folders. No lock is held yet, so another process may create the same ones. */
-import { codeOf } from '../base/index.js';
+import { codeOf, ThemisError } from '../base/index.js';
 import type { FileSystem } from './file-system.js';
 
 /** Creates the missing folders of an absolute path, and makes their names durable. */
@@ -17,7 +17,14 @@ export function makeFolder(fileSystem: FileSystem, path: string): void {
     fileSystem.makeDirectory(path);
   } catch (error) {
     if (codeOf(error) !== 'EEXIST') throw error;
+    if (fileSystem.stat(path) === null) throw deadLink(path);
   }
+}
+
+/** THEMIS_IO, as for any drive that is away: the data may be intact. */
+export function deadLink(path: string): ThemisError {
+  const message = `${path} is a link that leads nowhere. Is its drive mounted and its folder made?`;
+  return new ThemisError('THEMIS_IO', message);
 }
 
 export function parentOf(path: string): string {

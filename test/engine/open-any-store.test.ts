@@ -1,5 +1,5 @@
 /** One log or a cluster: by the options, and for a folder that exists by what lies in it. */
-import { readdirSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -62,6 +62,14 @@ test('a store without replicas stays one, and refuses what only a cluster has', 
   await store.close();
   assert.is((await store.status()).groups, undefined);
   assert.is(await codeOfOpen(location, { replicas: 3 }), 'THEMIS_FOLDER_INVALID');
+});
+
+test('a link that leads nowhere is named', async () => {
+  const link = join(temporaryFolder(), 'link');
+  symlinkSync(`${link}-not-mounted`, link);
+  for (const options of [{}, { replicas: 3 }]) {
+    assert.match(await openIn(link, options).then(String, String), `${link} is a link that leads`);
+  }
 });
 
 test.run();

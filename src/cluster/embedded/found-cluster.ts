@@ -2,8 +2,10 @@
  * Inspects the files of an embedded cluster before any node starts. The handshake applies the same
  * rules, but it writes, and a refused open must leave the folders usable.
  */
+
 import { messageOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import { deadLink } from '../../io/index.js';
 import type { NodeMembership } from '../../metadata/index.js';
 import {
   type ClusterPorts,
@@ -136,8 +138,7 @@ function findNode(
   const directory = nodeFolder(location, node);
   const isThere = ports.fileSystem.stat(directory) !== null;
   if (!isThere && ports.fileSystem.list(location).includes(nodeName(node))) {
-    const message = `${directory} is a link that leads nowhere. Is its drive mounted and its folder made?`;
-    throw new ThemisError('THEMIS_IO', message);
+    throw deadLink(directory);
   }
   const founding = manifest.state === 'creating' ? foundingMembership(manifest, node) : null;
   const stored = readMembership(ports, directory);

@@ -46,6 +46,7 @@ import {
 import { limits, type ValidatedOptions } from '../../config/index.js';
 import { eventFileName } from '../../events/index.js';
 import {
+  deadLink,
   type FileHandle,
   type FileSystem,
   isIgnoredName,
@@ -201,13 +202,11 @@ export function isEmptyFolder(fileSystem: FileSystem, path: string): boolean {
   return fileSystem.stat(path)?.kind === 'directory' && fileSystem.list(path).every(isIgnoredName);
 }
 
-/** THEMIS_IO, as for any drive that is away: the data may be intact. */
 function refuseDeadLinks(fileSystem: FileSystem, location: string, names: readonly string[]): void {
   for (const name of ['log', 'shards', 'snapshots']) {
     const path = `${location}/${name}`;
     if (!names.includes(name) || writable(location, () => fileSystem.stat(path)) !== null) continue;
-    const message = `${path} is a link that leads nowhere. Is its drive mounted and its folder made?`;
-    throw new ThemisError('THEMIS_IO', message);
+    throw deadLink(path);
   }
 }
 
