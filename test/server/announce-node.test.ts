@@ -19,7 +19,7 @@ function announced() {
     await time.after(1);
     const entry = Object.entries(body).filter(([name]) => name === 'key' || name === 'value');
     etcd.paths.push([url.pathname, ...entry.map(([, text]) => atob(text))].join(' '));
-    yield { ID: '7' };
+    yield { header: {}, ID: '7' };
   };
   const played = new PlayedNode();
   Object.assign(played, {
