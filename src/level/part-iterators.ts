@@ -9,6 +9,7 @@ type KeyOrValue = Uint8Array | undefined;
 export interface EntrySource {
   next(): Promise<readonly KeyOrValue[] | undefined>;
   nextv(size: number): Promise<(readonly KeyOrValue[])[]>;
+  all(): Promise<(readonly KeyOrValue[])[]>;
   seek(target: Uint8Array): void;
   close(): Promise<void>;
 }
@@ -30,6 +31,11 @@ function partIterator(Base: IteratorClass, at: 0 | 1) {
 
     async _nextv(size: number): Promise<KeyOrValue[]> {
       return (await this.#entries.nextv(size)).map((entry) => entry[at]);
+    }
+
+    /** One call, so that a close of the snapshot or the database waits for all of it. */
+    async _all(): Promise<KeyOrValue[]> {
+      return (await this.#entries.all()).map((entry) => entry[at]);
     }
 
     _seek(target: Uint8Array): void {

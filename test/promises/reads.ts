@@ -239,6 +239,20 @@ export const reads: Topic = {
     assert.equal(await db.keys(range).all(), [c], 'clear deletes the keys that the snapshot has');
   },
 
+  'all() that is running ends before its snapshot or its database closes': async (trial) => {
+    const { db, keys, range } = trial;
+    await db.batch(keys.map((key) => put(key, 'v')));
+    const lengths = (options: object) => {
+      const iterators = [db.keys(options), db.values(options), db.iterator(options)];
+      return Promise.all(iterators.map(async (iterator) => (await iterator.all()).length));
+    };
+    const snapshot = db.snapshot();
+    const [atSnapshot] = await Promise.all([lengths({ ...range, snapshot }), snapshot.close()]);
+    const [atClose] = await Promise.all([lengths(range), db.close()]);
+    await db.open();
+    assert.equal([...atSnapshot, ...atClose], Array(6).fill(keys.length));
+  },
+
   'a closed snapshot is refused': async ({ db, keys: [a], own }) => {
     const snapshot = db.snapshot();
     await db.get(a, { snapshot }).finally(() => snapshot.close());
