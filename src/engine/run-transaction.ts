@@ -48,7 +48,7 @@ interface TransactionCall<K, V, T> {
 /** Reserved keys that belong to a transaction; its hooks and events do not see them. */
 export interface TransactionRecords {
   /** Called before the callback runs, each time. */
-  begin(attempt: Attempt): void;
+  begin(scope: CallbackScope): void;
   /** Operations that are committed with the writes of the callback. */
   operations(): readonly TransactionOperation[];
 }
@@ -86,8 +86,8 @@ async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<
   const run = (attempt: Attempt): Promise<T> => {
     runs++;
     try {
-      records?.begin(attempt);
       const scope = new CallbackScope(transactions, attempt, outer);
+      records?.begin(scope);
       writes = new CallbackWrites(attempt, clock, arbitration);
       const transaction = new Transaction(db, { scope, writes });
       const { finish } = writes;

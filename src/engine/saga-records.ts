@@ -12,6 +12,7 @@ import {
 import type { PublicStore } from '../shard/index.js';
 import { pagesOf, sagaKeysStart } from '../state/index.js';
 import { type Attempt, defaultBudget, type TransactionOperation } from '../transaction/index.js';
+import type { CallbackScope } from './callback-scopes.js';
 import { timedTransaction } from './run-transaction.js';
 import type { Transaction } from './transaction.js';
 
@@ -62,15 +63,20 @@ export function sagaDatabase<K, V>(
     transaction: async (work, options = {}) => {
       const opened = await store();
       let records: RecordsOfAttempt;
+      let scope: CallbackScope;
       return timedTransaction(opened, {
         db: levelOf(db),
         clock,
         store: () => opened,
-        callback: (tx: Transaction<K, V>) => work(records, tx),
+        callback: (tx: Transaction<K, V>) => {
+          const own = scope;
+          return work(records, (callback) => own.run(() => callback(tx)));
+        },
         options,
         records: {
-          begin: (attempt) => {
-            records = new RecordsOfAttempt(attempt);
+          begin: (begun) => {
+            scope = begun;
+            records = new RecordsOfAttempt(begun.attempt);
           },
           operations: () => records.operations,
         },

@@ -197,7 +197,7 @@ export class Coordinator<Tx> {
     // An error of `work` says nothing about the commit, whatever its code.
     let hasWorkFailed = false;
     const attempt = (): Promise<T | undefined> =>
-      database.transaction(async (records, tx) => {
+      database.transaction(async (records, withTx) => {
         hasWorkFailed = false;
         const record = await readOpen(records, called.id);
         if (record === null || !isTurnOf(called, record)) throw lateError(called, step);
@@ -206,7 +206,7 @@ export class Coordinator<Tx> {
         // Nothing took effect that has to be undone.
         if (kind === 'undone' && before === undefined) return undefined;
         hasWorkFailed = true;
-        const result = await work(tx);
+        const result = await withTx(work);
         hasWorkFailed = false;
         const effect = { kind, result: jsonOf(`The result of ${step}`, result) };
         const effects = { ...record.effects, [step]: effect };
@@ -222,8 +222,7 @@ export class Coordinator<Tx> {
     try {
       return await repeat(this.#deps.closing, () => this.#write(event));
     } catch (error) {
-      if (event.kind !== 'answered' || !isThemisError(error, 'THEMIS_CONFIG_INVALID')) throw error;
-      // The result is too long for the record.
+      if (event.kind !== 'answered' || !isTooLong(error)) throw error;
       const { state } = this.#record;
       const { name } = must(isCalled(state) ? this.#steps[state.step] : undefined, 'a step');
       return this.#advance({ kind: 'unstorable', error: storedFailure(name, error).error });
@@ -260,6 +259,12 @@ function keptUntilSeen<T>(effect: Promise<T>, unseen: Set<Promise<unknown>>): Pr
     return effect.finally(() => unseen.delete(effect)).then(fulfilled, rejected);
   };
   return seen;
+}
+
+/** The record exceeds its own limit, or that of a log with small segments. */
+function isTooLong(error: unknown): boolean {
+  const codes = ['THEMIS_CONFIG_INVALID', 'THEMIS_BATCH_TOO_LARGE'] as const;
+  return codes.some((code) => isThemisError(error, code));
 }
 
 function answerOf(step: string, result: unknown): SagaEvent {

@@ -11,9 +11,9 @@ export interface SagaRecords {
 export interface SagaDatabase<Tx> {
   /** Runs `work` as a transaction on records. It may run several times. */
   update<T>(work: (records: SagaRecords) => Promise<T>): Promise<T>;
-  /** The same, together with the keys of users. */
+  /** The same, together with the keys of users: `withTx` calls their callback. */
   transaction<T>(
-    work: (records: SagaRecords, tx: Tx) => Promise<T>,
+    work: (records: SagaRecords, withTx: <R>(callback: (tx: Tx) => R) => R) => Promise<T>,
     options?: StepTransactionOptions,
   ): Promise<T>;
   /** Records whose keys have this prefix, in key order. */

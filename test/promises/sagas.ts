@@ -288,6 +288,14 @@ export const sagas: Topic = {
     }
   },
 
+  'a transaction that is nested in that of a step is refused': async ({ db, prefix }) => {
+    const run = saga(db, prefix, {
+      run: ({ transaction }) => transaction(() => db.update(prefix, () => 'nested')),
+    });
+    const cause = await run().catch((error: Error) => error.cause);
+    assert.equal([codeOf(cause), await db.get(prefix)], ['THEMIS_TRANSACTION_NESTED', undefined]);
+  },
+
   'a pivot that timed out once is never turned back': async ({ db, prefix }) => {
     const calls = [() => gate().opened, fail, () => 'charged'];
     const pivot = { isPivot: true, timeoutMs: 50, run: () => calls.shift()?.() };

@@ -109,7 +109,9 @@ export class MortalDatabase implements SagaDatabase<Tx> {
     return this.#write(() => this.#database.update(work));
   }
 
-  transaction<T>(work: (records: SagaRecords, tx: Tx) => Promise<T>): Promise<T> {
+  transaction<T>(
+    work: (records: SagaRecords, withTx: <R>(callback: (tx: Tx) => R) => R) => Promise<T>,
+  ): Promise<T> {
     return this.#write(() => this.#database.transaction(work));
   }
 
