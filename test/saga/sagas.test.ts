@@ -31,7 +31,7 @@ test('bad input is refused with what to do', async () => {
   sagas.register('long', one({ run: () => 'x'.repeat(limits.sagaBytesMax) }));
   await until(sagas.run('known', 1, 'taken'));
   const calls: readonly (readonly [() => Promise<unknown>, RegExp])[] = [
-    [register('', one({})), /name of a saga must be a text/],
+    [register('', one({})), /name of a saga must be a string/],
     [register('x', undefined), /needs steps/],
     [register('x', { steps: [] }), /needs steps/],
     [register('x', { steps: [null] }), /name of a step/],
@@ -41,8 +41,8 @@ test('bad input is refused with what to do', async () => {
     [register('x', one({ timeoutMs: 0.5 })), /timeoutMs is 0.5/],
     [register('known', one({})), /registered already/],
     [run('unknown', 1, 's'), /not registered/],
-    [run('known', 1, undefined), /id of a saga must be a text/],
-    [run('known', 1, '\ud800'), /id of a saga must be a text/],
+    [run('known', 1, undefined), /id of a saga must be a string/],
+    [run('known', 1, '\ud800'), /id of a saga contains half of a surrogate pair/],
     [run('known', circular, 's'), /cannot be written as JSON/],
     [run('known', 'x'.repeat(limits.sagaBytesMax), 's'), /store large values under keys/],
     [run('other', 1, 'taken'), /is one of known/],
