@@ -118,6 +118,8 @@ export const stateFileBytes = 16 * MiB;
 export const stateFetchBytes = 64 * KiB;
 /** A cursor that merges others ends its page with the entry that reaches this size. */
 export const mergedPageBytes = MiB;
+/** Keys that one call reads at a node. More would delay its heartbeats. */
+export const readKeysMax = 4_096;
 /** Gets of one tick that share a thread hop; more are spread over several threads. */
 export const readBatchKeysMax = 256;
 /** Nodes that the pending index starts with; it doubles up to pendingOperationsMax. */

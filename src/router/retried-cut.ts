@@ -7,6 +7,7 @@ import { assert, must, Waiters } from '../base/index.js';
 import type { Cut, CutPlace } from '../shard/index.js';
 import type { KeyRange, StoreCursor } from '../state/index.js';
 import { cutUnavailable } from './cut-errors.js';
+import { readInParts } from './read-in-parts.js';
 
 /** The attempts at one cut. */
 export interface CutAttempts {
@@ -53,7 +54,7 @@ export class RetriedCut implements Cut {
   }
 
   getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    return this.#use(() => this.#read((cut) => cut.getMany(keys)));
+    return this.#use(() => readInParts(keys, (part) => this.#read((cut) => cut.getMany(part))));
   }
 
   getSync(key: Uint8Array): Buffer | undefined {

@@ -2,11 +2,13 @@
 
 import { isThemisError } from '../base/index.js';
 import { valueOfKey } from '../blob/index.js';
+import { limits } from '../config/index.js';
 import type { Cut } from '../shard/index.js';
 import { BlobReference } from '../state/index.js';
 import type { Transactions } from '../transaction/index.js';
 import type { FollowedSlots } from './followed-slots.js';
 import type { KeyPlaces } from './key-places.js';
+import { readInParts } from './read-in-parts.js';
 import type { ReadOrder } from './read-order.js';
 import type { RoutedCuts } from './routed-cuts.js';
 import { readTogether } from './routed-transactions.js';
@@ -49,6 +51,7 @@ export class RoutedReads {
   async getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
     const { cuts, order, readNear } = this.#deps;
     if (snapshot !== undefined) return this.#readCut(cuts.of(snapshot), keys);
+    if (readNear === null && keys.length > limits.readKeysMax) return this.#readNewCut(keys);
     const isOfShards = readNear === null && !this.#isInOneShard(keys);
     return order.forKeys(keys, isOfShards, this.#readNewest(keys));
   }
@@ -65,6 +68,10 @@ export class RoutedReads {
     } catch (error) {
       if (!isThemisError(error) || !readAtCutCodes.has(error.code)) throw error;
     }
+    return this.#readNewCut(keys);
+  }
+
+  #readNewCut(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
     const [only] = keys.length === 1 ? keys : [];
     const cut = this.#deps.cuts.take(only === undefined ? null : { gte: only, lte: only });
     return this.#readCut(cut, keys).finally(() => cut.release());
@@ -74,7 +81,7 @@ export class RoutedReads {
     const { readNear } = this.#deps;
     if (readNear !== null) {
       return readByShard(keys, this.#deps.places(), (shard, own) => {
-        return readNear(this.#deps.leaderOf(shard), own);
+        return readInParts(own, (part) => readNear(this.#deps.leaderOf(shard), part));
       });
     }
     const [first] = keys;

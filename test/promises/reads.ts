@@ -253,6 +253,17 @@ export const reads: Topic = {
     assert.equal([...atSnapshot, ...atClose], Array(6).fill(keys.length));
   },
 
+  'getMany of thousands of keys keeps their order, and that of the calls': async (trial) => {
+    const { db, prefix } = trial;
+    const keys = times(9_000, (at) => `${prefix}${at}`);
+    const present = keys.filter((_, at) => at % 4_096 < 2 || at % 4_096 === 4_095);
+    const write = (round: string) => db.batch(present.map((key) => put(key, key + round)));
+    await write('a');
+    const [values] = await Promise.all([db.getMany(keys), write('b')]);
+    const expected = keys.map((key) => (present.includes(key) ? `${key}a` : undefined));
+    assert.equal(values, expected);
+  },
+
   'a closed snapshot is refused': async ({ db, keys: [a], own }) => {
     const snapshot = db.snapshot();
     await db.get(a, { snapshot }).finally(() => snapshot.close());
