@@ -106,7 +106,7 @@ const registry = {
   THEMIS_STATE_CORRUPT: { retryable: true, status: 'DATA_LOSS' }, // The applied state is damaged; it is rebuilt from snapshot and log.
   THEMIS_STORE_NOT_EMPTY: { retryable: false, status: 'FAILED_PRECONDITION' }, // The cluster that a backup is to be restored into has entries; nothing was written.
   THEMIS_SUPERBLOCK_CORRUPT: { retryable: false, status: 'DATA_LOSS' }, // Too few copies of the superblock, which holds this node's promises, are intact.
-  THEMIS_TASK_FAILED: { retryable: true, status: 'INTERNAL' }, // A pool task failed or its thread exited; the message names the task.
+  THEMIS_TASK_FAILED: { retryable: true, status: 'INTERNAL' }, // A pool task failed, or its thread exited, as one does that starts without free file descriptors.
   THEMIS_TRANSACTION_CONFLICT: { retryable: true, status: 'ABORTED' }, // Every attempt conflicted with other writes; nothing was written.
   THEMIS_TRANSACTION_ENDED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A transaction was used after its callback had ended, or resolved after its end.
   THEMIS_TRANSACTION_NESTED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A transaction was started inside another one.

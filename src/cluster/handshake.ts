@@ -79,7 +79,9 @@ export function withLastBoot(
 export function nextStep(state: HandshakeState): HandshakeStep {
   const { own, damage } = state;
   if (own === null) return firstStep(state);
-  const misfit = differentSegments(state, own);
+  // A node that has just joined has the size of the metadata leader, and was compared before.
+  const isNew = own.phase === 'joining' || own.phase === 'entering';
+  const misfit = isNew ? null : differentSegments(state, [own]);
   if (misfit !== null) return misfit;
   const peers = membersOf(own.clusterId, state);
   const twin = twinOf(own.self, state, peers);
@@ -125,7 +127,8 @@ function running(state: HandshakeState): NodeMembership[] {
 function firstStep(state: HandshakeState): HandshakeStep {
   const { address, plan, answers } = state;
   const [cluster] = running(state);
-  if (cluster !== undefined) return differentSegments(state, cluster) ?? joinStep(state, cluster);
+  if (cluster !== undefined)
+    return differentSegments(state, running(state)) ?? joinStep(state, cluster);
   const hint = answers.has(address) ? `; one of them is this node: write it as ${address}` : '';
   if (plan === null || !plan.peers.includes(address)) {
     return { kind: 'wait', why: `none of the peers has a cluster to join${hint}` };
@@ -138,7 +141,7 @@ function firstStep(state: HandshakeState): HandshakeStep {
   const ids = new Set(founded.map(({ clusterId }) => clusterId));
   if (ids.size > 1) return { kind: 'refuse', error: severalClusters(state) };
   const [from] = founded;
-  if (from !== undefined) return differentSegments(state, from) ?? { kind: 'adopt', from };
+  if (from !== undefined) return differentSegments(state, [from]) ?? { kind: 'adopt', from };
   if (plan.peers[0] === address) return { kind: 'found' };
   return { kind: 'wait', why: `${plan.peers[0]} has not made the cluster yet` };
 }
@@ -282,14 +285,19 @@ function differentPlan(
 /** A leader accepts every command that fits its own log, so all logs need the same limit. */
 function differentSegments(
   { segmentBytes: given }: HandshakeState,
-  { segmentBytes: known }: NodeMembership,
+  members: readonly NodeMembership[],
 ): HandshakeStep | null {
-  if (given === undefined || known === undefined || given === known) return null;
-  if (Math.min(given, known) >= limits.fullSegmentBytes) return null;
+  const sizes = members.flatMap(({ segmentBytes }) => segmentBytes ?? []);
+  const [known] = sizes;
+  if (given === undefined || known === undefined) return null;
+  const limitOf = (bytes: number): number => Math.min(bytes, limits.fullSegmentBytes);
+  if (sizes.some((bytes) => limitOf(bytes) === limitOf(given))) return null;
+  const isFounded = members.some(({ phase }) => phase !== 'founding');
+  const other = isFounded ? '' : '; if no node has ever served, you may empty all folders instead';
   const error = new ThemisError(
     'THEMIS_CONFIG_INVALID',
     `The cluster has segmentBytes ${known}, and this node was started with ${given}: a write ` +
-      `could fit one log and not the other. Start it with ${known}.`,
+      `could fit one log and not the other. Start it with ${known}${other}.`,
   );
   return { kind: 'refuse', error };
 }

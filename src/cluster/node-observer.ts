@@ -242,6 +242,7 @@ export class NodeObserver {
       fragments: engine?.largeValues.fragments.count ?? 0,
       stripeWidthMax: Math.max(0, ...repairs.map(({ counts }) => counts?.widthMax ?? 0)),
       ...(Number.isFinite(parityMin) && { parityMin }),
+      segmentBytes: engine?.node.report.segmentBytes,
       directory: isStarting || owner !== undefined ? undefined : reportedDirectory(record.current),
       split: slots.report(),
       hasVersionFloors: true,

@@ -186,7 +186,7 @@ export class ResidentThread implements ThreadPart {
     // piscina has already started a replacement thread; close ends it.
     this.#loading.watch(this.#piscina.threads);
     if (this.#exitError !== null) return this.#exitError;
-    const message = `The ${this.#name} thread ended unexpectedly (${why}); close and reopen.`;
+    const message = `The ${this.#name} thread ended unexpectedly (${why}); check the limits of open files and memory, then close and reopen.`;
     const exitError = new ThemisError('THEMIS_TASK_FAILED', message);
     if (this.#closing) return exitError;
     this.#exitError = exitError;

@@ -39,6 +39,8 @@ export interface NodeReport {
   readonly stripeWidthMax?: number;
   /** Fragments that every whole value of those shards can lose; absent without large values. */
   readonly parityMin?: number;
+  /** Size of the files of its log. */
+  readonly segmentBytes?: number | undefined;
   readonly directory?: ReportedDirectory | undefined;
   /** Present while a shard is split. `keys`: those that this node has copied. */
   readonly split?: SplitReport | undefined;

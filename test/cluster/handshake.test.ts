@@ -122,4 +122,19 @@ test('a start that cannot go on names its own cause', () => {
   assert.match(stepWith({ own: membershipOf(1, ['ACTIVE']), damage }), /CORRUPT: .* the only copy/);
 });
 
+test('in a cluster of unequal logs, a node may join with the size of any member', () => {
+  const three = ['ACTIVE', 'ACTIVE', 'ACTIVE'] as const;
+  const shared = { zone: 'default', plan: null, heard: [], led: [], fragments: 0 };
+  const answers = new Map(
+    [2, 3].map((node): [string, Introduction] => {
+      const membership = { ...membershipOf(node, three), segmentBytes: node << 20 };
+      return [`${node}:1`, { ...shared, address: `${node}:1`, membership }];
+    }),
+  );
+  assert.is(stepWith({ answers, segmentBytes: 3 << 20 }), 'join');
+  assert.match(stepWith({ answers, segmentBytes: 4 << 20 }), /^THEMIS_CONFIG_INVALID/);
+  const own = { ...membershipOf(1, three), phase: 'joining', segmentBytes: 2 << 20 } as const;
+  assert.is(stepWith({ answers, own, segmentBytes: 3 << 20 }), 'enter');
+});
+
 test.run();

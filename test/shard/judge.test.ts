@@ -305,4 +305,15 @@ test('no node may stop before a survey has ended, also if one has failed', () =>
   }
 });
 
+test('logs that hold different writes are a finding', () => {
+  const findingsOf = (...sizes: number[]): string => {
+    const changes = Object.fromEntries(
+      sizes.map((mib, at) => [at + 1, { segmentBytes: mib << 20 }]),
+    );
+    return healthOf(3, changes).findings.join();
+  };
+  assert.equal([findingsOf(1, 1), findingsOf(18, 32, 64)], ['', '']);
+  assert.match(findingsOf(1, 1, 64), /unequal segmentBytes .*node 2: 1048576, node 3: 67108864/);
+});
+
 test.run();

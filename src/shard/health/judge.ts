@@ -72,6 +72,7 @@ function judgeCluster(cluster: ClusterReport): Health {
     // After the findings, which may have its cause.
     ...whyOf(nodes, ['behind']),
     ...missingReplicas(used, cluster),
+    ...unequalLogs(cluster),
   ];
   const notes = embedded?.notes ?? [];
   const ofValues = [...blobFindings([], [sum]), ...(sum.status === 'FAILED' ? [whichKeys] : [])];
@@ -159,4 +160,18 @@ function firstOf(problems: readonly string[]): string {
   const shown = problems.slice(0, limits.problemsInSentenceMax);
   const rest = problems.length - shown.length;
   return [...shown, ...(rest > 0 ? [`(${counted(rest, 'further finding')}.)`] : [])].join(' ');
+}
+
+/** Nodes of an earlier release do not tell a joining node their size. */
+function unequalLogs({ nodes }: ClusterReport): string[] {
+  const known = nodes.flatMap(({ node, report }) => {
+    return report?.segmentBytes === undefined ? [] : { node, bytes: report.segmentBytes };
+  });
+  const limited = new Set(known.map(({ bytes }) => Math.min(bytes, limits.fullSegmentBytes)));
+  if (limited.size < 2) return [];
+  const sizes = known.map(({ node, bytes }) => `node ${node}: ${bytes}`).join(', ');
+  return [
+    `The nodes have unequal segmentBytes (${sizes}), and a long write ends those that it does ` +
+      'not fit. Empty the folder of each odd one in turn, and start it with the common size.',
+  ];
 }
