@@ -4,7 +4,6 @@
  * answer until that request is too old: only the reader's clock is needed, and a replica that is
  * cut off either refuses or has data that is new enough.
  */
-import { must } from '../base/index.js';
 import type { Clock } from '../io/index.js';
 import type { ReadPoint } from '../shard/index.js';
 import type { ShardLeader } from './shard-leader.js';
@@ -17,13 +16,16 @@ interface Proof {
 
 /** A new proof is asked for after this share of the time: replicas apply it in the rest. */
 const renewalShare = 0.5;
+/** A read shares a request up to this age: an older one would give up on a leader too early. */
+const sharedMs = 50;
 
 export class VersionProofs {
   readonly #leader: ShardLeader;
   readonly #clock: Clock;
   /** The last two. The older one is used as long as it may be: more replicas have applied it. */
   #proofs: readonly Proof[] = [];
-  #asking: Promise<Proof> | null = null;
+  /** The newest request that has not ended. */
+  #asking: { readonly askedMs: number; readonly version: Promise<number> } | null = null;
 
   constructor(leader: ShardLeader, clock: Clock) {
     this.#leader = leader;
@@ -33,24 +35,33 @@ export class VersionProofs {
   /** A read at this point sees every write that was acknowledged `maxStalenessMs` before the call. */
   async within(maxStalenessMs: number): Promise<ReadPoint> {
     const nowMs = this.#clock.monotonicMs();
-    const isFresh = ({ askedMs }: Proof): boolean => nowMs - askedMs <= maxStalenessMs;
-    const newestMs = this.#proofs.at(-1)?.askedMs ?? Number.NEGATIVE_INFINITY;
-    if (nowMs - newestMs >= maxStalenessMs * renewalShare && this.#asking === null) {
-      this.#asking = this.#ask(nowMs).finally(() => {
-        this.#asking = null;
-      });
-      this.#asking.catch(() => undefined); // Reads that need it get it.
+    const fresh = this.#proofs.find(({ askedMs }) => nowMs - askedMs <= maxStalenessMs);
+    if (fresh === undefined) {
+      const asking = this.#asking;
+      const isShared =
+        asking !== null && nowMs - asking.askedMs <= Math.min(maxStalenessMs, sharedMs);
+      return { kind: 'applied', from: await (isShared ? asking.version : this.#ask(nowMs)) };
     }
-    const proof =
-      this.#proofs.find(isFresh) ?? (await must(this.#asking, 'without a proof one is asked for'));
-    // A shared request may have begun long before this read.
-    return isFresh(proof) ? { kind: 'applied', from: proof.version } : this.within(maxStalenessMs);
+    const newestMs = (this.#proofs.at(-1) ?? fresh).askedMs;
+    if (nowMs - newestMs >= maxStalenessMs * renewalShare && this.#asking === null) {
+      this.#ask(nowMs).catch(() => undefined); // Reads that need it get it.
+    }
+    return { kind: 'applied', from: fresh.version };
   }
 
-  async #ask(askedMs: number): Promise<Proof> {
+  #ask(askedMs: number): Promise<number> {
+    const version = this.#confirm(askedMs).finally(() => {
+      if (this.#asking?.version === version) this.#asking = null;
+    });
+    this.#asking = { askedMs, version };
+    return version;
+  }
+
+  async #confirm(askedMs: number): Promise<number> {
     const version = await this.#leader.read((service) => service.confirm());
-    const proof = { askedMs, version };
-    this.#proofs = [...this.#proofs.slice(-1), proof];
-    return proof;
+    const newest = this.#proofs.slice(-1);
+    if (newest.every((proof) => proof.askedMs <= askedMs))
+      this.#proofs = [...newest, { askedMs, version }];
+    return version;
   }
 }

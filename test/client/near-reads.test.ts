@@ -2,9 +2,10 @@
 // real-time: it measures the staleness of reads by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, must } from '../../src/base/index.js';
+import { codeOf, must, ThemisError } from '../../src/base/index.js';
 import type { ClientStore } from '../../src/client/client-store.js';
 import { NearReads } from '../../src/client/near-reads.js';
+import { Deferred } from '../../src/cluster/deferred.js';
 import type { RunningNode } from '../../src/cluster/index.js';
 import {
   type Clock,
@@ -14,7 +15,7 @@ import {
   systemRandom,
 } from '../../src/io/index.js';
 import { CallPolicy, PeerCalls } from '../../src/resilience/index.js';
-import { ShardLeader } from '../../src/router/index.js';
+import { ShardLeader, VersionProofs } from '../../src/router/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 import { NodeWorld } from '../cluster/node-world.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
@@ -130,6 +131,33 @@ test('without a leader, a read waits for one once', async () => {
     [await reads.getMany(leader, [key]).catch(codeOf), waits],
     ['THEMIS_UNAVAILABLE', 1],
   );
+  leader.close();
+});
+
+test('a read does not fail with a request for the leader that began long before it', async () => {
+  const clock = new ManualClock();
+  const requests: Deferred<number>[] = [];
+  const leader = new ShardLeader({
+    group: 1,
+    services: () => [],
+    timers,
+    hold: holdProcess,
+    leaderWaitMs: 1,
+  });
+  leader.read = () => {
+    const request = new Deferred<number>();
+    requests.push(request);
+    return request.promise as never;
+  };
+  const proofs = new VersionProofs(leader, clock);
+  const read = () => proofs.within(1_000).catch(codeOf);
+  const early = [read(), read()];
+  clock.advance(900);
+  const late = read();
+  requests[0]?.reject(new ThemisError('THEMIS_UNAVAILABLE', 'No leader.'));
+  requests[1]?.resolve(7);
+  assert.equal(await Promise.all(early), ['THEMIS_UNAVAILABLE', 'THEMIS_UNAVAILABLE']);
+  assert.equal([await late, requests.length], [{ kind: 'applied', from: 7 }, 2]);
   leader.close();
 });
 
