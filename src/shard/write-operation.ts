@@ -36,7 +36,9 @@ export function checkedBytes(
   operations: readonly WriteOperation[],
   commandBytesMax: number,
 ): number {
-  if (operations.length > limits.batchOperationsMax) {
+  const surplus = operations.length - limits.batchOperationsMax;
+  // The end of a transaction's part has its record, too, and must never be refused.
+  if (surplus > 1 || (surplus === 1 && !operations.some(({ key }) => staysWithShard(key)))) {
     const message = `A batch of ${operations.length} operations exceeds the limit of ${limits.batchOperationsMax}; split it.`;
     throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
   }

@@ -5,6 +5,7 @@ import type { Lease, Themis } from '../../src/index.js';
 import {
   all,
   codeOf,
+  del,
   hourMs,
   large,
   once,
@@ -75,6 +76,20 @@ export const leases: Topic = {
     await first.release();
     assert.is((await all(waits))[1], 'THEMIS_ABORTED');
     assert.equal(served, [0, 2, 3]);
+  },
+
+  'the longest batch is applied in any shard': async ({ db, prefix, keys: [a, b] }) => {
+    const lease = await db.lease(prefix, lasting);
+    for (const tag of [a, b]) {
+      const keys = times(65_536, (at) => `{${tag}}${at}`);
+      await db.put(`{${tag}}0`, 'v');
+      await db.batch(
+        keys.map((key) => del(key)),
+        { lease },
+      );
+      assert.is(await db.get(`{${tag}}0`), undefined);
+    }
+    await lease.release();
   },
 
   'a lease renews itself, and is listed': async ({ db, prefix }) => {
