@@ -11,7 +11,7 @@ import type { FileHandle, FileSystem } from '../io/index.js';
 
 /**
  *   read    through the page cache
- *   check   bypasses it, so that the disk is checked
+ *   check   bypasses it, so that the disk is checked; opened each time, so that the name is too
  *   write   bypasses it, durable when the write returns
  */
 export type VolumeUse = 'read' | 'check' | 'write';
@@ -42,10 +42,10 @@ export class OpenVolumes {
     try {
       return work(volume);
     } catch (error) {
-      this.#open.delete(key);
-      closeQuietly(volume);
+      this.#close(key);
       throw error;
     } finally {
+      if (use === 'check') this.#close(key);
       this.#shrink();
     }
   }
@@ -56,7 +56,7 @@ export class OpenVolumes {
 
   /** Closes all descriptors of the file. */
   forget(path: string): void {
-    for (const use of ['read', 'check', 'write']) this.#close(`${use} ${path}`);
+    for (const use of ['read', 'write']) this.#close(`${use} ${path}`);
   }
 
   close(): void {

@@ -33,15 +33,24 @@ test('after an error, and when it is forgotten, a file is opened anew', () => {
   const fs = files('/a');
   const volumes = new OpenVolumes(fs);
   const failing = (): unknown =>
-    volumes.use('/a', 'check', () => {
+    volumes.use('/a', 'read', () => {
       throw new SystemError('EIO', 'read', '/a');
     });
   assert.throws(failing, /EIO/);
-  assert.is(volumes.has('/a', 'check'), false);
-  volumes.use('/a', 'check', () => undefined);
-  assert.is(volumes.has('/a', 'check'), true);
+  assert.is(volumes.has('/a', 'read'), false);
+  volumes.use('/a', 'read', () => undefined);
+  assert.is(volumes.has('/a', 'read'), true);
   volumes.forget('/a');
-  assert.is(volumes.has('/a', 'check'), false);
+  assert.is(volumes.has('/a', 'read'), false);
+});
+
+test('a check finds that a file was deleted since the last one', () => {
+  const fs = files('/a');
+  const volumes = new OpenVolumes(fs);
+  const check = () => volumes.use('/a', 'check', () => undefined);
+  check();
+  fs.removeTree('/a');
+  assert.throws(check, /ENOENT/);
 });
 
 test('an error of closing hides no result, no other error, and leaves no file open', () => {
