@@ -102,7 +102,10 @@ export class HistoryFile {
   async load(): Promise<LoadedHistory> {
     const { files, path } = this.#deps;
     const bytes = (await files.read(path, limits.sloFileBytesMax)) ?? new Uint8Array(0);
-    const texts = bufferOf(bytes).toString('latin1', 0, this.#earlierBytes).split('\n');
+    // A crash may leave zeros where a line was appended.
+    const texts = bufferOf(bytes)
+      .toString('latin1', 0, this.#earlierBytes)
+      .split(/[\n\0]+/);
     const placed: { readonly line: HistoryLine; readonly atMs: number }[] = [];
     let [damagedLines, lastMs, lastWallMs] = [0, 0, Number.NaN];
     for (const text of texts.filter((one) => one !== '')) {

@@ -210,6 +210,14 @@ test('a damaged or full file costs history and gives a warning', async () => {
   assert.match(warnings.map(({ message }) => message).join(), /1 of its lines.*cannot be saved/);
 });
 
+test('zeros that a crash has left at the end cost no line', async () => {
+  const host = new PlayedHost();
+  const clock = new ManualClock(0, await firstProcess(host));
+  host.file = Buffer.concat([host.file, Buffer.alloc(100)]);
+  const { calls, warnings } = await sloOf(monitored({ host, clock }).monitor);
+  assert.equal([calls, warnings], [10, []]);
+});
+
 test('a long file is compacted, and nothing counts twice', async () => {
   const host = new PlayedHost();
   const clock = new ManualClock(0, await firstProcess(host));
