@@ -42,7 +42,7 @@ export class EventLog implements EventRecorder {
     this.#trim();
     for (const listener of this.#listeners) {
       try {
-        const result: unknown = listener(event);
+        const result: unknown = listener({ ...event, details: { ...event.details } });
         if (result instanceof Promise) result.catch(warnOfListener);
       } catch (error) {
         warnOfListener(error);

@@ -20,6 +20,7 @@ test('text cannot end a line or steer a terminal, and a failing listener fails n
   const log = new EventLog(clock);
   log.subscribe(() => assert.unreachable());
   log.subscribe(async () => assert.unreachable());
+  log.subscribe((event) => void Object.assign(event.details, { key: 'changed' }));
   log.record('info', 'x', 'a\n\x1b[2J\u202e<b>', { key: `\r${'k'.repeat(9_000)}` });
   assert.equal(messages(log), ['a\\x0a\\x1b[2J\\u202e<b>']);
   assert.is(log.all[0]?.details['key'], '\\x0d'.padEnd(limits.eventTextMax, 'k'));
