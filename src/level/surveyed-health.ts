@@ -1,7 +1,7 @@
 /** A new leader of a shard needs about a second to count the missing fragments. */
 import { limits } from '../config/index.js';
 import { heldPause, holdProcess, nodeTimers } from '../io/index.js';
-import type { Health, PublicStore } from '../shard/index.js';
+import { type Health, neverSurveyed, type PublicStore } from '../shard/index.js';
 
 const askAgainMs = 100;
 
@@ -20,7 +20,7 @@ export async function surveyedHealth(store: Pick<PublicStore, 'health'>): Promis
   return health;
 }
 
-/** A store with devices of its own surveys them at once, and reports their states meanwhile. */
-function isUnsurveyed({ devices, shards }: Health): boolean {
-  return devices.length === 0 && shards.some((one) => (one.lastScan ?? one.lastError) === null);
+function isUnsurveyed({ shards, caveats }: Health): boolean {
+  if (caveats.includes(neverSurveyed)) return false;
+  return shards.some((one) => (one.lastScan ?? one.lastError) === null);
 }

@@ -7,6 +7,8 @@ import type { DeviceStatus, RepairRequest, ValueStat } from './status.js';
 export interface BlobSource {
   /** False as long as there certainly are none. */
   readonly inUse: boolean;
+  /** It neither surveys nor repairs them. */
+  readonly isReadOnly?: boolean;
   read(reference: BlobReference): Promise<Buffer>;
   readSync(reference: BlobReference): Buffer;
   /** The value in chunks, or a part of it. */

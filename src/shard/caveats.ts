@@ -10,3 +10,6 @@ export function caveatsOf(kernel: string, subject: string): string[] {
       'Install the addon; see docs/INSTALL.md.',
   ];
 }
+
+export const neverSurveyed =
+  'With readOnly, large values are not surveyed: more may lack fragments than is shown.';

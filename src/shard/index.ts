@@ -5,7 +5,7 @@
 
 export { ArchiveSlot, type ArchiveStatus, type RunningArchive } from './archive-status.js';
 export type { BlobSource } from './blob-source.js';
-export { caveatsOf } from './caveats.js';
+export { caveatsOf, neverSurveyed } from './caveats.js';
 export type {
   ChangeFeed,
   ChangeFollower,

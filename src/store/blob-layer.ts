@@ -89,6 +89,10 @@ export class BlobLayer implements BlobSource, BlobSink {
     return this.#opened?.devices.devices.map(statusOf) ?? [];
   }
 
+  get isReadOnly(): boolean {
+    return this.#deps.options.readOnly;
+  }
+
   /** Empty while the devices are not open. */
   get reports(): readonly ShardHealthReport[] {
     return this.#opened === null ? [] : [this.#opened.repair.report];

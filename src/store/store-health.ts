@@ -1,6 +1,6 @@
 /** Collects the findings of the parts of a store for its verdict. */
 import type { ThemisError } from '../base/index.js';
-import { caveatsOf, type Health, judge } from '../shard/index.js';
+import { caveatsOf, type Health, judge, neverSurveyed } from '../shard/index.js';
 
 import type { StoreDeps } from './store-deps.js';
 
@@ -23,6 +23,7 @@ export function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
     findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);
   }
   const caveats = caveatsOf(kernel.name, 'This store');
+  if (deps.blobs.isReadOnly === true && values.length > 0) caveats.push(neverSurveyed);
   const isFailed = failure !== null || isFull;
   return judge({ kind: 'single', isFailed, findings, caveats, devices, values });
 }

@@ -1,12 +1,12 @@
 /** One log or a cluster: by the options, and for a folder that exists by what lies in it. */
-import { readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB } from '../../src/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../src/config/index.js';
 import { openAnyStore } from '../../src/engine/open-any-store.js';
-import { restore } from '../../src/engine/restore.js';
+import { open, restore } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const key = Uint8Array.of(7);
@@ -70,6 +70,21 @@ test('a link that leads nowhere is named', async () => {
   for (const options of [{}, { replicas: 3 }]) {
     assert.match(await openIn(link, options).then(String, String), `${link} is a link that leads`);
   }
+});
+
+test('health names a lost value right after the open; with readOnly, a caveat does', async () => {
+  const location = join(temporaryFolder(), 'single');
+  const db = await open(location);
+  await db.put('a', 'x'.repeat(MiB));
+  await db.close();
+  for (const device of [0, 1, 2])
+    rmSync(`${location}/device-${device}/volumes`, { recursive: true });
+  const healthOf = async (options: ThemisOptions) => {
+    const again = await open(location, options);
+    return again.health().finally(() => again.close());
+  };
+  assert.match((await healthOf({ readOnly: true })).caveats.join(), 'With readOnly, large values');
+  assert.is((await healthOf({})).verdict, 'failed');
 });
 
 test.run();
