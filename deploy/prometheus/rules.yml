@@ -69,8 +69,8 @@ groups:
       - alert: ThemisCallsFail
         # Calls that are refused for overload burn no error budget.
         expr: |
-          sum by (job) (rate(themis_call_failures_total[5m]))
-          / sum by (job) (rate(themis_calls_total[5m])) > 0.05
+          sum by (job, store) (rate(themis_call_failures_total[5m]))
+          / sum by (job, store) (rate(themis_calls_total[5m])) > 0.05
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -119,6 +119,7 @@ spec:
             timeoutSeconds: 5
           readinessProbe:
             httpGet: { path: /readyz, port: http }
+            timeoutSeconds: 2
             periodSeconds: 2
             # An election or a split leaves a shard without a leader for a moment, at every node.
             failureThreshold: 2
