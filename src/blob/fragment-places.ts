@@ -63,7 +63,7 @@ export interface FragmentPlaces {
   readonly blocker: ThemisError | null;
   /** A cluster of one node: a readable value has all the redundancy that it can have. */
   readonly isAlone?: boolean;
-  /** Changes when a node may have lost fragments. Absent for devices, which report at once. */
+  /** Changes when a node comes, goes or may have lost fragments. Absent for devices. */
   readonly lossMarks?: string;
   /** `locate` presents a value with less parity as having this much, and repair adds the rest. */
   readonly parityMin?: number;

@@ -240,6 +240,7 @@ export class NodeObserver {
       isExpired: links.isExpired?.() === true,
       ...(owner === undefined && { hears: numbers.filter((node) => engine?.hears(node)) }),
       fragments: engine?.largeValues.fragments.count ?? 0,
+      isDeviceFailed: (engine?.largeValues.fragments.findings.length ?? 0) > 0,
       stripeWidthMax: Math.max(0, ...repairs.map(({ counts }) => counts?.widthMax ?? 0)),
       ...(Number.isFinite(parityMin) && { parityMin }),
       segmentBytes: engine?.node.report.segmentBytes,

@@ -35,6 +35,8 @@ export interface NodeReport {
   readonly hears?: readonly number[];
   /** Fragments of large values on its devices. */
   readonly fragments?: number;
+  /** None of its fragments can be read. */
+  readonly isDeviceFailed?: boolean;
   /** Most fragments that a stripe has in the shards that it leads, as of their last surveys. */
   readonly stripeWidthMax?: number;
   /** Fragments that every whole value of those shards can lose; absent without large values. */

@@ -10,7 +10,11 @@ import { judge, type NodeReport, type ReportedNode } from '../../src/shard/index
 import { Capture } from '../admin/cli/in-process.js';
 
 type Replica = Partial<NodeReport['groups'][number]>;
-type Change = Partial<NodeReport> & { replica?: Replica; state?: ReportedNode['state'] };
+type Change = Partial<NodeReport> & {
+  replica?: Replica;
+  state?: ReportedNode['state'];
+  isSilent?: true;
+};
 /** By node; null: it is silent. */
 type Changes = Readonly<Record<number, Change | null>>;
 
@@ -18,9 +22,9 @@ type Changes = Readonly<Record<number, Change | null>>;
 function healthOf(count: number, changes: Changes = {}, placed?: number[], voting = placed) {
   const all = Array.from({ length: count }, (_, at) => at + 1);
   const nodes = all.map((node): ReportedNode => {
-    const { replica, state = 'ACTIVE', ...change } = changes[node] ?? {};
+    const { replica, state = 'ACTIVE', isSilent, ...change } = changes[node] ?? {};
     const record = { node, address: `10.0.0.${node}:7101`, zone: 'a', state, incarnation: 1 };
-    if (changes[node] === null) return { ...record, report: null, why: 'refused' };
+    if (changes[node] === null || isSilent) return { ...record, report: null, why: 'refused' };
     const voters = voting ?? all;
     const groups = (voters.includes(node) || replica ? [0, 1] : []).map((group) => ({
       ...{ group, voters, leader: 1, incarnation: 1, commit: 500, applied: 500, isCaughtUp: true },
@@ -231,6 +235,8 @@ test('a leave says when large values need more nodes than would remain', () => {
     return healthOf(4, changes, [1, 2, 3]).activities[0]?.waitsFor ?? '';
   };
   assert.is(waitOf(3), '6 fragments to move');
+  const silent = healthOf(4, { 4: { state: 'DRAINING', isSilent: true } }, [1, 2, 3]);
+  assert.is(silent.activities[0]?.waitsFor, 'node 4 to answer, or to count as lost');
   assert.match(waitOf(4), /have 4 fragments, and 3 nodes would remain\. Add .* cluster stay 4$/);
 });
 
@@ -314,6 +320,20 @@ test('logs that hold different writes are a finding', () => {
   };
   assert.equal([findingsOf(1, 1), findingsOf(18, 32, 64)], ['', '']);
   assert.match(findingsOf(1, 1, 64), /unequal segmentBytes .*node 2: 1048576, node 3: 67108864/);
+});
+
+test('large values keep a node while their shard has no report, or it may have lost ones', () => {
+  const ready = { phase: 'ready' } as const;
+  const mayStop = (first: Change, second: Change = {}): boolean[] => {
+    const changes = { 1: { ...ready, ...first }, 2: { ...ready, ...second }, 3: ready };
+    return healthOf(5, { ...changes, 4: ready, 5: ready })
+      .nodes.slice(0, 2)
+      .map((one) => !one.whyNotStop);
+  };
+  assert.equal(mayStop(values(0, 1)), [true, true]);
+  assert.equal(mayStop({ shards: [] }), [false, false], 'between two leaders');
+  assert.equal(mayStop(values(0, 1, 1), starting), [true, false]);
+  assert.equal(mayStop(values(2, 0), { isDeviceFailed: true }), [false, true]);
 });
 
 test.run();

@@ -87,15 +87,15 @@ export class ClusterPlaces implements FragmentPlaces {
   get lossMarks(): string {
     return this.#deps
       .nodes()
-      .map(({ lossMark }) => lossMark)
+      .map(({ lossMark, isReachable }) => (isReachable ? lossMark : 'away'))
       .join();
   }
 
   /** Changes with everything about the nodes after which a survey or a repair may end otherwise. */
   get membership(): string {
     const zones = this.#deps.zones();
-    const nodes = this.#deps.nodes().map(({ node, isReachable, isLeaving }) => {
-      return [node, isReachable, isLeaving, zones.get(node), this.#refusing.has(node)];
+    const nodes = this.#deps.nodes().map(({ node, isLeaving }) => {
+      return [node, isLeaving, zones.get(node), this.#refusing.has(node)];
     });
     return `${nodes} ${this.lossMarks}`;
   }

@@ -109,6 +109,7 @@ function leave(
   const obstacles = [
     leaderless.length > 0 ? `a majority of ${groupsName(leaderless)}` : null,
     held.length === 0 || held.some(hasPlace) ? null : 'a further node to take its replicas',
+    state === 'DRAINING' && report === null ? `node ${node} to answer, or to count as lost` : null,
     ...receivers.map((replica) => obstacleAt(nodes.find((one) => one.node === replica.node))),
     state === 'DRAINING' && fragments > 0 ? roomForFragments(node, cluster) : null,
     held.length === 0 && fragments > 0 ? `${counted(fragments, 'fragment')} to move` : null,

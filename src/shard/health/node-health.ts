@@ -18,6 +18,7 @@ export function judgeNodes(
 ): NodeHealth[] {
   const shards = groups.filter(({ group }) => group !== 0);
   const draining = drainingInOrder(cluster);
+  const valuesAtRisk = valueRisks(cluster, shards, values);
   return cluster.nodes.map((reported) => {
     const { report, why: _, ...record } = { why: '', ...reported };
     const { node } = record;
@@ -28,7 +29,7 @@ export function judgeNodes(
       ...conditionOf(reported, groups, cluster.embedded === undefined ? 'answer' : 'run'),
       leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
       holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
-      whyNotStop: quorumAtRisk(node, going, groups) ?? valuesAtRisk(values, parityOf(cluster)),
+      whyNotStop: quorumAtRisk(node, going, groups) ?? valuesAtRisk(report),
     };
   });
 }
@@ -105,11 +106,28 @@ function quorumAtRisk(
   return `${subject} would have no majority (${texts.join(', ') || 'too few replicas'}).`;
 }
 
-function valuesAtRisk(values: readonly ShardHealthReport[], parity: number): string | null {
-  if (parity === 0) return withoutParity;
+/** Returns why the large values need a node with this report, or null. */
+function valueRisks(
+  cluster: ClusterReport,
+  shards: readonly GroupHealth[],
+  values: readonly ShardHealthReport[],
+): (report: ReportedNode['report']) => string | null {
+  const surveyed = new Set(values.flatMap((one) => (one.lastScan === null ? [] : one.shardId)));
+  // Between two leaders nobody reports the values of a shard. Earlier releases have no `phase`.
+  const isTold = cluster.nodes.every(({ report }) => report === null || report.phase !== undefined);
+  const isUnsurveyed =
+    values.some(({ lastScan }) => lastScan === null) ||
+    (isTold && shards.some(({ group, slots }) => slots > 0 && !surveyed.has(`${group}`)));
   const exposed = values.filter(({ redundancyLeft }) => redundancyLeft === 0);
   const count = exposed.reduce((sum, { documentsDegraded }) => sum + documentsDegraded, 0);
-  if (count > 0) return `The repair of ${counted(count, 'large value')} has not ended.`;
-  const isUnsurveyed = values.some(({ lastScan }) => lastScan === null);
-  return isUnsurveyed ? 'The survey of large values has not ended.' : null;
+  const hasLost = values.some(({ documentsUnrecoverable }) => documentsUnrecoverable > 0);
+  const parity = parityOf(cluster);
+  return (report) => {
+    if (report?.isDeviceFailed === true) return null;
+    if (parity === 0) return withoutParity;
+    if (count > 0) return `The repair of ${counted(count, 'large value')} has not ended.`;
+    // No survey has asked a node that starts, which may have what counts as lost.
+    const isAwaited = isUnsurveyed || (hasLost && report?.waitsFor !== undefined);
+    return isAwaited ? 'The survey of large values has not ended.' : null;
+  };
 }
