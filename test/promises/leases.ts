@@ -78,11 +78,18 @@ export const leases: Topic = {
     assert.equal(served, [0, 2, 3]);
   },
 
-  'the longest batch is applied in any shard': async ({ db, prefix, keys: [a, b] }) => {
+  'the longest batch is applied in any shard, and a longer one is refused': async ({
+    db,
+    prefix,
+    keys: [a, b],
+  }) => {
     const lease = await db.lease(prefix, lasting);
     for (const tag of [a, b]) {
       const keys = times(65_536, (at) => `{${tag}}${at}`);
       await db.put(`{${tag}}0`, 'v');
+      const longer = [...keys, tag].map((key) => del(key));
+      await refused('THEMIS_BATCH_TOO_LARGE', db.batch(longer, { lease }));
+      await refused('THEMIS_BATCH_TOO_LARGE', db.batch([...longer, del(a), del(b)]));
       await db.batch(
         keys.map((key) => del(key)),
         { lease },

@@ -145,6 +145,11 @@ const headBytes = 64;
 
 /** Throws THEMIS_BATCH_TOO_LARGE. */
 export function encodeRecord(record: TransactionRecord): Uint8Array {
+  // The end of the part writes them as one command, and must never be refused.
+  if ('operations' in record && record.operations.length > limits.batchOperationsMax) {
+    const message = `A batch has at most ${limits.batchOperationsMax} operations in a shard; split it.`;
+    throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
+  }
   const bytes = 'operations' in record ? commandBytesOf(record.operations) : 0;
   const body = new BodyWriter(bufferOf(smallBytes(headBytes + bytes)));
   records.write(body, record);
