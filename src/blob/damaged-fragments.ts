@@ -33,6 +33,13 @@ export class DamagedFragments {
     this.#byBlob.delete(blob);
   }
 
+  removeDevice(device: number): void {
+    for (const [blob, ofBlob] of this.#byBlob) {
+      for (const [name, at] of ofBlob) if (at === device && ofBlob.delete(name)) this.#size -= 1;
+      if (ofBlob.size === 0) this.#byBlob.delete(blob);
+    }
+  }
+
   /** Devices that hold a damaged fragment. */
   devices(): Set<number> {
     return new Set([...this.#byBlob.values()].flatMap((ofBlob) => [...ofBlob.values()]));

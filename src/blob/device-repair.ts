@@ -43,6 +43,7 @@ export class DeviceRepair {
   readonly #scrub: Scrub;
   readonly #spares: HotSpares;
   readonly #jobs: RepairJobs;
+  readonly #failedDevices = new Set<number>();
 
   constructor(deps: DeviceRepairDeps) {
     const { devices, compute, directory, clusterId } = deps;
@@ -117,6 +118,10 @@ export class DeviceRepair {
   }
 
   deviceChanged(device: RepairDeviceView): void {
+    // Reads that failed while it was away say nothing about its fragments.
+    if (device.state === 'failed') this.#failedDevices.add(device.number);
+    else if (this.#failedDevices.delete(device.number))
+      this.#places.damaged.removeDevice(device.number);
     this.#spares.deviceChanged(device);
     this.#repair.placesChanged();
   }
