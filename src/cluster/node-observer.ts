@@ -390,12 +390,13 @@ export class NodeObserver {
     const incarnation = this.#deps.record.current?.self.incarnation;
     const nowMs = clock.monotonicMs();
     const isMeasured = isObserved === true || owner !== undefined;
-    return groups.flatMap(({ group, role, leader, committed: commit, applied, voters }) => {
+    return groups.flatMap((replica) => {
+      const { group, role, leader, committed: commit, applied, voters, isServing } = replica;
       if (role === 'none') return [];
       const isCaughtUp = this.#catchUps.get(group)?.isCaughtUp(commit, this.#watchedMs);
       const leftMs = this.#leaders.get(group)?.leftMs ?? Number.NEGATIVE_INFINITY;
       return {
-        ...{ group, role, leader, commit, applied },
+        ...{ group, role, leader, commit, applied, isServing },
         incarnation: incarnation ?? 0,
         voters: voters.map(({ node }) => node),
         isCaughtUp: isMeasured ? isCaughtUp === true : undefined,

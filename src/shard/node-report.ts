@@ -67,6 +67,8 @@ export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
   readonly isCaughtUp?: boolean | undefined;
   /** It has stopped following a leader, or leading, within `leaderChangeMs`. */
   readonly hasLeftLeader?: boolean;
+  /** It leads and takes calls, and so reports the large values of its shard, if there are any. */
+  readonly isServing?: boolean;
 }
 
 export interface SplitReport {

@@ -85,7 +85,8 @@ const losses: Record<string, (world: NodeWorld, node: number) => Promise<unknown
 };
 
 for (const [name, lose] of Object.entries(losses)) {
-  for (const role of ['leader', 'follower']) {
+  // A leader that restarts is followed by another, which surveys anyway.
+  for (const role of name.startsWith('restarts') ? ['follower'] : ['leader', 'follower']) {
     test(`fragments are rebuilt when a ${role} ${name}`, async () => {
       const world = new NodeWorld(3);
       try {

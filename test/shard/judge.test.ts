@@ -323,15 +323,16 @@ test('logs that hold different writes are a finding', () => {
 });
 
 test('large values keep a node while their shard has no report, or it may have lost ones', () => {
-  const ready = { phase: 'ready' } as const;
   const mayStop = (first: Change, second: Change = {}): boolean[] => {
-    const changes = { 1: { ...ready, ...first }, 2: { ...ready, ...second }, 3: ready };
-    return healthOf(5, { ...changes, 4: ready, 5: ready })
-      .nodes.slice(0, 2)
-      .map((one) => !one.whyNotStop);
+    const { nodes } = healthOf(5, { 1: first, 2: second });
+    return nodes.slice(0, 2).map(({ whyNotStop }) => whyNotStop === null);
   };
   assert.equal(mayStop(values(0, 1)), [true, true]);
-  assert.equal(mayStop({ shards: [] }), [false, false], 'between two leaders');
+  assert.equal(
+    mayStop({ replica: { isServing: false }, fragments: 1 }),
+    [false, false],
+    'between two leaders',
+  );
   assert.equal(mayStop(values(0, 1, 1), starting), [true, false]);
   assert.equal(mayStop(values(2, 0), { isDeviceFailed: true }), [false, true]);
 });

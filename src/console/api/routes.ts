@@ -114,13 +114,10 @@ export const adminRoutes: readonly AdminRoute[] = [
   },
 ];
 
-/** Of a shard that is between two leaders. */
-const unreported = { ...sumOfReports([]), status: 'DEGRADED' };
-
 function repairOf(health: Health, node: AdminNode): object {
   const shardOf = ({ group, isReadable }: GroupHealth) => {
     const shardId = `${group}`;
-    const report = health.shards.find((one) => one.shardId === shardId) ?? unreported;
+    const report = health.shards.find((one) => one.shardId === shardId) ?? sumOfReports([]);
     const lastError = isReadable ? (report.lastError ?? undefined) : 'The shard has no majority.';
     const status = isReadable ? report.status.toLowerCase() : 'failed';
     return { ...report, shardId, status, lastError };

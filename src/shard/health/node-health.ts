@@ -112,12 +112,15 @@ function valueRisks(
   shards: readonly GroupHealth[],
   values: readonly ShardHealthReport[],
 ): (report: ReportedNode['report']) => string | null {
-  const surveyed = new Set(values.flatMap((one) => (one.lastScan === null ? [] : one.shardId)));
-  // Between two leaders nobody reports the values of a shard. Earlier releases have no `phase`.
-  const isTold = cluster.nodes.every(({ report }) => report === null || report.phase !== undefined);
+  // Between two leaders nobody reports the values of a shard. Earlier releases have no `isServing`.
+  const replicas = cluster.nodes.flatMap(({ report }) => report?.groups ?? []);
+  const led = new Set(
+    replicas.flatMap(({ group, role, isServing = role === 'leader' }) => (isServing ? group : [])),
+  );
+  const hasValues = cluster.nodes.some(({ report }) => (report?.fragments ?? 0) > 0);
   const isUnsurveyed =
     values.some(({ lastScan }) => lastScan === null) ||
-    (isTold && shards.some(({ group, slots }) => slots > 0 && !surveyed.has(`${group}`)));
+    (hasValues && shards.some(({ group, slots }) => slots > 0 && !led.has(group)));
   const exposed = values.filter(({ redundancyLeft }) => redundancyLeft === 0);
   const count = exposed.reduce((sum, { documentsDegraded }) => sum + documentsDegraded, 0);
   const hasLost = values.some(({ documentsUnrecoverable }) => documentsUnrecoverable > 0);
