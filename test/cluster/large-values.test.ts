@@ -1,6 +1,6 @@
 /** Large values while nodes leave the cluster, and are lost. */
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
-import { renameSync, rmSync } from 'node:fs';
+import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -107,6 +107,31 @@ for (const [name, lose] of Object.entries(losses)) {
     });
   }
 }
+
+test('a scrub finds that volumes were deleted, and their fragments are rebuilt', async () => {
+  const world = new NodeWorld(3);
+  try {
+    await world.startAll([1, 2, 3], { shards: 1 });
+    const client = await clientOf(world);
+    const keys = Array.from({ length: 6 }, (_, at) => Buffer.from(`film ${at}`));
+    for (const key of keys) await client.put(key, value.subarray(0, 2 * MiB));
+    const scrub = () => client.blobs.repair({ kind: 'scrub' }, () => undefined);
+    await scrub();
+    const volumes = join(world.folder(1), 'device-0', 'volumes');
+    for (const name of readdirSync(volumes)) rmSync(join(volumes, name));
+    await scrub();
+    for (const key of keys) {
+      await until('the repair', async () => (await client.stat(key))?.large?.present === 2);
+    }
+    await client.close();
+    await world.stop(2);
+    const later = await clientOf(world);
+    for (const key of keys) assert.is((await later.get(key))?.length, 2 * MiB);
+    await later.close();
+  } finally {
+    await world.close();
+  }
+});
 
 test('a split keeps lost large values; errors name them, and writes heal', async () => {
   const world = new NodeWorld(1);

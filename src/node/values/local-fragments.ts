@@ -22,6 +22,7 @@ import {
   type FragmentRead,
   sealedFragment,
 } from '../../device/index.js';
+import { SystemError } from '../../io/index.js';
 import type { FragmentNode, RepairFence, SealedBytes, SealedRoom } from '../../shard/index.js';
 import type { Backend } from '../../store/index.js';
 import type { Identity } from '../../wal/index.js';
@@ -273,9 +274,14 @@ export class LocalFragments implements FragmentNode {
   #deleteDamaged(
     devices: DeviceSet,
     name: FragmentName,
-    place: Parameters<DeviceSet['forgetFragment']>[1],
+    place: Parameters<DeviceSet['readPlace']>[0],
     read: FragmentRead,
   ): void {
+    // The device counts as away; if only a volume is missing, the probe loads the others anew.
+    if (read.kind === 'failed' && read.code === 'ENOENT') {
+      const { path } = devices.readPlace(place);
+      devices.reportFault(place.device, new SystemError('ENOENT', 'read', path));
+    }
     if (read.kind === 'failed') devices.reportReadFailure(place.device, read.code, read.why);
     // Other errors concern the whole device, which may return.
     if (read.kind === 'failed' && read.code !== 'EIO') return;
