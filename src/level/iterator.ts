@@ -6,7 +6,7 @@ import { valueOfKey } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import { LeasedCursor, type PublicStore } from '../shard/index.js';
 import { kinds, unmeasured } from '../slo/index.js';
-import { BlobReference, bytesOfEntry, type StoreCursor } from '../state/index.js';
+import { BlobReference, bytesOfEntry, type StoreCursor, userTargets } from '../state/index.js';
 import type { IteratorOptions } from './level-options.js';
 import { onAbort } from './signals.js';
 
@@ -30,6 +30,8 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
   readonly #expiries: boolean;
   readonly #signal: AbortSignal | undefined;
   readonly #store: IteratedStore;
+  /** Copies, since a cursor may seek later, when the caller has reused its buffer. */
+  readonly #targetOf: (target: Uint8Array) => Uint8Array;
   #cache: StoredEntry[] = [];
   #at = 0;
   #first = true;
@@ -49,6 +51,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     this.#largeValues = options.largeValues !== false;
     this.#expiries = options.expiries === true;
     this.#signal = options.signal;
+    this.#targetOf = userTargets(options);
   }
 
   async _next(): Promise<IteratorEntry | undefined> {
@@ -82,8 +85,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     this.#cache = [];
     this.#at = 0;
     this.#first = true;
-    // A cursor may seek later, when the caller has reused its buffer.
-    this.#cursor.seek(Buffer.from(target));
+    this.#cursor.seek(this.#targetOf(target));
   }
 
   async _close(): Promise<void> {

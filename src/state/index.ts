@@ -85,6 +85,7 @@ export {
   territoryKey,
   transactionKeysStart,
   userRange,
+  userTargets,
   versionFloorKey,
 } from './reserved-keys.js';
 export { type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';

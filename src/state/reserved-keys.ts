@@ -4,6 +4,7 @@
  * neither name nor list them: every key from a user is checked here.
  */
 import { compareBytes, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import type { KeyRange } from './key-value-store.js';
 
 const prefixBytes = 16;
@@ -116,4 +117,23 @@ export function userRange<Range extends KeyRange>(range: Range): Range {
   if (high !== undefined && !isReserved(high)) return range;
   const { lte: _, ...others } = range;
   return { ...others, lt: reservedKeysStart } as Range;
+}
+
+/**
+ * Maps the targets of seeks in `range` to those in its `userRange`, outside of which a seek ends a
+ * cursor: backwards from a reserved key, it continues at the last key that a user can have.
+ */
+export function userTargets(range: KeyRange): (target: Uint8Array) => Uint8Array {
+  const high = range.lte ?? range.lt;
+  if (range.reverse !== true || (high !== undefined && !isReserved(high))) return copyOf;
+  const [bound, orderMax] = [high && copyOf(high), range.lte === undefined ? -1 : 0];
+  return (target) => {
+    const isInside = bound === undefined || Math.sign(compareBytes(target, bound)) <= orderMax;
+    if (!isInside || !isReserved(target)) return copyOf(target);
+    return Buffer.alloc(limits.keyBytesMax, 0xff).fill(0xfe, prefixBytes - 1, prefixBytes);
+  };
+}
+
+function copyOf(bytes: Uint8Array): Uint8Array {
+  return Buffer.from(bytes);
 }

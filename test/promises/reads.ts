@@ -164,6 +164,35 @@ export const reads: Topic = {
     }
   },
 
+  'a seek backwards from a reserved key finds the last key, unless it leaves the range': async ({
+    db,
+  }) => {
+    const [last, reserved] = [`${'ff'.repeat(15)}feff`, 'ff'.repeat(17)];
+    const options = { keyEncoding: 'hex', reverse: true };
+    const after = (
+      iterator: Pick<ReturnType<typeof db.keys<string>>, 'seek' | 'next' | 'close'>,
+    ) => {
+      iterator.seek(reserved);
+      return iterator.next().finally(() => iterator.close());
+    };
+    await db.put(last, 'v', options);
+    try {
+      for (const [range, found] of [
+        [{}, last],
+        [{ lte: reserved }, last],
+        [{ lt: `${reserved}00` }, last],
+        [{ lt: reserved }, undefined],
+        [{ lte: last }, undefined],
+        [{ reverse: false }, undefined],
+      ] as const) {
+        assert.is(await after(db.keys({ ...options, ...range })), found);
+        assert.is(await db.transaction((tx) => after(tx.keys({ ...options, ...range }))), found);
+      }
+    } finally {
+      await db.del(last, options);
+    }
+  },
+
   'an iterator does not show writes after its first entry': async ({ db, prefix, range, own }) => {
     const keys = numbered(prefix, 1_500);
     await fill(db, keys, 'old');
