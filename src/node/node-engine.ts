@@ -222,7 +222,7 @@ export class NodeEngine {
   /** The end of a journal may lie in a part of the log that can still be put back. */
   get isEndLost(): boolean {
     const { report, areEndsKnown } = this.node;
-    return report.tail.lostUpTo !== undefined || (report.missing.length > 0 && !areEndsKnown);
+    return report.tail.isEndHidden === true || (report.missing.length > 0 && !areEndsKnown);
   }
 
   /** Before `start`: why the node can never serve without other nodes, or null. */

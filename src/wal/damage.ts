@@ -61,6 +61,11 @@ export class DamageLedger {
     return this.#damages.length;
   }
 
+  /** Whether no record was seen since the last blind damage. */
+  get isEndHidden(): boolean {
+    return this.#range.blindSeen < this.#blind.length;
+  }
+
   /** A record with a good header, intact or named in a damage. */
   see(stream: number, index: number): void {
     if (stream !== this.#stream) this.#switchTo(stream, index);

@@ -27,4 +27,6 @@ export interface LogTail {
    * after it, so that every later start detects the gap. Until then the lost files can be put back.
    */
   readonly lostUpTo?: number;
+  /** The log lost its end, or damage hides it: `offset` is not where it had ended. */
+  readonly isEndHidden?: boolean;
 }

@@ -86,6 +86,7 @@ interface ScanPlace {
 type ScanVerdict = { readonly next: number | null } | { readonly stop: ScanEnd };
 
 const headerless = 'both copies of the segment header are damaged';
+const leftBehind = 'the log has gone on without this part';
 
 export class RecoveryScan {
   readonly ledger = new DamageLedger();
@@ -133,8 +134,15 @@ export class RecoveryScan {
     while (stop === null && offset < limit) {
       const loaded = this.#load(segment, offset, limit);
       if (loaded.bad === null && loaded.header !== null) {
-        if (this.#isCutting && this.#isAfterGap(loaded.header)) {
+        const kept = this.#keptOf(loaded.header, next);
+        if (this.#isCutting && (kept !== null || this.#isAfterGap(loaded.header))) {
           stop = this.#cutBefore({ segment, handle, next, offset, limit });
+          break;
+        }
+        if (kept !== null) {
+          if (kept > 0) this.#showBatch(segment, offset, loaded.header, kept);
+          this.#addDamage('corrupt', segment.path, offset, limit - offset, leftBehind);
+          this.#linked = false;
           break;
         }
         this.#showBatch(segment, offset, loaded.header, this.#checker.known);
@@ -163,6 +171,21 @@ export class RecoveryScan {
 
   #isAfterGap({ number, chain }: Pick<BatchHeader, 'number' | 'chain'>): boolean {
     return this.#linked && (number !== this.number + 1 || chain !== this.chain);
+  }
+
+  /**
+   * The damaged end of a segment may return whole after the next one has continued without it.
+   * Returns how many records of this intact batch the log kept, or null when it continues after it.
+   */
+  #keptOf(batch: BatchHeader, next: FoundSegment | null): number | null {
+    if (next?.header == null) return null;
+    const { batchNumber, chain } = next.header;
+    if (batchNumber === batch.number) return chain === batch.chain ? 0 : null;
+    if (batchNumber !== batch.number + 1 || chain === this.#checker.chain) return null;
+    const { starts, known } = this.#checker;
+    const chainBefore = (start: number) => this.#window.words[(start + recordOffsets.chain) >>> 2];
+    const kept = starts.subarray(0, known).findIndex((start) => chainBefore(start) === chain);
+    return kept < 0 ? null : kept;
   }
 
   /** Records a gap between the previous segment and this one; returns a cut before it, or null. */

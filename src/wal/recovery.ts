@@ -248,6 +248,7 @@ function repairAll(
   const damages = scan.ledger.finish();
   const streams = scan.ledger.streams();
   const lasts = [...streams].map(([stream, range]) => [stream, range.lastIndex] as const);
+  const mayReturn = deps.acceptLoss !== true;
   const tail: LogTail = {
     sequence: segment.sequence,
     segmentTag: segment.tag,
@@ -258,7 +259,8 @@ function repairAll(
     sealed: scan.extents.slice(0, -1),
     current: scan.extents.at(-1)?.lastIndexes ?? new Map(),
     lastIndexes: new Map(damages.length === 0 ? lasts : []),
-    ...(isLost && deps.acceptLoss !== true && { lostUpTo: deps.reachedPosition ?? 0 }),
+    ...(isLost && mayReturn && { lostUpTo: deps.reachedPosition ?? 0 }),
+    ...(scan.ledger.isEndHidden && mayReturn && { isEndHidden: true }),
   };
   return {
     tail,

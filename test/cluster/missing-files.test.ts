@@ -33,6 +33,14 @@ function takeAway(folder: string, pick: (names: string[]) => string[]): () => vo
   };
 }
 
+/** Cuts the newest log file short; the result puts the whole one back. */
+function cutShort(folder: string, bytes: number): () => void {
+  const path = join(folder, 'log', ...newest(fs.readdirSync(`${folder}/log`).sort()));
+  const whole = fs.readFileSync(path);
+  fs.truncateSync(path, bytes);
+  return () => fs.writeFileSync(path, whole);
+}
+
 const all = (names: string[]) => names;
 const newest = (names: string[]) => names.filter((name) => name.endsWith('.wal')).slice(-1);
 const oldest = (names: string[]) => names.filter((name) => name.endsWith('.wal')).slice(0, 1);
@@ -108,8 +116,27 @@ test(
   }),
 );
 
+for (const count of [1, 3]) {
+  test(
+    `${count} nodes whose newest log files are cut short serve when the whole ones are back`,
+    withNodes(count, async (world) => {
+      for (const bytes of [8 * KiB, 13_000, 60 * KiB]) {
+        const putBacks = numbersOf(world).map((node) => cutShort(world.folder(node), bytes));
+        if (count === 1) assert.match(await refusalOfLone(world), 'Put the missing files back');
+        else {
+          const nodes = await Promise.all([1, 2, 3].map((node) => world.start(node, options)));
+          await world.until(() => nodes.every((node) => /is incomplete/.test(whyWaiting(node))));
+          await stopAll(world);
+        }
+        for (const putBack of putBacks) putBack();
+        await expectWhole(world);
+      }
+    }),
+  );
+}
+
 test(
-  'so is one without the states that its log continues',
+  'a lone node is also refused without the states that its log continues',
   withNodes(
     1,
     async (world) => {
@@ -224,12 +251,26 @@ test('a store with replicas is as it was when the files of its logs are back', a
       for (const putBack of putBacks) putBack();
       await expectSound();
     }
+    const folders = [1, 2, 3].map((node) => `${location}/node-${node}`);
+    for (const bytes of [0, 8 * KiB, 13_000]) {
+      for (const folder of folders) fs.rmSync(`${folder}/ends`);
+      const putBacks = folders.map((folder) => cutShort(folder, bytes));
+      assert.is(await opened().catch(codeOf), 'THEMIS_LOG_UNKNOWN');
+      for (const putBack of putBacks) putBack();
+      await expectSound();
+    }
     link(world, `${location}/node-1/shards`);
     const putBack = takeAway(`${location}/node-1/log`, all);
     await (await opened()).close();
     putBack();
     await expectSound();
     assert.match(await refusalOfLone(world), 'is a store with replicas');
+    const putBacks = folders.map((folder) => cutShort(folder, 8 * KiB));
+    await (await opened()).close();
+    for (const putBack of putBacks) putBack();
+    const last = await opened();
+    assert.is((await last.keys().all()).length, keys.length);
+    await last.close();
   } finally {
     await world.close();
   }

@@ -201,6 +201,29 @@ test('the lost end of a log can be put back until a batch is written, which leav
   assert.equal(damages[0]?.lost, [{ stream: 1, firstIndex: 15, lastIndex: 29 }]);
 });
 
+test('a file that was cut short and returns whole adds no record behind which the log went on', () => {
+  for (let bytes = segmentDataOffset; bytes < segmentDataOffset + 24_000; bytes += 700) {
+    const fs = folder();
+    const first = openLog(fs);
+    for (const index of [1, 5, 9]) append(first.writer, run(1, index, [1500, 1500, 1500, 1500]));
+    first.writer.close();
+    const whole = fs.bytesOf(file(1)).slice();
+    const handle = fs.open(file(1), { access: 'read-write' });
+    handle.truncate(bytes);
+    const { writer, recovered } = openLog(fs);
+    assert.is(recovered.tail.isEndHidden, true);
+    const seen = recovered.streams.get(1)?.lastIndex ?? 0;
+    append(writer, run(1, seen + 2, [10]));
+    writer.close();
+    handle.write(whole, 0, whole.length, 0);
+    handle.close();
+    const again = recover(fs);
+    const kept = Array.from({ length: seen }, (_, at) => `1/${at + 1}`);
+    assert.equal(namesOf(again.found), [...kept, `1/${seen + 2}`], `cut at ${bytes}`);
+    assert.is(again.recovered.tail.isEndHidden, undefined);
+  }
+});
+
 test('acceptLoss cuts before the first damaged record and keeps the ones before it', () => {
   const fs = folder();
   const { writer } = openLog(fs);

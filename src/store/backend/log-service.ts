@@ -308,7 +308,7 @@ function beginRun(
   try {
     // Writing to a damaged log before the verdict would hide how much was lost.
     if (!isDamaged && !isWanting) writer.forceMark();
-    const isKept = log.tail.lostUpTo !== undefined || (isDamaged && refusesLoss(start));
+    const isKept = log.tail.isEndHidden === true || (isDamaged && refusesLoss(start));
     return typed(start, () => raiseBallot(start, deps, isKept ? null : writer));
   } catch (error) {
     // The first failure is reported; a failing close frees the descriptors as well.
