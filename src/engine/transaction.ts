@@ -15,7 +15,7 @@ import type {
   AbstractValueIterator,
   AbstractValueIteratorOptions,
 } from 'abstract-level';
-import { ThemisError } from '../base/index.js';
+import { must, ThemisError } from '../base/index.js';
 import {
   type AnyLevel,
   keptKey,
@@ -181,9 +181,10 @@ export class Transaction<K = string, V = string> {
       return this.#resuming(Promise.reject(error));
     }
     const { order } = this.#run.writes;
-    if (order.isIdle) return this.#resuming(read(keys, given));
+    const isDeferred = this.#isDeferred;
+    if (order.isIdle && !isDeferred) return this.#resuming(read(keys, given));
     const names = this.#namesOf(keys, options);
-    if (!order.holds(names)) return this.#resuming(read(keys, given));
+    if (!order.holds(names) && !isDeferred) return this.#resuming(read(keys, given));
     const kept = keys.map((key) => keptKey(this.#level, key, options));
     const own = ownOptions(given);
     const later = () =>
@@ -192,6 +193,11 @@ export class Transaction<K = string, V = string> {
         own,
       );
     return this.#resuming(order.run('read', names, later));
+  }
+
+  /** A new sublevel defers its reads, and later writes must not pass them. */
+  get #isDeferred(): boolean {
+    return this.#level.status === 'opening';
   }
 
   /** None if a key is invalid: the call itself reports that. */
@@ -285,9 +291,19 @@ export class Transaction<K = string, V = string> {
   #scanning<T extends NearOptions>(options: T): T {
     refuseSnapshot('A transaction', options);
     const { order } = this.#run.writes;
-    if (order.isIdle) return this.#with(options);
-    const iterate = (range: KeyRange): StoreCursor =>
-      laterCursor(order.run('read', 'all', () => this.#attempt.iterate(range)));
+    if (order.isIdle && !this.#isDeferred) return this.#with(options);
+    let range: KeyRange | undefined;
+    const opening = order.run('read', 'all', async () => {
+      // The level has then given the range, unless it refused the call.
+      await (this.#isDeferred && this.#level.open({ passive: true }));
+      return range && this.#attempt.iterate(range);
+    });
+    // A level that does not open fails the iterator itself.
+    opening.catch(() => undefined);
+    const iterate = (given: KeyRange): StoreCursor => {
+      range = given;
+      return laterCursor(opening.then((cursor) => must(cursor, 'a range gets a cursor')));
+    };
     return { ...options, transaction: { iterate } };
   }
 

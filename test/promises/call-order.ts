@@ -1,6 +1,7 @@
 /** docs/TRANSACTIONS.md: calls on `tx` that are not awaited one by one. */
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
+import type { Transaction } from '../../src/index.js';
 import { all, refused, type Topic, times, wrong } from './trial.js';
 
 const append = (value = '') => `${value}+`;
@@ -45,6 +46,26 @@ export const callOrder: Topic = {
       return all<unknown>(reads);
     });
     assert.equal(seen, ['+', ['+', undefined], true, '+', [['a', '+']]]);
+  },
+
+  'nor does a read of a new sublevel, at any depth': async ({ db, prefix }) => {
+    type Tx = Transaction<string, string>;
+    const reads = [
+      (tx: Tx) => tx.get('a'),
+      (tx: Tx) => tx.getMany(['a']).then(([value]) => value),
+      (tx: Tx) => tx.has('a').then((has) => has && 'v'),
+      (tx: Tx) => tx.getEntry('a').then((entry) => entry?.value),
+      (tx: Tx) => tx.values().all().then(String),
+    ];
+    for (const read of reads) {
+      for (const level of [() => db.sublevel(prefix), () => db.sublevel(prefix).sublevel('in')]) {
+        const [, seen] = await db.transaction((outer) => {
+          const tx = outer.in(level());
+          return all<unknown>([tx.put('a', 'v'), read(tx), tx.del('a')]);
+        });
+        assert.is(seen, 'v', String(read));
+      }
+    }
   },
 
   'the calls of a change are part of its update': async ({ db, range, keys: [a, b, count] }) => {
