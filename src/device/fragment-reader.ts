@@ -19,7 +19,7 @@ import {
   type FragmentFailure,
   judgeFragment,
 } from './judge-fragment.js';
-import { OpenVolumes, type VolumeUse } from './open-volumes.js';
+import { OpenVolumes } from './open-volumes.js';
 import { Scratch } from './scratch.js';
 
 /** Where a thread finds a fragment. */
@@ -79,7 +79,7 @@ export class FragmentReader {
     target: Uint8Array,
     targetOffset: number,
   ): FragmentRead {
-    return this.#guarded(place, 'read', () => {
+    return this.#reopening(place, () => {
       const { from, to } = range;
       const data = target.subarray(targetOffset, targetOffset + to - from);
       const came = this.#volumes.use(place.path, 'read', ({ handle }) => {
@@ -103,7 +103,7 @@ export class FragmentReader {
    * end included. The bytes (header and data) are valid until the next call.
    */
   check(place: ReadPlace, expected: ExpectedFragment): FragmentCheck {
-    return this.#guarded(place, 'check', () => this.checkOrThrow(place, expected));
+    return this.#caught(place.path, () => this.checkOrThrow(place, expected));
   }
 
   /**
@@ -183,7 +183,7 @@ export class FragmentReader {
   }
 
   #checkInto({ place, expected, at }: PlacedFragment, target: Uint8Array): FragmentCheck {
-    return this.#guarded(place, 'check', () => {
+    return this.#caught(place.path, () => {
       const room = target.subarray(at, at + place.bytes);
       const isWhole = this.#volumes.use(place.path, 'check', ({ handle }) =>
         readDamaged(handle, room, room.length, place.offset),
@@ -205,12 +205,8 @@ export class FragmentReader {
   }
 
   /** An open descriptor may refer to a replaced file; the read then reopens it. */
-  #guarded<T extends { readonly kind: string }>(
-    place: ReadPlace,
-    use: VolumeUse,
-    read: () => T | FragmentFailure,
-  ): T | FragmentFailure {
-    const wasOpen = this.#volumes.has(place.path, use);
+  #reopening(place: ReadPlace, read: () => FragmentRead): FragmentRead {
+    const wasOpen = this.#volumes.has(place.path, 'read');
     const result = this.#caught(place.path, read);
     if (result.kind === 'ok' || !wasOpen) return result;
     this.#volumes.forget(place.path);

@@ -14,7 +14,7 @@ import type { FileHandle, FileSystem } from '../io/index.js';
  *   check   bypasses it, so that the disk is checked; opened each time, so that the name is too
  *   write   bypasses it, durable when the write returns
  */
-export type VolumeUse = 'read' | 'check' | 'write';
+type VolumeUse = 'read' | 'check' | 'write';
 
 export interface OpenVolume {
   readonly handle: FileHandle;
