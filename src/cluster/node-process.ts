@@ -485,13 +485,13 @@ export class NodeProcess implements RunningNode {
     this.#watch.close();
     this.#calls.close();
     this.#peers.close();
-    this.#ready.reject(why ?? new ThemisError('THEMIS_CLOSED', 'The node was stopped.'));
     // Its calls end when their callers' connections close.
     this.#store?.close().catch(() => undefined);
     const ended = await Promise.allSettled([this.#stopEngine(), environment.links.close()]);
     await this.#record.settled();
     await this.#deps.eventFile?.close();
     await folder.close();
+    this.#ready.reject(why ?? new ThemisError('THEMIS_CLOSED', 'The node was stopped.'));
     const failure = ended.find((result) => result.status === 'rejected');
     this.#stopped.resolve(why ?? (failure ? nodeFailure(failure.reason) : null));
   }
