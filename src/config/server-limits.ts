@@ -102,6 +102,8 @@ export const rpcRefusedPauseMsMax = 2_000;
 export const certificatePollMs = 5_000;
 /** Longest file of certificates, keys or identities. */
 export const certificateFileBytesMax = 1 * MiB;
+/** A server puts its peer's certificate into a session ticket, which has less than 64 KiB. */
+export const certificateBytesMax = 63 * KiB;
 /** Longest file of revoked certificates: 800,000 serial numbers of 40 digits. */
 export const revokedFileBytesMax = 32 * MiB;
 /** The part of that file that is parsed in one tick of the event loop. */

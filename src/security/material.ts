@@ -4,6 +4,8 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
+import { KiB } from '../base/index.js';
+import { limits } from '../config/index.js';
 import {
   Authorities,
   type Chain,
@@ -78,6 +80,13 @@ export async function readMaterial(
   const [own] = listed;
   if (!own.checkPrivateKey(privateKeyIn(key))) {
     throw invalidFile(key, `does not belong to ${certificate.path}; copy both from one issue`);
+  }
+  if (own.raw.length > limits.certificateBytesMax) {
+    const limit = `${limits.certificateBytesMax / KiB} KiB`;
+    throw invalidFile(
+      certificate,
+      `has a certificate of over ${limit}; issue one with fewer names`,
+    );
   }
   const chains = trust.authorities.chainsOf(listed, nowMs);
   const chain = validChain(files, trust.authorities, listed, chains.at(-1), nowMs);

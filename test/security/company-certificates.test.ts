@@ -83,6 +83,7 @@ check('cert show accepts the folders that work, and says why others do not', asy
     [secret([root], leaf(below, asNode), below, last), 3, /pathlen/],
     [secret([root], leaf(named, `${asNode},DNS:else.example`), named), 3, /name constraints/],
     [secret([team], leaf(team, asNode, '1.2.3.4=critical,DER:0500')), 3, /critical extension/],
+    [secret([team], leaf(team, asNode + ',DNS:long.example'.repeat(5000))), 3, /over 63 KiB/],
     [secret([team], sha1), 3, /tls\.crt is refused by TLS: .*weak/],
   ];
   for (const [files, exit, text] of cases) {

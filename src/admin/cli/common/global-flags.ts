@@ -15,7 +15,7 @@ export const globalFlags: readonly Flag[] = [
     key: 'dir',
     kind: 'text',
     placeholder: 'folder',
-    description: 'the folder of the store',
+    description: 'the folder of the store, for commands that use one',
   },
   {
     key: 'config',
