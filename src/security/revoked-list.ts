@@ -1,6 +1,7 @@
 /**
  * The file `revoked`: serial numbers of certificates, one a line, in hexadecimal as openssl prints
  * them. Two CAs may use the same serial number, so a line may be a SHA-256 fingerprint instead.
+ * A SHA-1 thumbprint looks like a serial number, and would otherwise revoke nothing.
  * A line may also stand for the key of a CA (`keyEntryOf`).
  * Text behind `#` is a comment.
  *
@@ -62,9 +63,9 @@ export class RevokedList {
   }
 
   #has(certificate: X509Certificate): boolean {
-    const { serialNumber, fingerprint256, ca } = certificate;
+    const { serialNumber, fingerprint, fingerprint256, ca } = certificate;
     const key = ca ? [keyEntryOf(certificate)] : [];
-    const entries = [serialNumber, fingerprint256, ...key].map(normalForm);
+    const entries = [serialNumber, fingerprint, fingerprint256, ...key].map(normalForm);
     return entries.some((entry) => this.#newest.has(entry) || this.#previous.has(entry));
   }
 

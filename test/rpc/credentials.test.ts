@@ -176,7 +176,7 @@ test('a load balancer is tried again after a node has refused the client', async
 
 test('clients that a server refuses, and what they get', async () => {
   const refused: readonly [why: string, own: Certificates, expected: RegExp][] = [
-    ['another CA', trusting(web, {}, stranger), /^THEMIS_UNAVAILABLE/],
+    ['another CA', trusting(web, {}, stranger), /^THEMIS_UNAVAILABLE.*may lack the CA/],
     ['expired', trusting(web, { endMs: nowMs - 1000 }), /^THEMIS_UNAUTHENTICATED .* expired on/],
     ['no name', trusting(web, { uris: [] }), /^THEMIS_UNAUTHENTICATED .* names no node or client/],
     [

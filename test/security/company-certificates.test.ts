@@ -66,6 +66,7 @@ check('cert show accepts the folders that work, and says why others do not', asy
   const sha1 = byOpenssl({ name: 'old', issuer: team, extensions: [asNode], flags: ['-sha1'] });
   const spiffe = leaf(team, 'subjectAltName=critical,URI:spiffe://corp/db');
   const identities = 'spiffe://corp/db urn:themis:node:shop:4';
+  const thumbprint = new X509Certificate(own.certificate).fingerprint;
   const cases: [files: Record<string, string>, exit: number, text: RegExp][] = [
     [secret([root], own, team, region), 0, /tls\.crt +node 1 of shop/],
     [secret([root], own, root, region, team), 0, /node 1 of shop/],
@@ -76,6 +77,7 @@ check('cert show accepts the folders that work, and says why others do not', asy
     [secret([team], spiffe), 3, /names no node or client; .* in \/work\/certs\/identities/],
     [secret([root], own, team), 3, /tls\.crt was not issued by a CA in .*"CN=team"/],
     [{ ...secret([root], own, team, region), revoked: '1000' }, 3, /CA "CN=team", .* is revoked/],
+    [{ ...secret([team], own), revoked: thumbprint }, 3, /is revoked/],
     [secret([team], leaf(team, asNode, 'extendedKeyUsage=serverAuth')), 3, /and clientAuth/],
     [secret([team], leaf(team, asNode, 'extendedKeyUsage=clientAuth')), 3, /serverAuth and/],
     [secret([team], leaf(team, asClient, 'keyUsage=keyEncipherment')), 3, /digitalSignature/],

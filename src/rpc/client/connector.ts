@@ -107,7 +107,8 @@ export class Connector implements ConnectionOwner {
     if (!this.#settle('failed')) return;
     this.#socket.destroy();
     this.#connection?.close();
-    const why = `${reasonOf(cause)}${adviceOn(cause)}`;
+    const advice = refusing === 'server' ? strangerAdvice : adviceOn(cause);
+    const why = `${reasonOf(cause)}${advice}`;
     const message = `There is no connection to ${this.#options.address}: ${why}.`;
     const hints = { ...(isThemisError(cause) ? cause.hints : {}), wasSent: false } as const;
     const error = new ThemisError('THEMIS_UNAVAILABLE', message, cause, hints);
@@ -190,6 +191,8 @@ const foreignIssuer =
 
 /** OpenSSL's words for an answer in plaintext. */
 const notTls = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
+
+const strangerAdvice = '; its ca.crt may lack the CA of the certificate that it was shown';
 
 function adviceOn(cause: unknown): string {
   if (cause === null) return '; either both ends use certificates, or none';
