@@ -1,7 +1,7 @@
 /** Writes operations in batches of one shard each, many batches at a time and in no order. */
 import { KiB, MiB, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { PublicStore } from '../shard/index.js';
+import { inFittingBatches, type PublicStore } from '../shard/index.js';
 import type { TransactionOperation } from '../transaction/index.js';
 
 /** Size at which a batch is written. */
@@ -73,7 +73,7 @@ export class BatchWriter {
     this.#batches++;
     this.#bytes += bytes;
     try {
-      await this.#writeBatch(operations);
+      await inFittingBatches(operations, this.#writeBatch);
     } catch (error) {
       this.#failure ??= { error };
     }

@@ -95,7 +95,7 @@ function changeOf(
         return { state: { ...state, lost: state.lost + 1 }, ...doubtOf(state, plan) };
       }
       const { name } = must(plan[step], 'a step');
-      const error = `${name}: the process ended ${state.lost} times during its call`;
+      const error = `${name}: the process ended ${state.lost + 1} times during its call`;
       return failed(record, state, plan, { kind: 'failed', error, isInDoubt: true });
     }
     case 'parked':

@@ -152,6 +152,7 @@ export {
   checkKey,
   checkValueBytes,
   copyOf,
+  inFittingBatches,
   notFound,
   payloadBytes,
   sizeOf,

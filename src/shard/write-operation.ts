@@ -1,5 +1,5 @@
 /** A change of one key as callers write it, and the limits that its command keeps. */
-import { smallBytes, ThemisError } from '../base/index.js';
+import { isThemisError, smallBytes, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { commandHeaderBytes, staysWithShard } from '../state/index.js';
 import {
@@ -51,6 +51,20 @@ export function checkedBytes(
   if (bytes <= commandBytesMax) return bytes;
   const message = `A batch of ${bytes} bytes exceeds the limit of ${commandBytesMax}; split it.`;
   throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
+}
+
+/** Writes items that need no common batch: in one, or in as many as a small log needs. */
+export async function inFittingBatches<T>(
+  items: readonly T[],
+  write: (batch: readonly T[]) => Promise<unknown>,
+): Promise<void> {
+  try {
+    await write(items);
+  } catch (error) {
+    if (items.length < 2 || !isThemisError(error, 'THEMIS_BATCH_TOO_LARGE')) throw error;
+    await inFittingBatches(items.slice(0, items.length >> 1), write);
+    await inFittingBatches(items.slice(items.length >> 1), write);
+  }
 }
 
 /** Bytes of the keys and values. */

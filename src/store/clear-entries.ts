@@ -1,5 +1,6 @@
 /** Deletes keys in bounded batches, except keys that were written after a given version. */
-import { must, ThemisError } from '../base/index.js';
+import { isThemisError, must, ThemisError } from '../base/index.js';
+import { inFittingBatches } from '../shard/index.js';
 import type { StoreCursor } from '../state/index.js';
 import { nameOf } from '../transaction/index.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
@@ -46,10 +47,13 @@ export async function deleteOlder(
   keys: readonly Uint8Array[],
   upTo: number,
 ): Promise<number> {
-  for (;;) {
-    const deleted = await tryToDelete(store, keys, upTo);
-    if (deleted !== null) return deleted;
-  }
+  let total = 0;
+  await inFittingBatches(keys, async (batch) => {
+    let deleted: number | null = null;
+    while (deleted === null) deleted = await tryToDelete(store, batch, upTo);
+    total += deleted;
+  });
+  return total;
 }
 
 /** Returns null, and deletes nothing, if one of the keys was written concurrently. */
@@ -78,7 +82,8 @@ async function tryToDelete(
       written = committer.writeChecked(operations, { check });
     } catch (error) {
       // The committer counts only the errors of its promises.
-      if (isUnchanged) metrics.countFailure(error);
+      const isRetried = !isUnchanged || isThemisError(error, 'THEMIS_BATCH_TOO_LARGE');
+      if (!isRetried) metrics.countFailure(error);
       throw error;
     }
     await written;

@@ -92,6 +92,30 @@ test('no write is lost and none doubled while every shard is split', async () =>
   }
 });
 
+test('a shard with the smallest log deletes long keys that have moved', async () => {
+  const world = new NodeWorld(1);
+  try {
+    await world.startAll([1], { shards: 1, engine: { computeThreads: 1, segmentBytes: 65_536 } });
+    const client = await clientOf(world);
+    const keys = Array.from({ length: 60 }, (_, at) => bytes(String(at).padEnd(16_000, 'k')));
+    for (const key of keys) await client.put(key, bytes('v'));
+    const { clear } = ShardTerritory.prototype;
+    const cleared = new Deferred<void>();
+    ShardTerritory.prototype.clear = async function (after) {
+      const upTo = await clear.call(this, after).catch((error) => cleared.reject(error));
+      if (upTo === null) cleared.resolve();
+      return upTo ?? null;
+    };
+    await Promise.all([split(world, 1), cleared.promise]).finally(() => {
+      ShardTerritory.prototype.clear = clear;
+    });
+    assert.is((await client.getMany(keys)).filter(Boolean).length, keys.length);
+    await client.close();
+  } finally {
+    await world.close();
+  }
+});
+
 test('a clear during splits deletes all, or says that its outcome is unknown', async () => {
   const world = new NodeWorld(3);
   try {

@@ -252,7 +252,7 @@ test('a saga is taken over when its time is up, however the reads of the polls v
 
 test('a saga that failed without a thrown error has a cause, too', () => {
   const own = { id: 's', name: 'order', input: 1, steps: ['pay'], runner: '', begunMs: 0 };
-  const error = 'pay: the process ended 5 times during its call';
+  const error = 'pay: the process ended 6 times during its call';
   const states = [
     { kind: 'compensated' },
     { kind: 'parked', direction: 'running', step: 0, error },

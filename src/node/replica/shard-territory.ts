@@ -7,7 +7,7 @@
 import { isThemisError } from '../../base/index.js';
 import { pause } from '../../io/index.js';
 import { type SlotMap, shardNumber, slotOf } from '../../metadata/index.js';
-import { notLeader, type SlotPage } from '../../shard/index.js';
+import { inFittingBatches, notLeader, type SlotPage } from '../../shard/index.js';
 import {
   filtered,
   type StoreCursor,
@@ -130,11 +130,12 @@ export class ShardTerritory {
     const slots = new Set(this.#current.lost.flatMap(({ first, last }) => numbersOf(first, last)));
     const { entries, upTo } = await this.entries(slots, after);
     const deletions = entries.map(([key]) => ({ type: 'del', key }) as const);
-    if (deletions.length > 0) {
+    if (deletions.length === 0) return upTo;
+    await inFittingBatches(deletions, (batch) => {
       // The record comes first, so that watches see that the new owner still has these keys.
       const record = { type: 'put', key: territoryKey, value: this.#current.encode() } as const;
-      await this.#deps.committer.write([record, ...deletions]);
-    }
+      return this.#deps.committer.write([record, ...batch]);
+    });
     return upTo;
   }
 

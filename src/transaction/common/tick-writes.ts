@@ -30,8 +30,8 @@ interface QueuedWrite {
   readonly reject: (error: unknown) => void;
 }
 
-/** Bytes of the operations that are written together, unless one write has more. */
-export const commandBytesMax = 64 * 1024;
+/** Bytes of the operations that are written together, unless one has more; fits any log. */
+export const commandBytesMax = 48 * 1024;
 
 export class TickWrites {
   readonly #deps: TickWritesDeps;

@@ -5,17 +5,26 @@ import * as assert from 'uvu/assert';
 import { memberText } from '../../../src/admin/cli/backup/json-member.js';
 import { Machine } from './in-process.js';
 
-async function imported(input: Buffer) {
+async function imported(input: Buffer, segmentBytes = 2 ** 20) {
   const machine = new Machine();
   machine.write('/work/lines', input);
-  const { exit, err } = await machine.run(['import', 'lines', '--dir', 'd']);
-  return { exit, err, values: await machine.use((store) => store.values().all()) };
+  const flags = ['--dir', 'd', '--segment-bytes', String(segmentBytes)];
+  const { exit, err } = await machine.run(['import', 'lines', ...flags]);
+  const values = await machine.use((store) => store.values().all(), { segmentBytes });
+  return { exit, err, values };
 }
 
 test('numbers are stored digit for digit, at any depth', async () => {
   const values = ['9007199254740993', '[1e400,-0,0.10]', '['.repeat(50_000) + ']'.repeat(50_000)];
   const lines = values.map((value, at) => `{"value": ${value}, "key": "${at}"}\n`);
   assert.equal(await imported(Buffer.from(lines.join(''))), { exit: 0, err: '', values });
+});
+
+test('its batches fit the smallest log', async () => {
+  const values = Array.from({ length: 100 }, () => 'v'.repeat(3000));
+  const lines = values.map((value, key) => `${JSON.stringify({ key: String(key), value })}\n`);
+  const outcome = await imported(Buffer.from(lines.join('')), 65_536);
+  assert.equal(outcome, { exit: 0, err: '', values });
 });
 
 test('the text of a member is that of JSON.stringify, however it is indented', () => {

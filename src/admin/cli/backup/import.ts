@@ -3,6 +3,7 @@ import { isThemisError, KiB, ThemisError } from '../../../base/index.js';
 import { limits } from '../../../config/index.js';
 import { storeOf, type Themis } from '../../../engine/index.js';
 import { type OutageDeps, repeated } from '../../../recovery/index.js';
+import { inFittingBatches } from '../../../shard/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { fileSource, stdinSource } from '../common/value-source.js';
 import { asBytes, throwIfAborted, withStore } from '../common/with-store.js';
@@ -173,7 +174,9 @@ class Importer {
     this.#batch = [];
     this.#batchBytes = 0;
     if (batch.length === 0) return;
-    await repeated(this.#outages, () => this.#store.batch<Buffer, Buffer>(batch, asBytes));
+    await inFittingBatches(batch, (part) =>
+      repeated(this.#outages, () => this.#store.batch<Buffer, Buffer>([...part], asBytes)),
+    );
     this.#writes++;
   }
 
