@@ -201,7 +201,7 @@ test('the lost end of a log can be put back until a batch is written, which leav
   assert.equal(damages[0]?.lost, [{ stream: 1, firstIndex: 15, lastIndex: 29 }]);
 });
 
-test('a file that was cut short and returns whole adds no record behind which the log went on', () => {
+test('a cut file that returns whole adds no record behind which the log went on', () => {
   for (let bytes = segmentDataOffset; bytes < segmentDataOffset + 24_000; bytes += 700) {
     const fs = folder();
     const first = openLog(fs);
