@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { codeOf } from '../../src/base/index.js';
 import { connect } from '../../src/client/index.js';
@@ -25,6 +25,11 @@ const warmupRuns = 3;
 /** The queue that has formed when the overload is noticed takes seconds to drain. */
 const settleMs = 12_000;
 const keys = 10_000;
+/**
+ * Like requests from sockets, a backlog arrives over several turns of the event loop. In a single
+ * turn it would keep the client from reading answers, for longer each time.
+ */
+const putsPerTurnMax = 1_024;
 
 type Put = () => Promise<void>;
 
@@ -51,7 +56,8 @@ async function offer(put: Put, perSecond: number, warmupMs: number) {
     refused++;
   };
   for (let nowMs = beganMs; nowMs < endMs; nowMs = performance.now()) {
-    for (; sent < ((nowMs - beganMs) * perSecond) / 1000; sent++, open++) {
+    const due = ((nowMs - beganMs) * perSecond) / 1000;
+    for (const end = Math.min(due, sent + putsPerTurnMax); sent < end; sent++, open++) {
       const dueMs = beganMs + (1000 * sent) / perSecond;
       put().then(() => {
         const doneMs = performance.now();
@@ -59,7 +65,7 @@ async function offer(put: Put, perSecond: number, warmupMs: number) {
         if (doneMs >= fromMs && doneMs < endMs) latencies.push(doneMs - dueMs);
       }, failed);
     }
-    await sleep(1);
+    await (sent < due ? nextTurn() : sleep(1));
   }
   while (open > 0) await sleep(10);
   latencies.sort((a, b) => a - b);

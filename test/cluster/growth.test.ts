@@ -1,4 +1,5 @@
 /** Clusters that get another node, lose one, and give one up. */
+// long: shards move to and from nodes several times
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

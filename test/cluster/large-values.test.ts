@@ -1,4 +1,5 @@
 /** Large values while nodes leave the cluster, and are lost. */
+// long: each case founds a cluster and waits for its repairs
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

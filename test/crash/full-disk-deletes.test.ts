@@ -1,4 +1,5 @@
 /** Deleting on small disks that are full; `npm run sweep -- emptied-disks` has more of them. */
+// long: it fills and empties real disks
 // real-time: btrfs frees the space of deleted files in the background
 import { test } from 'uvu';
 import { fillAndEmpty, type ValueKind } from './emptied-disk.js';
