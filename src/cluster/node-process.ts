@@ -490,7 +490,7 @@ export class NodeProcess implements RunningNode {
     const ended = await Promise.allSettled([this.#stopEngine(), environment.links.close()]);
     await this.#record.settled();
     await this.#deps.eventFile?.close();
-    await folder.close();
+    ended.push(...(await Promise.allSettled([folder.close()])));
     this.#ready.reject(why ?? new ThemisError('THEMIS_CLOSED', 'The node was stopped.'));
     const failure = ended.find((result) => result.status === 'rejected');
     this.#stopped.resolve(why ?? (failure ? nodeFailure(failure.reason) : null));

@@ -10,6 +10,11 @@ export async function sloPage(
   slo: (options: SloOptions) => Promise<SloReport>,
   query: URLSearchParams,
 ): Promise<HttpReply> {
+  const unknown = [...query.keys()].find((name) => name !== 'windowSeconds');
+  if (unknown !== undefined) {
+    const error = `/slo has no parameter ${JSON.stringify(unknown)}; it takes windowSeconds.`;
+    return { status: 400, type, body: JSON.stringify({ error }) };
+  }
   const window = query.get('windowSeconds');
   try {
     const report = await slo({ windowSeconds: window === null ? undefined : Number(window) });

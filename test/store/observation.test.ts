@@ -84,7 +84,8 @@ for (const replicas of [undefined, 1]) {
     }
     const slo = (query: string) => fetch(`http://127.0.0.1:${port}/slo?${query}`);
     assert.match(await (await slo('windowSeconds=120')).text(), '"window_duration_seconds":120,');
-    assert.is((await slo('windowSeconds=soon')).status, 400);
+    for (const query of ['windowSeconds=soon', 'window=120'])
+      assert.is((await slo(query)).status, 400);
     await db.close();
     const refused = await fetch(address).then(
       () => null,

@@ -13,7 +13,7 @@ import {
   survivingGroup,
 } from '../../node/index.js';
 import { RoutedStore, ShardLeader } from '../../router/index.js';
-import type { ShardService } from '../../shard/index.js';
+import { groupName, type ShardService } from '../../shard/index.js';
 import { SlotMover } from '../slot-mover.js';
 import { newestOf, type SurvivingFolder } from './surviving-folders.js';
 
@@ -181,9 +181,11 @@ function isNeeded({ slots }: KnownShards, group: number): boolean {
 function checkReplicas(known: KnownShards, hasReplica: (group: number) => boolean): void {
   const lacking = known.shards.filter(({ shard }) => isNeeded(known, shard) && !hasReplica(shard));
   if (lacking.length === 0) return;
-  const where = lacking.map(({ shard, members }) => `${shard} (nodes ${members.join(', ')})`);
+  const where = lacking.map(
+    ({ shard, members }) => `${groupName(shard)} (nodes ${members.join(', ')})`,
+  );
   const message =
-    `No folder has the data of shard ${where.join(', ')}. Use the folder of one of those ` +
+    `No folder has the data of ${where.join(', ')}. Use the folder of one of those ` +
     'nodes (themis cluster recover takes several), or restore a backup into a new cluster.';
   throw new ThemisError('THEMIS_UNAVAILABLE', message);
 }
