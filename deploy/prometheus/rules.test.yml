@@ -53,6 +53,15 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisDegraded",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisDegraded: short failures in between count, a long one is another alert'
+    interval: 1m
+    input_series:
+      - { series: 'themis_health_verdict{job="bad",instance="a"}', values: 1x68 2 1x20 }
+      - { series: 'themis_health_verdict{job="failed",instance="b"}', values: 2x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisDegraded",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
   - name: 'ThemisBudgetBurnsFast: the short window ends the alert'
     interval: 1m
     input_series:

@@ -32,9 +32,10 @@ groups:
           summary: '{{ $labels.instance }} does not answer, or keeps restarting.'
           runbook: docs/RUNBOOKS.md#themisnodedown
       - alert: ThemisDegraded
+        # A failure that is too short for ThemisUnavailable does not start the time again.
         expr: |
           max by (job, store) (themis_health_verdict) > 0
-          and min by (job, store) (themis_health_verdict) < 2
+          and min by (job, store) (min_over_time(themis_health_verdict[3m])) < 2
         for: 15m
         labels: { severity: warning }
         annotations:

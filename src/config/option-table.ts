@@ -199,8 +199,8 @@ const rows = {
   },
   inlineBytesMax: {
     range: { kind: 'bytes', min: 0, max: limits.valueBytesMax },
-    default: limits.inlineBytesMax,
-    help: 'values up to this size travel in the log, larger ones go to the devices',
+    default: null,
+    help: 'longest value in the log (64 KiB when absent, 1 MiB with replicas)',
   },
   blobMemoryBytes: {
     range: { kind: 'bytes', min: 2 * limits.blobSlotBytesMax, max: 2 * GiB, multipleOf: 64 * KiB },

@@ -112,12 +112,16 @@ export interface ThemisOptions {
   readonly spares?: readonly string[] | undefined;
   /**
    * How many fragments of a large value may be lost. Default: the setting of the last open,
-   * initially `4+2`, which survives the loss of any two of six devices.
+   * initially `4+2`, which survives the loss of any two of six devices. A store with `replicas`
+   * remembers neither this nor the next option.
    */
   readonly redundancy?: RedundancyInput | undefined;
   /** Overrides `redundancy` for keys with these prefixes. Default: as at the last open. */
   readonly redundancyByPrefix?: Readonly<Record<string, RedundancyInput>> | undefined;
-  /** Values up to this size travel in the log, larger ones go to the devices. Default 64 KiB. */
+  /**
+   * Values up to this size travel in the log, larger ones go to the devices. Default 64 KiB, or
+   * 1 MiB with `replicas`.
+   */
   readonly inlineBytesMax?: number | undefined;
   /** Memory for large values on their way to the devices, in bytes. Default 64 MiB. */
   readonly blobMemoryBytes?: number | undefined;
@@ -155,6 +159,7 @@ type Optional =
   | 'coder'
   | 'memoryBytes'
   | 'segmentBytes'
+  | 'inlineBytesMax'
   | 'devices'
   | 'spares'
   | 'archive'

@@ -33,3 +33,4 @@ export type { LogState } from './replica/fitness.js';
 export { isDamage, ReplicaHost } from './replica/replica-host.js';
 export { ShardReplica } from './replica/shard-replica.js';
 export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file.js';
+export { tooWideFor } from './values/cluster-code.js';

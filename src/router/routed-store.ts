@@ -69,7 +69,7 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly sagaMeter?: SagaMeter;
   /** Times the commits that a node coordinates. */
   readonly commitCalls?: CallMeter;
-  /** See TransactionRunnerDeps. */
+  readonly inlineBytesMax?: number | undefined;
   readonly conflicted?: () => void;
 }
 
@@ -404,7 +404,7 @@ export class RoutedStore implements Routed {
       writeIfSplit: (all) => (this.#shardsOf(all).size < 2 ? null : this.#writeAcross(all)),
       blobs: this.#values,
       timers: this.#deps.timers,
-      inlineBytesMax: limits.clusterInlineBytesMax,
+      inlineBytesMax: this.#deps.inlineBytesMax ?? limits.clusterInlineBytesMax,
       rejected: () => undefined,
     });
   }

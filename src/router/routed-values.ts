@@ -32,14 +32,15 @@ export class RoutedValues implements BlobSink {
   async write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<WrittenValue> {
     const leader = this.#leaderOf(key);
     const own = isStable ? value : Uint8Array.from(value);
-    const staged = leader.callToEnd((service) => this.#stage(service, [own]));
+    const staged = leader.callToEnd((service) => this.#stage(service, key, [own]));
     return orInline(staged, () => (own.length <= limits.valueBytesMax ? own : null));
   }
 
   async openWriteStream(key: Uint8Array): Promise<ValueStream> {
     const leader = this.#leaderOf(key);
     return new SentStream({
-      stage: (chunks, begun) => leader.callToEnd((service) => this.#stage(service, chunks, begun)),
+      stage: (chunks, begun) =>
+        leader.callToEnd((service) => this.#stage(service, key, chunks, begun)),
       abandon: (draft) => this.settle(draft, 'abandoned'),
     });
   }
@@ -72,8 +73,13 @@ export class RoutedValues implements BlobSink {
     }
   }
 
-  async #stage(service: ShardService, chunks: ValueChunks, begun?: Uint8Array): Promise<BlobDraft> {
-    const manifest = await service.values.stage(chunks, begun).catch((error: unknown) => {
+  async #stage(
+    service: ShardService,
+    key: Uint8Array,
+    chunks: ValueChunks,
+    begun?: Uint8Array,
+  ): Promise<BlobDraft> {
+    const manifest = await service.values.stage(chunks, begun, key).catch((error: unknown) => {
       throw isThemisError(error, 'THEMIS_CLOSED') ? stopped(error) : error;
     });
     const blob = blobOf(manifest);

@@ -4,6 +4,7 @@ import { type Caller, type Handlers, jsonBody } from '../frames/index.js';
 import { addSagaCounts, type SagaCount, type SagaMeter } from '../saga/index.js';
 import {
   type CallMeter,
+  callKinds,
   checkedGivenUp,
   checkedQuestion,
   type Measurements,
@@ -71,11 +72,15 @@ export function givenUpSender(nodes: () => readonly RemoteNode[]) {
     const connected = nodes().filter(({ state }) => state !== 'closed');
     const among = connected.length > 0 ? connected : nodes();
     const node = must(among[failures++ % among.length], 'a cluster has a node');
-    await node.wallClock().catch((error: unknown) => {
+    const send = async (counts: readonly number[]): Promise<void> => {
+      await callJson(node.caller(), methods.countGivenUp, counts);
+    };
+    // A node that is starting answers other calls, but takes no counts yet.
+    await send(callKinds.map(() => 0)).catch((error: unknown) => {
       if (!lacksCall(error)) throw error;
     });
     failures--;
-    return async (counts) => void (await callJson(node.caller(), methods.countGivenUp, counts));
+    return send;
   };
 }
 

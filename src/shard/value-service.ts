@@ -15,8 +15,9 @@ export interface ValueService {
   /**
    * Writes the fragments of a value; resolves with its manifest, which a write has to name soon.
    * Nothing is kept of a value that fails. `begun`: the manifest of the parts before, which stay.
+   * `key` is for `redundancyByPrefix`, which only nodes of this process have.
    */
-  stage(chunks: ValueChunks, begun?: Uint8Array): Promise<Uint8Array>;
+  stage(chunks: ValueChunks, begun?: Uint8Array, key?: Uint8Array): Promise<Uint8Array>;
   /**
    * Lets writes at this node name values that were staged at another one; false for those whose
    * fragments are gone. `areMoved`: another shard names them, so they count even while unreadable.

@@ -19,7 +19,7 @@ export class GivenUpCalls implements CallTimer {
   #timer: TimerHandle | null = null;
   #isClosed = false;
 
-  /** `reach` resolves when a node has answered, and tries another one after it has rejected. */
+  /** `reach` resolves when a node takes counts, and tries another one after it has rejected. */
   constructor(timers: Timers, reach: () => Promise<SendCounts>) {
     this.#timers = timers;
     this.#reach = reach;

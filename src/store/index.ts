@@ -62,4 +62,5 @@ export { openStore } from './open-store.js';
 export { ShardSpace } from './shard-space.js';
 export { freeSpace, SpaceRelief } from './space-relief.js';
 export { Store } from './store.js';
+export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';

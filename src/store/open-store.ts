@@ -392,7 +392,7 @@ function spaceOf(recovered: Recovered, { kernel }: Backend, liveSnapshots: LiveS
 /** A value that fits no command of this log goes to the devices, whatever the options say. */
 function inlineBytesMaxOf(options: ValidatedOptions, commandBytesMax: number): number {
   const carried = Math.max(0, commandBytesMax - limits.keyBytesMax - commandOverheadBytes);
-  return Math.min(options.inlineBytesMax, carried);
+  return Math.min(options.inlineBytesMax ?? limits.inlineBytesMax, carried);
 }
 
 function createBlobLayer(

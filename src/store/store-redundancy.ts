@@ -46,7 +46,7 @@ function parsed(words: string): RedundancyOption {
   return must(redundancyOf(words), 'the words of a redundancy');
 }
 
-function inWords(rules: Readonly<Record<string, RedundancyOption>>): Record<string, string> {
+export function inWords(rules: Readonly<Record<string, RedundancyOption>>): Record<string, string> {
   const entries = Object.entries(rules);
   return Object.fromEntries(entries.map(([prefix, rule]) => [prefix, redundancyInWords(rule)]));
 }

@@ -3,8 +3,9 @@
  * measured here, or names a value that other promises read with `meant`.
  */
 import { readFileSync } from 'node:fs';
+import { Readable } from 'node:stream';
 import * as assert from 'uvu/assert';
-import type { Transaction } from '../../src/index.js';
+import type { ThemisOptions, Transaction } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { type Kind, kinds, openBy } from './forms.js';
 import {
@@ -64,6 +65,23 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     const fresh = access.kind === 'connect' ? access : { ...access, folder: temporaryFolder() };
     return worksOr(async () => own(await openBy(fresh, { durability: 'buffered' })));
   },
+  'redundancy, redundancyByPrefix': async ({ site: { access } }) => {
+    const fresh = access.kind === 'connect' ? access : { ...access, folder: temporaryFolder() };
+    const redundancyByPrefix = { k: 'MIRROR:2', 'kept/': 'MIRROR:3' } as const;
+    const parities = async (options: ThemisOptions): Promise<unknown[]> => {
+      const db = await openBy(fresh, { inlineBytesMax: 100, ...options });
+      await db.put('other', 'x'.repeat(101));
+      await db.putStream('k', Readable.from(['x'.repeat(101)]));
+      await db.update('kept/1', () => 'x'.repeat(101));
+      const stats = await Promise.all(['other', 'k', 'kept/1'].map((key) => db.stat(key)));
+      await db.close();
+      return stats.map((stat) => stat?.large?.parity);
+    };
+    const given = { redundancy: 'NONE', redundancyByPrefix } as const;
+    const first = await worksOr(async () => assert.equal(await parities(given), [0, 1, 2]));
+    if (first !== 'works') return first;
+    return (await parities({})).join() === '0,1,2' ? 'remembered' : 'for one open';
+  },
   'A transaction writes the key of a running putStream': async ({ db, keys: [a] }) => {
     const [begun, rest] = [gate(), gate()];
     async function* slow() {
@@ -82,7 +100,7 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
       await db.removeDevice((await db.addDevice(temporaryFolder(), { spare: true })).number);
     });
   },
-  'Longest value in the log, and in a change of a watch': async ({ db, keys: [a] }) => {
+  'Longest value in the log, and in a change of a watch, by default': async ({ db, keys: [a] }) => {
     const watch = db.watch({ gte: a, lte: a });
     const isInLog = async (bytes: number): Promise<boolean> => {
       await db.put(a, 'x'.repeat(bytes));

@@ -3,7 +3,7 @@
 import type { ValidatedOptions } from '../../config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../../events/index.js';
 import type { SlotMap } from '../../metadata/index.js';
-import type { ShardReplica } from '../../node/index.js';
+import { type ShardReplica, tooWideFor } from '../../node/index.js';
 import { RoutedStore } from '../../router/index.js';
 import type { SagaMeter } from '../../saga/index.js';
 import {
@@ -16,7 +16,7 @@ import {
   type StoreStatus,
 } from '../../shard/index.js';
 import type { CallMeter, Measurements, SloQuestion } from '../../slo/index.js';
-import type { Backend, Metrics } from '../../store/index.js';
+import { type Backend, inWords, type Metrics } from '../../store/index.js';
 import type { Scrape } from '../../telemetry/index.js';
 import { placedShards } from '../health-watch.js';
 import type { Cluster } from './cluster.js';
@@ -60,6 +60,7 @@ export class ClusterStore extends RoutedStore {
       leases,
       sagaMeter,
       conflicted,
+      inlineBytesMax: deps.options.inlineBytesMax,
     });
     this.cluster = cluster;
     this.archive = deps.archive;
@@ -82,7 +83,7 @@ export class ClusterStore extends RoutedStore {
       durability: options.durability,
       syncMode: cluster.nodes.find((node) => node !== null)?.report.mode ?? '',
       redundancy: `${cluster.nodes.length} replicas`,
-      redundancyByPrefix: {},
+      redundancyByPrefix: inWords(options.redundancyByPrefix ?? {}),
       committedIndex: sum(({ log }) => log.committedIndex),
       appliedIndex: sum(({ appliedIndex }) => appliedIndex),
       pendingOperations: sum(({ pendingOperations }) => pendingOperations),
@@ -122,9 +123,12 @@ export class ClusterStore extends RoutedStore {
 
   health(): Health {
     const { cluster } = this;
-    const { backend, slots } = this.#deps;
+    const { backend, slots, options } = this.#deps;
     const notes = [...this.#deps.notes, ...this.archive.findings];
-    const caveats = caveatsOf(backend.kernel.kernel.name, 'This store');
+    const caveats = [
+      ...caveatsOf(backend.kernel.kernel.name, 'This store'),
+      ...tooWideFor(cluster.nodes.length, options),
+    ];
     const nodes = cluster.reports();
     const members = nodes.map(({ node }) => node);
     const shards = placedShards({

@@ -41,7 +41,7 @@ export async function openClusterOn(
 function checkOptions({ durability, devices, spares }: ValidatedOptions): void {
   const wrong =
     durability === 'sync'
-      ? 'devices are given; a cluster keeps no values on devices.'
+      ? 'devices are given; each replica keeps large values in its own folder.'
       : 'durability is "buffered"; replicas need "sync", or a power cut breaks promises.';
   if (durability === 'sync' && devices === undefined && spares === undefined) return;
   throw new ThemisError('THEMIS_CONFIG_INVALID', wrong);
@@ -58,7 +58,8 @@ async function openAll(
   undo.add(await backend.lock(options.location));
   const { manifest, isManifestLost } = findOrCreate(backend, options);
   checkReplicasObjective(options.slo, manifest.nodes);
-  const notes = isManifestLost ? ['The file cluster was lost and was written again.'] : [];
+  const mended = options.readOnly ? '. An open without readOnly writes it' : ' and was written';
+  const notes = isManifestLost ? [`The file cluster was lost${mended} again.`] : [];
   const cluster = new Cluster(manifest, backend);
   undo.add(() => cluster.close());
   const telemetry = nodeTelemetry(manifest.groups, backend, 'database');

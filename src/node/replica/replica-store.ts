@@ -1,6 +1,5 @@
 /** Builds the store of a replica: the same `Store` as a plain one, over the log of a group. */
 import { ThemisError } from '../../base/index.js';
-import { limits } from '../../config/index.js';
 import { ArchiveSlot, SnapshotLeases, ValueWriter } from '../../shard/index.js';
 import type { PendingIndex, VersionedReader } from '../../state/index.js';
 import {
@@ -30,6 +29,7 @@ interface ReplicaStoreDeps {
   readonly node: ReplicaNode;
   readonly state: ReplicaState;
   readonly metrics: EngineMetrics;
+  readonly values: { readonly inlineBytesMax: number };
 }
 
 /** Objects that the replica owns and its store uses. */
@@ -62,7 +62,7 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
     committer,
     blobs: values,
     timers: backend.timers,
-    inlineBytesMax: limits.clusterInlineBytesMax,
+    inlineBytesMax: deps.values.inlineBytesMax,
     rejected: metrics.countFailure,
   });
   const changes = new GroupChanges({

@@ -5,7 +5,34 @@ import {
   durableCode,
   type Manifest,
 } from '../../blob/index.js';
-import type { RedundancyOption } from '../../config/index.js';
+import type { RedundancyOption, ValidatedOptions } from '../../config/index.js';
+
+export type Redundancies = Pick<ValidatedOptions, 'redundancy' | 'redundancyByPrefix'>;
+
+/** That of the longest prefix, or else the store's. Undefined: the number of nodes decides. */
+export function redundancyOfKey(
+  { redundancy, redundancyByPrefix = {} }: Redundancies,
+  key: Uint8Array = new Uint8Array(),
+): RedundancyOption | undefined {
+  const [longest] = Object.entries(redundancyByPrefix)
+    .filter(([prefix]) => Buffer.from(prefix).equals(key.subarray(0, Buffer.byteLength(prefix))))
+    .sort(([a], [b]) => b.length - a.length);
+  return longest?.[1] ?? redundancy;
+}
+
+/** A caveat for each redundancy with which so many nodes can store no value. */
+export function tooWideFor(nodes: number, options: Redundancies): string[] {
+  const { redundancy, redundancyByPrefix = {} } = options;
+  return [redundancy, ...Object.values(redundancyByPrefix)].flatMap((option) => {
+    if (option === undefined) return [];
+    const { data, parity, spare } = durableCode(codeOfRedundancy(option));
+    if (data + parity - spare <= nodes) return [];
+    return (
+      `The redundancy ${data}+${parity} needs ${data + parity - spare} replicas: its values stay in ` +
+      'the log, and those above 16 MiB are refused. Open the store with a narrower one, or without.'
+    );
+  });
+}
 
 /**
  * Tolerates as many lost nodes as the log does, at least one, and accepts writes while that many

@@ -32,7 +32,7 @@ import { limits, type ValidatedOptions } from '../../config/index.js';
 import { heldPause } from '../../io/index.js';
 import type { FragmentNode, RepairFence, ValueChunks, ValueService } from '../../shard/index.js';
 import type { Backend } from '../../store/index.js';
-import { codeOfBegun, codeOfCluster } from './cluster-code.js';
+import { codeOfBegun, codeOfCluster, type Redundancies, redundancyOfKey } from './cluster-code.js';
 import { ClusterPlaces } from './cluster-places.js';
 import { countPresent, FragmentSearch } from './fragment-search.js';
 import type { LocalFragments } from './local-fragments.js';
@@ -44,7 +44,8 @@ import { ValueNames } from './value-names.js';
 
 export interface ClusterValuesDeps {
   readonly backend: Backend;
-  readonly options: Pick<ValidatedOptions, 'blobMemoryBytes' | 'redundancy' | 'readOnly'>;
+  readonly options: Pick<ValidatedOptions, 'blobMemoryBytes' | 'inlineBytesMax' | 'readOnly'> &
+    Redundancies;
   readonly clusterId: Uint8Array;
   readonly node: number;
   /** Every node of the cluster, this one first. */
@@ -92,13 +93,18 @@ export class ClusterValues implements ValueService {
     });
   }
 
+  /** Longer values become fragments. */
+  get inlineBytesMax(): number {
+    return this.#deps.options.inlineBytesMax ?? limits.clusterInlineBytesMax;
+  }
+
   /** Numbers of new values are above this one. */
   raiseAbove(value: number): void {
     this.#names.raiseAbove(value);
   }
 
   /** Throws THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL and the errors of `chunks`. */
-  async stage(chunks: ValueChunks, begun?: Uint8Array): Promise<Uint8Array> {
+  async stage(chunks: ValueChunks, begun?: Uint8Array, key?: Uint8Array): Promise<Uint8Array> {
     const { nodes, zones, options, backend } = this.#deps;
     const beganMs = backend.clock.monotonicMs();
     const all = nodes();
@@ -109,7 +115,7 @@ export class ClusterValues implements ValueService {
     const sizes = [...groupBy(staying, ({ node }) => zoneOf.get(node)).values()].map(
       ({ length }) => length,
     );
-    const own = codeOfCluster(count, sizes, options.redundancy);
+    const own = codeOfCluster(count, sizes, redundancyOfKey(options, key));
     const before = begun === undefined ? undefined : this.#decode(begun);
     const code = before === undefined ? own : codeOfBegun(before, own);
     const stream = await this.#writes.openStream(code, undefined, before);

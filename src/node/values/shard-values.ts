@@ -51,9 +51,9 @@ export class ShardValues implements BlobSource, BlobSink {
     this.#inUse ||= highest > 0;
   }
 
-  async write(_key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<WrittenValue> {
+  async write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<WrittenValue> {
     const own = isStable ? value : Uint8Array.from(value);
-    const staged = this.#deps.values.stage([own]).then((manifest) => {
+    const staged = this.#deps.values.stage([own], undefined, key).then((manifest) => {
       this.#inUse = true;
       this.upkeep.repair?.writes(decodeManifest(this.#deps.kernel, manifest).parity);
       return { blob: blobOf(manifest), manifest };

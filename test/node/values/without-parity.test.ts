@@ -41,6 +41,12 @@ test('no node may fail or stop from the first value without parity on', async ()
   await store.close();
 });
 
+test('a redundancy that needs more nodes than there are is a caveat', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions({ redundancyByPrefix: { a: '4+2' } }));
+  assert.match(store.health().caveats.join(), '4+2 needs 5 replicas');
+  await store.close();
+});
+
 test('five nodes may lose only one while a value has one parity fragment', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions({ replicas: 5, redundancy: '2+1' }));
   await repair(store);
