@@ -8,12 +8,16 @@ import { type BackgroundFiles, nodeTimers, type Timers } from '../../src/io/inde
 const clock = { nowMs: 0, wallMs: () => clock.nowMs };
 const messages = (log: EventLog) => log.all.map(({ message }) => message);
 
-test('a flood of one kind is bounded and displaces no other kind', () => {
+test('a flood of one kind is bounded and displaces no other kind or level', () => {
   const log = new EventLog(clock);
-  log.record('warn', 'rare', 'Once.');
+  log.record('warn', 'frequent', 'Once.');
+  log.record('info', 'rare', 'Once, too.');
   for (let at = 0; at < 3 * limits.eventsKeptMax; at++) log.record('info', 'frequent', `${at}`);
   assert.ok(log.all.length <= limits.eventsKeptMax);
-  assert.equal([messages(log)[0], messages(log).at(-1)], ['Once.', '2999']);
+  assert.equal(
+    [...messages(log).slice(0, 2), messages(log).at(-1)],
+    ['Once.', 'Once, too.', '2999'],
+  );
 });
 
 test('text cannot end a line or steer a terminal, and a failing listener fails nothing', () => {

@@ -220,6 +220,21 @@ export const client: Topic = {
     ['connect'],
   ),
 
+  'calls that failed are counted although a node was starting meanwhile': marked(
+    { forms: ['connect'], isSlow: true },
+    async (trial) => {
+      const nodes = trial.own(await Nodes.found(3));
+      const db = await clientOf(trial, nodes.addresses, { timeoutMs: 1_500 });
+      await all([0, 1, 2].map((at) => nodes.stop(at, 'abrupt')));
+      const first = nodes.start(0);
+      // The client has tried to tell of the first when the second ends.
+      for (const key of ['a', 'b']) await db.get(key).catch(codeOf);
+      await all([first, nodes.start(1), nodes.start(2)]);
+      const counted = () => db.slo().then(({ failed_calls }) => failed_calls, codeOf);
+      await until('a node counts them', async () => (await counted()) === 2);
+    },
+  ),
+
   'without a majority calls fail with the documented codes, and work again with one': marked(
     { forms: ['connect'], isSlow: true },
     async (trial) => {

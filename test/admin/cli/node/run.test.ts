@@ -261,6 +261,7 @@ const wrong: [words: string, env: Record<string, string>, exit: number, message:
   ['node --dir d --insecure extra', {}, 2, /see themis node --help/],
   ['node --dir d --insecure --durability buffered', {}, 2, /unknown option '--durability'/],
   ['node --dir d', { THEMIS_INSECUR: '1' }, 2, /did you mean "THEMIS_INSECURE"/],
+  ['config', { THEMIS_SLO: 'bogus=1' }, 2, /is no objective/],
   ['config', { THEMIS_DRAIN_SECONDS: 'soon' }, 2, /THEMIS_DRAIN_SECONDS needs a number/],
   ['config --config absent.json', {}, 2, /absent\.json cannot be read/],
   ['node --dir d --insecure', {}, 1, /runs no nodes/],
