@@ -26,9 +26,10 @@ export function tooWideFor(nodes: number, options: Redundancies): string[] {
   return [redundancy, ...Object.values(redundancyByPrefix)].flatMap((option) => {
     if (option === undefined) return [];
     const { data, parity, spare } = durableCode(codeOfRedundancy(option));
-    if (data + parity - spare <= nodes) return [];
+    const needed = data + parity - spare;
+    if (needed <= nodes) return [];
     return (
-      `The redundancy ${data}+${parity} needs ${data + parity - spare} replicas: its values stay in ` +
+      `The redundancy ${data}+${parity} needs ${needed} replicas: its values stay in ` +
       'the log, and those above 16 MiB are refused. Open the store with a narrower one, or without.'
     );
   });
