@@ -12,6 +12,7 @@ import { resolve } from 'node:path';
 import { hostPortOf, isThemisError, isWildcard, ThemisError } from '../base/index.js';
 import { EventFile } from '../events/index.js';
 import { NodeFolder } from '../node/index.js';
+import { refuseGivenUpMajority } from './given-up-majority.js';
 import type { NodeOptions } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
 import { NodeProcess } from './node-process.js';
@@ -43,8 +44,12 @@ export async function startNodeOn(
     }
     const advertised = options.advertise ?? addressBehind(listen, known?.address);
     if (membership === null) checkSpare(options, advertised ?? listen);
+    const callsOf = (address: string) => environment.links.callsOf(address);
     if (advertised !== null && advertised !== listen) {
-      await refuseTakenAddress(advertised, membership, (at) => environment.links.callsOf(at));
+      await refuseTakenAddress(advertised, membership, callsOf);
+    }
+    if (membership !== null && environment.owner === undefined) {
+      await refuseGivenUpMajority(advertised ?? listen, membership, callsOf);
     }
     const { events: log, machine, timers, isObserved = false } = environment;
     const deps = { log, files: machine.files, timers };

@@ -15,20 +15,26 @@ export async function refuseTakenAddress(
 ): Promise<void> {
   const isShared = otherNodes(own).some((one) => one.address === address && one.state !== 'LEFT');
   if (own !== null && addressOf(own, own.self.node) === address && !isShared) return;
-  let answer: Introduction;
-  try {
-    // Without a membership, so that the directory does not list this node there.
-    const nameless = { membership: null, plan: null, heard: [], led: [], fragments: 0 };
-    answer = await callsOf(address).introduce({ ...nameless, address, zone: 'default' });
-  } catch (error) {
-    if (isThemisError(error)) return;
-    throw error;
-  }
-  const holder = holderOf(address, own, answer);
+  const answer = await askNameless(callsOf(address), address);
+  const holder = answer && holderOf(address, own, answer);
   if (holder === null) return;
   const advice = 'Give this node an address of its own, or stop or move that one first.';
   const message = `advertise is ${address}, where node ${holder} answers. ${advice}`;
   throw new ThemisError('THEMIS_PORT_UNAVAILABLE', message);
+}
+
+/** Null if no node answers. The node learns nothing, and so lists no one at the address `from`. */
+export async function askNameless(
+  calls: MetadataCalls,
+  from: string,
+): Promise<Introduction | null> {
+  try {
+    const nameless = { membership: null, plan: null, heard: [], led: [], fragments: 0 };
+    return await calls.introduce({ ...nameless, address: from, zone: 'default' });
+  } catch (error) {
+    if (isThemisError(error)) return null;
+    throw error;
+  }
 }
 
 /** The number of the node that answered, unless it has no claim to the address. */

@@ -131,6 +131,28 @@ test('one node of three gives its data back, goes on alone, and fences the other
   }
 });
 
+test('a recovered copy does not start while the nodes that it gave up have a majority', async () => {
+  const world = new NodeWorld(3);
+  const copy = { directory: join(world.root, 'copy') };
+  try {
+    await world.startAll([1, 2, 3]);
+    await caughtUp(world);
+    await world.stop(1);
+    world.copy(1, 'copy');
+    await recoverCluster(world.machine, [copy.directory]);
+    const client = await clientOf(world);
+    await putAll(client, 'later');
+    assert.is(await outcome(world.start(1, copy)), 'LEVEL_LOCKED');
+    await world.startAll([1], {}, [2, 3]);
+    assert.equal(await valuesIn(client), ['later']);
+    await client.close();
+    for (const node of [1, 2, 3]) await world.stop(node);
+    await world.startAll([1], copy);
+  } finally {
+    await world.close();
+  }
+});
+
 for (const moment of ['logged', 'known', 'joined'] as const) {
   test(`a survivor finishes a split that it had only ${moment}`, async () => {
     const world = new NodeWorld(3);

@@ -72,7 +72,9 @@ export class BucketObjects implements ObjectStore {
     for (let path = first; ; ) {
       const page = (await this.#request({ method: 'GET', path })).body.toString();
       for (const key of [...textsOf(page, 'Key'), ...textsOf(page, 'Prefix')]) {
-        if (key.length > prefix.length) names.add(key.slice(prefix.length).replace(/\/$/, ''));
+        // A server that ignores the delimiter lists the objects of subfolders.
+        const [name = ''] = key.slice(prefix.length).split('/');
+        if (name !== '') names.add(name);
       }
       if (textsOf(page, 'IsTruncated')[0] !== 'true') return [...names].sort();
       const [token = ''] = textsOf(page, 'NextContinuationToken');
