@@ -131,7 +131,7 @@ test('one node of three gives its data back, goes on alone, and fences the other
   }
 });
 
-test('a recovered copy does not start while the nodes that it gave up have a majority', async () => {
+test('a recovered copy does not start while the nodes that it gave up are a majority', async () => {
   const world = new NodeWorld(3);
   const copy = { directory: join(world.root, 'copy') };
   try {

@@ -132,6 +132,9 @@ export class ArchiveObjects {
       if (names.length === 0) return null;
       bytes = await objects.get(descriptorName);
       if (bytes === null && names.includes('bases')) throw missing(location, descriptorName);
+      if (bytes === null && names.includes('superblock')) {
+        throw noArchive(location, 'is a store or a backup, and no archive: it has one moment only');
+      }
       if (bytes === null) throw noArchive(location, `has "${names[0]}", and is no archive`);
     }
     const { id, keyCheck } = descriptorOf(location, bytes);
