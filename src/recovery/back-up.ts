@@ -290,6 +290,10 @@ function unfinished(error: unknown, folder: string): unknown {
   if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
   // Another call may be working there.
   if (error.code === 'LEVEL_LOCKED') return error;
+  if (error.code === 'THEMIS_BATCH_TOO_LARGE') {
+    const what = 'A value does not fit one file of the new log. Give a larger segmentBytes';
+    return new ThemisError(error.code, `${what}; ${givingUp(folder, 'before that')}.`);
+  }
   const next = `The next call goes on from here; ${givingUp(folder, 'to give up')}.`;
   const isFull = error.code === 'THEMIS_DISK_FULL' && error.message.includes(workFolderOf(folder));
   const message = isFull ? `The disk of ${folder} is full; make room on it.` : error.message;

@@ -18,16 +18,17 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   return startWithSockets(own, folder);
 }
 
-/** The process may change its working directory. Other faults are refused later. */
+/** The caller may change its working directory and these objects. Faults are refused later. */
 function withWholePaths(options: NodeOptions): NodeOptions {
   if (typeof options !== 'object' || options === null) return options;
-  const { directory, certificates, engine, fenceAgent, fenceOptions } = options;
+  const { directory, peers, certificates, engine, fenceAgent, fenceOptions } = options;
   // Without a slash it is a name on the PATH.
   const isPath = typeof fenceAgent === 'string' && fenceAgent.includes('/');
   return {
     ...options,
     directory: absolute(directory),
     certificates: certificates && absolute(certificates),
+    ...(Array.isArray(peers) ? { peers: [...peers] } : {}),
     ...(engine === undefined ? {} : { engine: wholePaths(engine) }),
     ...(isPath ? { fenceAgent: absolute(fenceAgent) } : {}),
     ...(fenceOptions === undefined ? {} : { fenceOptions: absolute(fenceOptions) }),

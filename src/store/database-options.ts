@@ -15,17 +15,18 @@ export function databaseOptions(location: string, options: ThemisOptions): Valid
   return Object.freeze(wholePaths(validateOptions(absolute(location), knownOptions(options))));
 }
 
-type PathOptions = Pick<ThemisOptions, 'devices' | 'spares' | 'archive' | 'archiveKeyFile'>;
+type PathOptions = Pick<ThemisOptions, 'devices' | 'spares' | 'archive' | 'archiveKeyFile' | 'slo'>;
 
-/** Values of a wrong type are left to the validation. */
+/** Copies what the caller could change later. Values of a wrong type are left to the validation. */
 export function wholePaths<Options extends PathOptions>(options: Options): Options {
   if (typeof options !== 'object' || options === null) return options;
-  const { devices, spares, archive, archiveKeyFile } = options;
+  const { devices, spares, archive, archiveKeyFile, slo } = options;
   return {
     ...options,
     ...(Array.isArray(devices) ? { devices: devices.map(absolute) } : {}),
     ...(Array.isArray(spares) ? { spares: spares.map(absolute) } : {}),
     ...(typeof archive === 'string' && !isUrl(archive) ? { archive: absolute(archive) } : {}),
+    ...(typeof slo === 'object' && slo?.constructor === Object ? { slo: { ...slo } } : {}),
     ...(archiveKeyFile === undefined ? {} : { archiveKeyFile: absolute(archiveKeyFile) }),
   };
 }

@@ -30,7 +30,7 @@ import {
 } from './segment.js';
 import { SegmentHistory } from './segment-history.js';
 import { SpareMaker } from './spare-maker.js';
-import { spaceOf, stateSpaceOf } from './state-space.js';
+import { spaceOf, spaceOfKept, stateSpaceOf } from './state-space.js';
 
 export interface SegmentStoreDeps {
   readonly fileSystem: FileSystem;
@@ -147,7 +147,7 @@ export class SegmentStore {
    * quarter more than where it stopped, so that it does not stop again at once.
    */
   measureSpace(): number {
-    const space = spaceOf(this.#fileSystem, this.#folder);
+    const space = spaceOfKept(this.#fileSystem, this.#folder);
     if (space === null) return Number.POSITIVE_INFINITY;
     const needed = this.#neededBytes(space);
     const kept = this.#isSpaceLow ? 1.25 * needed : needed;

@@ -37,13 +37,11 @@ export class Nodes {
 
   async start(at: number): Promise<void> {
     const own = { directory: join(this.#folder, `${at}`), listen: this.addresses[at] };
-    const node = await startNode({
-      ...own,
-      peers: this.addresses,
-      certificates: null,
-      shards,
-      engine,
-    });
+    const peers = [...this.addresses];
+    const starting = startNode({ ...own, peers, certificates: null, shards, engine });
+    // The call has copied its options.
+    peers.fill('reused');
+    const node = await starting;
     this.#running[at] = node;
     await node.whenReady();
   }
