@@ -184,13 +184,17 @@ export class NodeObserver {
   }
 
   checks(): readonly NodeCheck[] {
-    const { slots, environment } = this.#deps;
+    const { slots, environment, record } = this.#deps;
     const { phase, waitsFor, engine } = this.#state;
+    // No call waits for the first election of a split's new shard.
+    const isUnused = (group: number) => record.current?.slots?.rangesOf(group).length === 0;
     return nodeChecks({
       ...this.#peers(),
       phase,
       waitsFor,
-      groups: this.#openGroups(),
+      groups: this.#openGroups().filter(
+        ({ group, leader }) => leader !== null || group === 0 || !isUnused(group),
+      ),
       findings: [...(engine?.findings() ?? []), ...slots.findings()],
       security: this.#security(),
       isExpired: environment.links.isExpired?.() === true,

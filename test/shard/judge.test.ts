@@ -64,6 +64,25 @@ const gives: Change = {
 
 type Row = [ReturnType<typeof judge>, verdict: string, mayFail: number, mayStop: number[], RegExp];
 
+test('the new shard of a split gives no finding until it has slots', () => {
+  const both = (commit: number): Change => ({
+    groups: [0, 1, 2].map((group) => {
+      const own = group === 2 ? { commit, isCaughtUp: false } : { commit: 500, isCaughtUp: true };
+      return {
+        group,
+        voters: [1, 2, 3],
+        leader: 1,
+        incarnation: 1,
+        applied: 0,
+        ...own,
+        role: commit > 0 ? 'leader' : 'follower',
+      };
+    }),
+  });
+  const { verdict, groups } = healthOf(3, { 1: both(500), 2: both(0), 3: both(0) });
+  assert.equal([verdict, groups[2]?.replicas[1]?.problem], ['healthy', 'behind']);
+});
+
 test('a replica that is behind on a full disk does not make its shard writable', () => {
   const { groups } = healthOf(3, { 2: full, 3: { ...full, ...behind } });
   assert.ok(groups.every(({ isReadable, isWritable }) => isReadable && !isWritable));

@@ -31,6 +31,11 @@ export function judgeGroups(cluster: ClusterReport): GroupHealth[] {
     });
 }
 
+/** A new shard holds no keys until its split is done. */
+export function usedGroups(groups: readonly GroupHealth[]): GroupHealth[] {
+  return groups.filter(({ group, slots }) => group === 0 || slots > 0);
+}
+
 export function majorityOf({ replicas }: Pick<GroupHealth, 'replicas'>): number {
   return Math.floor(replicas.filter(({ isVoter }) => isVoter).length / 2) + 1;
 }

@@ -18,7 +18,7 @@ import type {
 } from '../health-report.js';
 import { clusterActivities, repairActivities } from './activities.js';
 import { blobFindings, parityOf, withoutParity } from './blob-findings.js';
-import { judgeGroups } from './group-health.js';
+import { judgeGroups, usedGroups } from './group-health.js';
 import { withNewestDirectory } from './newest-directory.js';
 import { judgeNodes } from './node-health.js';
 import { capitalized, counted, groupsName, named } from './words.js';
@@ -61,8 +61,7 @@ function judgeCluster(cluster: ClusterReport): Health {
   const sum = sumOfReports(values);
   const groups = judgeGroups(cluster);
   const nodes = judgeNodes(cluster, groups, values);
-  // A new shard holds no keys until its split is done.
-  const used = groups.filter(({ group, slots }) => group === 0 || slots > 0);
+  const used = usedGroups(groups);
   const silent = nodes.filter(({ condition }) => condition === 'silent');
   const numbers = silent.map(({ node }) => node);
   const outages = outagesOf(used);

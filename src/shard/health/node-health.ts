@@ -8,7 +8,7 @@ import type {
   ReportedNode,
 } from '../health-report.js';
 import { parityOf, withoutParity } from './blob-findings.js';
-import { majorityOf } from './group-health.js';
+import { majorityOf, usedGroups } from './group-health.js';
 import { capitalized, counted, groupsName, named } from './words.js';
 
 export function judgeNodes(
@@ -17,6 +17,7 @@ export function judgeNodes(
   values: readonly ShardHealthReport[],
 ): NodeHealth[] {
   const shards = groups.filter(({ group }) => group !== 0);
+  const used = usedGroups(groups);
   const draining = drainingInOrder(cluster);
   const valuesAtRisk = valueRisks(cluster, shards, values);
   return cluster.nodes.map((reported) => {
@@ -26,7 +27,7 @@ export function judgeNodes(
     return {
       ...record,
       version: report?.version ?? null,
-      ...conditionOf(reported, groups, cluster.embedded === undefined ? 'answer' : 'run'),
+      ...conditionOf(reported, used, cluster.embedded === undefined ? 'answer' : 'run'),
       leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
       holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
       whyNotStop: quorumAtRisk(node, going, groups) ?? valuesAtRisk(report),
