@@ -93,7 +93,7 @@ export class ShardProbe {
     // A node that has just started has no leaders, although the cluster may have.
     const isLate = clock.monotonicMs() - this.#startedMs > limits.leaderWaitMs;
     if (phase() === 'starting' || slots === null) return isLate ? null : new Map();
-    if (phase() !== 'ready') return new Map();
+    if (phase() === 'stopped') return new Map();
     if (this.#keys?.slots !== slots)
       this.#keys = { slots, byGroup: this.#keysOf(self.node, slots) };
     const keys = this.#keys.byGroup;
@@ -118,6 +118,8 @@ export class ShardProbe {
         resolve();
       });
     });
+    // Its own stop has ended the calls.
+    if (phase() === 'stopped') return new Map();
     this.#failed = new Set([...chosen].filter((group) => states.get(group) !== true));
     if (chosen.size === keys.size) return new Map(states);
     return Object.assign(new Map(states), { probed: chosen });

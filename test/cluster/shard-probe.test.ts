@@ -7,7 +7,7 @@ import { portableKernel as kernel } from '../../src/kernel/index.js';
 import { foundingTopology, type NodeMembership, slotOf } from '../../src/metadata/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
 
-function probeOf(count: number, node = { isCalm: false }) {
+function probeOf(count: number, node = { isCalm: false }, phase: 'ready' | 'draining' = 'ready') {
   const clock = new ManualClock();
   const topology = foundingTopology(['a:1'], count);
   const self = { node: 1, incarnation: 1, boot: 1 };
@@ -27,7 +27,7 @@ function probeOf(count: number, node = { isCalm: false }) {
     ...{ kernel, clock, timers: memoryTimers(clock), store: () => store },
     monitor: { objectives: defaultObjectives, addOutage: async () => undefined, standstill: null },
     membership: () => membership,
-    phase: () => 'ready',
+    phase: () => phase,
     isCalm: () => node.isCalm,
     health: () => ({ groups: topology.shards.map(({ shard }) => groupOf(shard)) }),
   });
@@ -64,6 +64,12 @@ test('a shard that the verdict doubts is probed at once, and until it works', as
   broken.clear();
   assert.equal((await round()).down, []);
   assert.is((await round()).written.length, 4);
+});
+
+test('a node that drains goes on probing', async () => {
+  const { broken, round } = probeOf(4, { isCalm: false }, 'draining');
+  broken.add(2);
+  assert.equal((await round()).down, [2]);
 });
 
 test('a calm node probes the first shard and those in doubt, and seldom the others', async () => {
