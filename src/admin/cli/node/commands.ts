@@ -10,8 +10,10 @@ const node: Command = {
   summary: 'run one node of a cluster',
   about:
     'Runs a node until it gets a signal. Nodes with empty folders and the same --peers found a ' +
-    'cluster. Once it is a member, a node remembers its settings: later starts need --dir ' +
-    'alone. The first signal lets other nodes take over what this one leads; scans that are ' +
+    'cluster. Once it is a member, a node starts with --dir alone: it remembers its addresses, ' +
+    'certificates, zone, objectives, archive and failover, and themis config shows which. Give ' +
+    'the other flags, such as those of memory and logs, at each start. ' +
+    'The first signal lets other nodes take over what this one leads; scans that are ' +
     'open here and gRPC calls have to be repeated. A second one stops it at once, which is as ' +
     'safe as a crash.',
   arguments: [],
