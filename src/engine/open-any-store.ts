@@ -104,7 +104,8 @@ export function clusterBackendsFor(options: ValidatedOptions, use: StoreUse = {}
 
 /** A write to one node that the others do not get would break its replicas. */
 function refuseNode(location: string): void {
-  if (!existsIn(location, nodeFileName) && !existsIn(location, memberName)) return;
+  const isFile = (name: string) => nodeFileSystem().stat(`${location}/${name}`)?.kind === 'file';
+  if (!look(() => [nodeFileName, memberName].some(isFile))) return;
   const isEmbedded = existsIn(location, memberName) || isCluster(dirname(location));
   const advice = isEmbedded
     ? 'Open the store that contains it, or links to it.'

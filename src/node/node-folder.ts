@@ -115,7 +115,8 @@ export class NodeFolder {
     if (block !== null) return decodeMembership(path, block, kernel.kernel);
     if (fileSystem.stat(`${this.directory}/${identityName}`) === null) return null;
     const message =
-      `${this.directory} holds data, but no file ${nodeFileName}: it is a store of open, or a ` +
+      `${this.directory} holds data, but no file ${nodeFileName}: it is a store of open, ` +
+      'which themis restore --endpoints copies into a cluster, or a ' +
       `node that has lost this file. ${rejoinAdvice}`;
     throw new ThemisError('THEMIS_FOLDER_INVALID', message);
   }

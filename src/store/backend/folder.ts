@@ -114,7 +114,7 @@ export function prepareFolder({ fileSystem }: FolderPorts, options: FolderOption
   }
   const names = found === null ? [] : writable(location, () => fileSystem.list(location));
   refuseDeadLinks(fileSystem, location, names);
-  const exists = names.includes(identityName);
+  const exists = names.includes(identityName) && !isFolderIn(fileSystem, location, identityName);
   if (exists && options.errorIfExists) {
     throw invalid(location, 'already exists, and errorIfExists is true. Choose another location.');
   }
@@ -217,7 +217,9 @@ function refuseData(fileSystem: FileSystem, location: string, names: readonly st
   const isLeft = (name: string): boolean =>
     hasRejoined && (!isNameOfData(name) || isEmptyFolder(fileSystem, `${location}/${name}`));
   // A node would replace this file, and writes its own only under the lock.
-  const isForeign = (name: string): boolean => name === eventFileName && !names.includes('lock');
+  const isForeign = (name: string): boolean =>
+    (name === eventFileName && !names.includes('lock')) ||
+    (name === nodeFileName && isFolderIn(fileSystem, location, name));
   const unknown = names.find(
     (name) => isForeign(name) || (!isNameOfNewFolder(name) && !isLeft(name)),
   );
@@ -237,6 +239,10 @@ function refuseData(fileSystem: FileSystem, location: string, names: readonly st
     location,
     `holds data (${data}), but the file ${identityName} is missing. ${advice}`,
   );
+}
+
+function isFolderIn(fileSystem: FileSystem, location: string, name: string): boolean {
+  return writable(location, () => fileSystem.stat(`${location}/${name}`))?.kind === 'directory';
 }
 
 /** Makes the folder, those above it, and its subfolders, as far as they are missing. */

@@ -53,7 +53,8 @@ const restore = storeCommand('restore', async () => (await import('./restore.js'
   about:
     'Reads the whole backup and checks it, then makes a store from it in a new or empty folder. ' +
     'The new store may have another layout: replicas, or devices on other drives. With ' +
-    '--endpoints it fills an empty cluster, which refuses new clients until the end. After an ' +
+    '--endpoints it fills an empty cluster, which refuses new clients from the end of that ' +
+    'check until it is full. After an ' +
     'interruption the same command goes on where it ended. From an archive it restores the last ' +
     'moment at or before --at, and gives the archive to the restored store unless --copy is set.',
   arguments: [{ ...backupArgument, description: 'the folder of a backup or archive, or s3://...' }],
