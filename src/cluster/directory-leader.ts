@@ -109,7 +109,9 @@ export class DirectoryLeader {
     const others = nodes.filter(({ node, state }) => state !== 'LEFT' && !able.includes(node));
     if (others.length === 0) return;
     const names = others.map(({ node }) => node).join(', ');
-    const message = `Node ${names} does not answer, or runs an earlier release; a split needs all nodes.`;
+    const message =
+      `Node ${names} does not answer, or runs an earlier release; a split needs all nodes. ` +
+      'Take out one that is gone for good with themis cluster leave.';
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 

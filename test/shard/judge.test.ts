@@ -231,6 +231,12 @@ test('work in progress says how far it is, and what it waits for', () => {
   for (const [{ activities }, sentence] of cases) assert.is(activities.at(-1)?.sentence, sentence);
 });
 
+test('the drain of the last node says what it waits for', () => {
+  const { activities } = healthOf(3, { 1: draining, 2: draining, 3: draining });
+  const waits = activities.map(({ waitsFor }) => waitsFor);
+  assert.equal(waits, ['a node that does not drain', 'its restart', 'its restart']);
+});
+
 test('a judge with an old directory takes no replica that was given up for a new one', () => {
   const record = { node: 5, address: '10.0.0.5:7101', zone: 'a', incarnation: 1 };
   const [before, after] = [

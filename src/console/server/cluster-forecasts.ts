@@ -161,7 +161,8 @@ function ofMove(
 function ofSplit({ group, slots }: GroupHealth, { nodes, activities }: Members): Consequences {
   const silent = nodes.filter(({ condition }) => condition === 'silent').map(({ node }) => node);
   if (silent.length > 0) {
-    return { refusal: `A split needs all nodes; start ${numbered('node', silent)} again.` };
+    const advice = `start ${numbered('node', silent)} again, or let what is gone leave`;
+    return { refusal: `A split needs all nodes; ${advice}.` };
   }
   if (activities.some(({ kind }) => kind === 'split')) {
     return { refusal: 'Another split is under way; one shard is split at a time.' };

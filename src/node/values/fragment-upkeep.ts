@@ -34,6 +34,7 @@ export class FragmentUpkeep {
 
   constructor(deps: FragmentUpkeepDeps) {
     this.#deps = deps;
+    deps.fragments.metrics = deps.metrics;
   }
 
   start(): void {
@@ -72,7 +73,7 @@ export class FragmentUpkeep {
 
   /** Verifies the fragments from a position of the index on, one in each step. */
   async *scrub(devices: DeviceSet, first: number): AsyncGenerator<ScrubStep> {
-    const { fragments, metrics } = this.#deps;
+    const { fragments } = this.#deps;
     for (let cursor: number | null = first; cursor !== null; ) {
       const after = cursor;
       const found: (ExpectedFragment & { readonly bytes: number })[] = [];
@@ -81,8 +82,6 @@ export class FragmentUpkeep {
       });
       for (const { bytes, ...expected } of found) {
         const isSound = await fragments.isSound(expected, bytes);
-        metrics.readBytes.add(bytes);
-        (isSound ? metrics.fragmentsVerified : metrics.fragmentsDamaged).inc();
         yield { after, bytes, damaged: isSound ? 0 : 1 };
       }
     }

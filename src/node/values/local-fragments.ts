@@ -9,6 +9,7 @@ import {
   digestOf,
   fragmentLength,
   isSamePlace,
+  type RepairMetrics,
   SharedSlab,
   strideOf,
   stripeCount,
@@ -55,6 +56,8 @@ export class LocalFragments implements FragmentNode {
   readonly isLeaving = false;
   /** Counts changes of its devices, and fragments that were deleted as damaged. */
   losses = 0;
+  /** Null until the node has started. */
+  metrics: RepairMetrics | null = null;
 
   constructor(deps: LocalFragmentsDeps) {
     this.#deps = deps;
@@ -153,7 +156,10 @@ export class LocalFragments implements FragmentNode {
 
   /** Reads and verifies a fragment, and deletes it when it is damaged. */
   async isSound(expected: ExpectedFragment, bytes: number): Promise<boolean> {
-    return (await this.#readIntoSlab(expected, bytes, () => true)) === true;
+    const isSound = (await this.#readIntoSlab(expected, bytes, () => true)) === true;
+    this.metrics?.readBytes.add(bytes);
+    if (isSound) this.metrics?.fragmentsVerified.inc();
+    return isSound;
   }
 
   async read(expected: ExpectedFragment, { slab, offset, bytes }: SealedRoom): Promise<boolean> {
@@ -287,6 +293,7 @@ export class LocalFragments implements FragmentNode {
     if (read.kind === 'failed' && read.code !== 'EIO') return;
     devices.forgetFragment(name, place);
     this.losses++;
+    this.metrics?.fragmentsDamaged.inc();
   }
 
   /** Null while there are no devices, and so no fragments. */

@@ -18,7 +18,7 @@ interface JudgedCluster {
 export function clusterActivities(judged: JudgedCluster): Activity[] {
   const { cluster, groups } = judged;
   return [
-    ...cluster.nodes.flatMap((node) => [...leave(node, judged), ...drain(node, groups)]),
+    ...cluster.nodes.flatMap((node) => [...leave(node, judged), ...drain(node, judged)]),
     ...groups.flatMap((group) => copies(group, judged)),
     ...split(judged),
   ];
@@ -140,13 +140,18 @@ function roomForFragments(node: number, { nodes }: ClusterReport): string | null
   );
 }
 
-function drain({ node, report }: ReportedNode, groups: readonly GroupHealth[]): Activity[] {
+function drain({ node, report }: ReportedNode, { cluster, groups }: JudgedCluster): Activity[] {
   if (report?.phase !== 'draining') return [];
   const led = groups.filter(({ leader }) => leader === node);
   const stuck = led
     .filter(({ replicas }) => !replicas.some((one) => one.node !== node && one.counts))
     .map(({ group }) => group);
-  const rest = led.length === 0 ? 'its restart' : null;
+  const drains = (other: number): boolean =>
+    cluster.nodes.some((one) => one.node === other && one.report?.phase === 'draining');
+  const isLast = led.some(({ replicas }) =>
+    replicas.every((one) => !one.counts || drains(one.node)),
+  );
+  const rest = led.length === 0 ? 'its restart' : isLast ? 'a node that does not drain' : null;
   return [
     activity(`Node ${node} hands over its leadership`, {
       kind: 'drain',

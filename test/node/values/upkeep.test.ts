@@ -84,6 +84,18 @@ test('a damaged fragment is found and made anew', async () => {
   await store.close();
 });
 
+test('a scrub that is asked for counts sound and damaged fragments', async () => {
+  const disk = newDisk();
+  const store = await openOnDisk(disk, clusterOptions());
+  await store.put(key, value);
+  const volume = disk.fileSystem.paths().find((path) => path.endsWith('.volume'));
+  disk.fileSystem.flipBit(must(volume, 'a node has fragments'), 3 * MiB, 4);
+  await store.blobs.repair({ kind: 'scrub' }, () => undefined);
+  assert.match(await store.metrics(), /^themis_shard_fragments_damaged_total 1$/m);
+  assert.match(await store.metrics(), /^themis_shard_fragments_verified_total [1-9]/m);
+  await store.close();
+});
+
 /** What `health` and the metrics say of large values. */
 async function toldOf(store: ClusterStore): Promise<string[]> {
   const { verdict, findings, shards } = store.health();
