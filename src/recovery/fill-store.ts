@@ -155,6 +155,10 @@ async function hasNoData(store: PublicStore): Promise<boolean> {
 
 function unfinished(error: unknown): unknown {
   if (!isThemisError(error) || error.code === 'THEMIS_RESTORE_RUNNING') return error;
+  if (error.code === 'THEMIS_BATCH_TOO_LARGE') {
+    const advice = 'Restore into a new cluster with a larger segmentBytes.';
+    return new ThemisError(error.code, `A value does not fit one file of the log. ${advice}`);
+  }
   const next = 'The restore is unfinished; the next one goes on from here.';
   return new ThemisError(error.code, `${error.message} ${next}`, error);
 }

@@ -2,11 +2,13 @@
  * The delay of the main event loop, measured in native code by a timer that should fire every few
  * milliseconds.
  */
-import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
 
 /** Period of the timer; it is subtracted from each measurement. */
 const resolutionMs = 5;
 const nanosecondsPerSecond = 1e9;
+/** The histogram keeps three digits of each value. */
+const roundedShare = 0.002;
 
 /** Quantiles and maximum cover the time since the last sample; count and sum are cumulative. */
 export interface DelaySample {
@@ -19,11 +21,15 @@ export interface DelaySample {
 export type DelaySource = Pick<
   ReturnType<typeof monitorEventLoopDelay>,
   'enable' | 'disable' | 'reset' | 'percentile' | 'max' | 'mean' | 'count'
->;
+> & {
+  /** Absent where time is simulated. */
+  readonly monotonicMs?: () => number;
+};
 
 /** Measures the event loop of this thread. */
 export function monitorEventLoop(): DelaySource {
-  return monitorEventLoopDelay({ resolution: resolutionMs });
+  const histogram = monitorEventLoopDelay({ resolution: resolutionMs });
+  return Object.assign(histogram, { monotonicMs: () => performance.now() });
 }
 
 /** A loop without delay, for simulated time. */
@@ -41,10 +47,12 @@ export class EventLoopDelay {
   readonly #source: DelaySource;
   #count = 0;
   #sumSeconds = 0;
+  #sinceMs: number;
 
   constructor(source: DelaySource) {
     this.#source = source;
     this.#source.enable();
+    this.#sinceMs = source.monotonicMs?.() ?? 0;
   }
 
   sample(): DelaySample {
@@ -54,11 +62,24 @@ export class EventLoopDelay {
       quantile,
       seconds: count === 0 ? 0 : delaySeconds(source.percentile(Number(quantile) * 100)),
     }));
-    const maxSeconds = count === 0 ? 0 : delaySeconds(source.max);
+    const maxSeconds = Math.max(count === 0 ? 0 : delaySeconds(source.max), this.#unseenSeconds());
     if (count > 0) this.#sumSeconds += delaySeconds(source.mean) * count;
     this.#count += count;
     source.reset();
     return { quantiles, maxSeconds, count: this.#count, sumSeconds: this.#sumSeconds };
+  }
+
+  /**
+   * The histogram lacks the periods in which it is reset, so a block next to a sample shows only as
+   * time that its periods do not add up to.
+   */
+  #unseenSeconds(): number {
+    const { count, mean, monotonicMs } = this.#source;
+    const nowMs = monotonicMs?.() ?? 0;
+    const seenMs = count === 0 ? 0 : (mean * count * 1000) / nanosecondsPerSecond;
+    const unseenMs = nowMs - this.#sinceMs - seenMs * (1 + roundedShare) - 2 * resolutionMs;
+    this.#sinceMs = nowMs;
+    return Math.max(0, unseenMs / 1000);
   }
 
   stop(): void {

@@ -21,6 +21,14 @@ function fakeSource() {
   return { calls, source };
 }
 
+test('a block is in the sample that follows it at once, and not in the next', () => {
+  const delay = new EventLoopDelay(monitorEventLoop());
+  for (const endMs = performance.now() + 200; performance.now() < endMs; );
+  const [first, next] = [delay.sample().maxSeconds, delay.sample().maxSeconds];
+  delay.stop();
+  assert.ok(first > 0.18 && next < first, `${first}, ${next}`);
+});
+
 test('nothing measured is zero, never NaN', () => {
   const { source } = fakeSource();
   const { quantiles, ...rest } = new EventLoopDelay(source).sample();
