@@ -4,7 +4,7 @@ import { bufferOf, isThemisError, messageOf, ThemisError } from '../base/index.j
 import { limits } from '../config/index.js';
 import { type FileSystem, readDamaged, systemFailure } from '../io/index.js';
 import {
-  clusterIdOf,
+  identityIn,
   identityName,
   isEmptyFolder,
   isNameOfData,
@@ -79,7 +79,7 @@ export function checkRemains(ports: ClusterPorts, directory: string, clusterId: 
       "Is the wrong drive mounted or linked? Put the node's own or an empty folder there.";
     return new ThemisError('THEMIS_FOLDER_FOREIGN', `${directory} holds ${what}. ${advice}`);
   };
-  const owner = clusterIdOf(fileSystem, directory, kernel);
+  const owner = identityIn(fileSystem, directory, kernel)?.clusterId ?? null;
   if (owner !== null) {
     if (bufferOf(owner).toString('hex') !== clusterId) throw refusal('another store');
     return;

@@ -5,7 +5,8 @@
  *   offset  size  field
  *        0    16  magic "THEMISND", format version 1, checksum algorithm
  *       16     4  length of the text, little-endian
- *       20     n  NodeMembership as JSON; the slot map in base64
+ *       20     n  NodeMembership as JSON; the slot map in base64, and from the first start on
+ *                 `nodeId`: that of the folder's identity, in hexadecimal
  *                 zeros up to a whole number of blocks of 4 KiB
  *  end - 4     4  CRC32C of everything before
  *
@@ -18,6 +19,7 @@ import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../kernel/i
 import { type NodeMembership, SlotMap } from '../metadata/index.js';
 import { removeUnusedTables } from '../state/index.js';
 import {
+  identityIn,
   identityName,
   nodeFileName,
   prepareFolder,
@@ -39,6 +41,12 @@ const format: BlockFormat = { magic: 'THEMISND', version: 1 };
 const textOffset = 20;
 const crcBytes = 4;
 
+interface NodeFile {
+  readonly membership: NodeMembership;
+  /** Earlier releases wrote none. */
+  readonly nodeId: string | undefined;
+}
+
 export function shardFolder(nodeDirectory: string, group: number): string {
   return `${nodeDirectory}/shards/group-${group}`;
 }
@@ -55,7 +63,7 @@ export function readNodeFile(ports: ClusterPorts, directory: string): NodeMember
   try {
     const block = new Uint8Array(found.bytes);
     if (!readDamaged(file, block, block.length, 0)) return null;
-    return decodeMembership(path, block, ports.kernel);
+    return decodeMembership(path, block, ports.kernel).membership;
   } catch (error) {
     if (isThemisError(error, 'THEMIS_FOLDER_INVALID')) return null;
     throw error;
@@ -68,6 +76,7 @@ export class NodeFolder {
   readonly directory: string;
   readonly #machine: NodeMachine;
   readonly #unlock: () => Promise<void>;
+  #nodeId: string | undefined;
 
   /** Creates the folder if it is missing. Throws LEVEL_LOCKED, THEMIS_FOLDER_INVALID, THEMIS_IO. */
   static async open(directory: string, machine: NodeMachine): Promise<NodeFolder> {
@@ -105,14 +114,14 @@ export class NodeFolder {
     this.#unlock = unlock;
   }
 
-  /** Null for a new folder. Throws THEMIS_FOLDER_INVALID, THEMIS_FORMAT_NEWER and THEMIS_IO. */
+  /** Null for a new folder. Throws THEMIS_FOLDER_INVALID, _FOREIGN, THEMIS_FORMAT_NEWER, _IO. */
   async read(): Promise<NodeMembership | null> {
     const path = this.#path;
     const { files, fileSystem, kernel } = this.#machine;
     const block = await files.read(path, limits.nodeFileBytesMax).catch((error: unknown) => {
       throw systemFailure(`Reading ${path}`, error);
     });
-    if (block !== null) return decodeMembership(path, block, kernel.kernel);
+    if (block !== null) return this.#own(decodeMembership(path, block, kernel.kernel));
     if (fileSystem.stat(`${this.directory}/${identityName}`) === null) return null;
     const message =
       `${this.directory} holds data, but no file ${nodeFileName}: it is a store of open, ` +
@@ -124,7 +133,7 @@ export class NodeFolder {
   /** Resolves when the file is durable. A failure is typed, and leaves the old file. */
   async write(membership: NodeMembership): Promise<void> {
     const { files, fileSystem, kernel } = this.#machine;
-    const block = encodeMembership(membership, kernel.kernel);
+    const block = encodeMembership({ membership, nodeId: this.#identity() }, kernel.kernel);
     try {
       await files.replace(this.#path, block).catch((error: unknown) => {
         // Other nodes cannot start before this file has their start.
@@ -157,6 +166,7 @@ export class NodeFolder {
 
   /** See setAside. Also throws THEMIS_IO and THEMIS_DISK_FULL. */
   clear(): void {
+    this.#nodeId = undefined;
     try {
       setAside(this.#machine, this.directory);
     } catch (error) {
@@ -166,6 +176,27 @@ export class NodeFolder {
 
   close(): Promise<void> {
     return this.#unlock();
+  }
+
+  /** With the file of another node, this log would vote under that node's name. */
+  #own({ membership, nodeId }: NodeFile): NodeMembership {
+    if (nodeId === undefined || nodeId === (this.#identity() ?? nodeId)) return membership;
+    const message =
+      `${this.#path} is of node ${membership.self.node}, and ${identityName} beside it of ` +
+      `another node or incarnation. Put the folder's own files back. ${rejoinAdvice}`;
+    throw new ThemisError('THEMIS_FOLDER_FOREIGN', message);
+  }
+
+  /** Undefined while the folder has no sound identity. */
+  #identity(): string | undefined {
+    const { fileSystem, kernel } = this.#machine;
+    try {
+      const found = this.#nodeId ? null : identityIn(fileSystem, this.directory, kernel.kernel);
+      if (found !== null) this.#nodeId = Buffer.from(found.nodeId).toString('hex');
+      return this.#nodeId;
+    } catch (error) {
+      throw systemFailure(`Reading ${this.directory}/${identityName}`, error);
+    }
   }
 
   get #path(): string {
@@ -187,10 +218,10 @@ function removeLeftovers({ fileSystem, kernel }: ClusterPorts, directory: string
   }
 }
 
-function encodeMembership(membership: NodeMembership, kernel: Kernel): Uint8Array {
+function encodeMembership({ membership, nodeId }: NodeFile, kernel: Kernel): Uint8Array {
   const { slots } = membership;
   const map = slots === null ? null : Buffer.from(slots.encode()).toString('base64');
-  const text = Buffer.from(JSON.stringify({ ...membership, slots: map }));
+  const text = Buffer.from(JSON.stringify({ ...membership, slots: map, nodeId }));
   const blocks = Math.ceil((textOffset + text.length + crcBytes) / limits.blockBytes);
   const block = new Uint8Array(blocks * limits.blockBytes);
   viewOf(block).setUint32(16, text.length, true);
@@ -199,7 +230,7 @@ function encodeMembership(membership: NodeMembership, kernel: Kernel): Uint8Arra
   return block;
 }
 
-function decodeMembership(path: string, block: Uint8Array, kernel: Kernel): NodeMembership {
+function decodeMembership(path: string, block: Uint8Array, kernel: Kernel): NodeFile {
   const seal =
     block.length < limits.blockBytes
       ? ({ kind: 'bad' } as const)
@@ -213,9 +244,9 @@ function decodeMembership(path: string, block: Uint8Array, kernel: Kernel): Node
       throw new ThemisError('THEMIS_FOLDER_INVALID', 'its checksum is wrong');
     const length = viewOf(block).getUint32(16, true);
     const text = Buffer.from(block.subarray(textOffset, textOffset + length)).toString();
-    const { slots, ...rest } = JSON.parse(text);
+    const { slots, nodeId, ...rest } = JSON.parse(text);
     const map = slots === null ? null : SlotMap.decode(Buffer.from(slots, 'base64'));
-    return { ...rest, slots: map };
+    return { membership: { ...rest, slots: map }, nodeId };
   } catch (error) {
     const message = `${path} is damaged (${messageOf(error)}). ${rejoinAdvice}`;
     throw new ThemisError('THEMIS_FOLDER_INVALID', message, error);

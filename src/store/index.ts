@@ -11,7 +11,7 @@ export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
 export {
   auditFileName,
-  clusterIdOf,
+  identityIn,
   identityName,
   isEmptyFolder,
   isNameOfData,

@@ -1,9 +1,9 @@
 /** Nodes that found a cluster, start again, and lose their folders. */
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
-import { renameSync, rmSync } from 'node:fs';
+import { copyFileSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, must } from '../../src/base/index.js';
+import { codeOf, isThemisError, must } from '../../src/base/index.js';
 import { holdProcess, nodeTimers } from '../../src/io/index.js';
 import { RemoteNode } from '../../src/session/index.js';
 import type { Backend } from '../../src/store/backend/backend.js';
@@ -177,6 +177,20 @@ onNodes('an older copy of a folder is refused while its node runs', 3, async (wo
   const error = await twin.whenStopped();
   assert.ok(isThemisError(error, 'LEVEL_LOCKED'), String(error));
   assert.is(world.running.get(2)?.phase, 'ready');
+});
+
+onNodes('a folder with the file node or identity of another is refused', 3, async (world) => {
+  await world.startAll([1, 2, 3]);
+  for (const node of [2, 3]) await world.stop(node);
+  for (const name of ['node', 'identity']) {
+    const path = `${world.folder(3)}/${name}`;
+    renameSync(path, `${world.root}/own`);
+    copyFileSync(`${world.folder(2)}/${name}`, path);
+    assert.is(await world.start(3).catch(codeOf), 'THEMIS_FOLDER_FOREIGN', name);
+    renameSync(`${world.root}/own`, path);
+  }
+  const nodes = await world.startAll([2, 3]);
+  assert.ok(nodes.every((node) => node.status().incarnation === 1));
 });
 
 test.run();

@@ -2,7 +2,8 @@
  * The delay of the main event loop, measured in native code by a timer that should fire every few
  * milliseconds.
  */
-import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { type Clock, nodeClock } from '../../io/index.js';
 
 /** Period of the timer; it is subtracted from each measurement. */
 const resolutionMs = 5;
@@ -27,9 +28,9 @@ export type DelaySource = Pick<
 };
 
 /** Measures the event loop of this thread. */
-export function monitorEventLoop(): DelaySource {
+export function monitorEventLoop(clock: Pick<Clock, 'monotonicMs'> = nodeClock()): DelaySource {
   const histogram = monitorEventLoopDelay({ resolution: resolutionMs });
-  return Object.assign(histogram, { monotonicMs: () => performance.now() });
+  return Object.assign(histogram, { monotonicMs: () => clock.monotonicMs() });
 }
 
 /** A loop without delay, for simulated time. */

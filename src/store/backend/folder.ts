@@ -161,17 +161,17 @@ export function openFolder(
   return folder;
 }
 
-/** The cluster that a folder's identity names; null without a sound one. Writes nothing. */
-export function clusterIdOf(
+/** Null for a folder without a sound one. Writes nothing. */
+export function identityIn(
   fileSystem: FileSystem,
   location: string,
   kernel: Kernel,
-): Uint8Array | null {
+): Identity | null {
   const path = `${location}/${identityName}`;
   if (fileSystem.stat(path)?.kind !== 'file') return null;
   const file = fileSystem.open(path, { access: 'read' });
   try {
-    return copiesIn(file, path, kernel).find((identity) => identity !== null)?.clusterId ?? null;
+    return copiesIn(file, path, kernel).find((identity) => identity !== null) ?? null;
   } finally {
     file.close();
   }
