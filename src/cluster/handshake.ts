@@ -181,13 +181,18 @@ function foundingStep(
   if (isFounded || peers.some(({ phase }) => phase !== 'founding')) return { kind: 'enter' };
   const addresses = own.nodes.map((node) => node.address);
   const refusal = differentPlan(state, { peers: addresses, shards: own.groups - 1 });
-  if (refusal !== null) return { kind: 'refuse', error: refusal };
+  if (refusal !== null) {
+    const advice =
+      'Those of this node are from its folder, which has no data yet: you may empty it.';
+    return { kind: 'refuse', error: new ThemisError(refusal.code, `${refusal.message} ${advice}`) };
+  }
   const others = [...state.answers.values()].flatMap(({ membership }) => membership ?? []);
   if (others.some(({ clusterId }) => clusterId !== own.clusterId)) {
     return { kind: 'refuse', error: severalClusters(state) };
   }
-  const without = addresses.filter((address) => {
-    return address !== state.address && !state.answers.get(address)?.membership;
+  // This node may have another address by now.
+  const without = own.nodes.flatMap(({ node, address }) => {
+    return node === own.self.node || state.answers.get(address)?.membership ? [] : address;
   });
   return without.length === 0 ? { kind: 'enter' } : waitFor(without);
 }

@@ -51,6 +51,12 @@ test('nodes that have left, are lost or never came do not count', () => {
   assert.is(progressOf(1, ['ACTIVE', 'ACTIVE', 'ACTIVE', 'JOINING', 'LOST'], [3]), 'start');
 });
 
+test('a founder does not wait for its own former address', () => {
+  const own = { ...membershipOf(1, ['ACTIVE']), phase: 'founding', starts: [] } as const;
+  const state = { address: 'new:1', given: [], plan: null, damage: null, answers: new Map() };
+  assert.is(nextStep({ ...state, own }).kind, 'enter');
+});
+
 test('one that joins counts the others only', () => {
   const joining = ['ACTIVE', 'ACTIVE', 'ACTIVE', 'JOINING'] as const;
   assert.is(progressOf(4, joining, [1, 2]), 'start');

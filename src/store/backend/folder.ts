@@ -223,14 +223,15 @@ function refuseData(fileSystem: FileSystem, location: string, names: readonly st
   const unknown = names.find(
     (name) => isForeign(name) || (!isNameOfNewFolder(name) && !isLeft(name)),
   );
-  if (unknown !== undefined && !names.includes('superblock')) {
+  const isOfNode = [nodeFileName, 'shards', 'log'].every((name) => names.includes(name));
+  if (unknown !== undefined && !names.includes('superblock') && !isOfNode) {
     const what = `holds ${unknown}, but no Themis database`;
     throw invalid(location, `${what}. Choose an empty folder, or one that Themis created.`);
   }
   const filled = ['log', 'snapshots', 'state', 'aside'].find(
     (name) => names.includes(name) && !fileSystem.list(`${location}/${name}`).every(isIgnoredName),
   );
-  const data = names.includes('superblock') ? 'superblock' : filled;
+  const data = names.includes('superblock') ? 'superblock' : (filled ?? unknown);
   if (data === undefined) return;
   const advice = names.includes(nodeFileName)
     ? rejoinAdvice
