@@ -36,9 +36,11 @@ export function observeHandlers(engine: () => MeasuredEngine): Handlers {
 /** Merges the answers of the nodes that give one. Throws the first error if none does. */
 export async function askNodes(
   nodes: readonly RemoteNode[],
-  question: SloQuestion,
+  { silent: known = [], ...question }: SloQuestion,
 ): Promise<Measurements> {
   const asked = nodes.map(async (node): Promise<Measurements> => {
+    const before = known.filter((one) => one.node === node.number);
+    if (before.length > 0) return { answers: [], silent: before };
     try {
       return (await callJson(node.caller(), methods.observe, question)) as Measurements;
     } catch (error) {

@@ -16,6 +16,8 @@ export interface SloQuestion {
   readonly slotSeconds: number;
   /** Measures the folder now, however recently that was done. */
   readonly measuresData?: boolean;
+  /** Nodes that have just left a question unanswered; a client does not wait for them again. */
+  readonly silent?: Measurements['silent'];
 }
 
 export interface Durability {

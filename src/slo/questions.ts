@@ -51,7 +51,8 @@ export async function capacityOf(
   const lengths = tiers.map(({ stepMs, slots }) => (stepMs * slots) / 1000);
   const slotSeconds = lengths.find((seconds) => seconds * 1000 >= ageMs) ?? secondsMax;
   const isWhole = slotSeconds === secondsMax;
-  const observed = isWhole ? whole : await store.observe({ sums: [], slotSeconds });
+  const { silent } = whole;
+  const observed = isWhole ? whole : await store.observe({ sums: [], slotSeconds, silent });
   return capacityReport(observed, stepMsFor(slotSeconds), load);
 }
 

@@ -108,4 +108,17 @@ test('nothing is guessed: no trend without history, no plan without a measured c
   assert.is(await capacityOf(monitor, { dataBytes: -1 }).catch(codeOf), 'THEMIS_CONFIG_INVALID');
 });
 
+test('the second question names the nodes that the first has waited for in vain', async () => {
+  const store = await played(10);
+  const silent = [{ node: 2, code: 'THEMIS_UNAVAILABLE', message: 'No answer.' }] as const;
+  const named: unknown[] = [];
+  await capacityOf({
+    observe: async (question) => {
+      named.push(question.silent);
+      return { ...(await store.observe(question)), silent };
+    },
+  });
+  assert.equal(named, [undefined, silent]);
+});
+
 test.run();

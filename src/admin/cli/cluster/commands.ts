@@ -33,7 +33,7 @@ const events: Command = {
   summary: 'list recent events: elections, joins, certificates, clears, repairs',
   about:
     'Asks every node, and needs no majority. Each node keeps up to 1,000 events, also over a ' +
-    'restart. An event that several nodes saw is listed once.',
+    'restart. An event that several nodes saw within 5 s is listed once.',
   arguments: [],
   flags: [
     ...connectionFlags,
