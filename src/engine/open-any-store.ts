@@ -30,6 +30,7 @@ import {
   nodeFileName,
   openStore,
   pinnedOptions,
+  rejoinAdvice,
   requireWritable,
   unchangingStore,
   useWhileLocked,
@@ -105,13 +106,23 @@ export function clusterBackendsFor(options: ValidatedOptions, use: StoreUse = {}
 /** A write to one node that the others do not get would break its replicas. */
 function refuseNode(location: string): void {
   const isFile = (name: string) => nodeFileSystem().stat(`${location}/${name}`)?.kind === 'file';
-  if (!look(() => [nodeFileName, memberName].some(isFile))) return;
+  if (!look(() => [nodeFileName, memberName].some(isFile))) {
+    if (!look(() => hasShards(location))) return;
+    const what = `is one node of a cluster, and has lost its file ${nodeFileName}: put that back`;
+    throw new ThemisError('THEMIS_FOLDER_INVALID', `${location} ${what}. ${rejoinAdvice}`);
+  }
   const isEmbedded = existsIn(location, memberName) || isCluster(dirname(location));
   const advice = isEmbedded
     ? 'Open the store that contains it, or links to it.'
     : 'Use its cluster through connect or --endpoints, while "themis node" runs on it. ' +
       'To get the data of a stopped node, run "themis backup --dir" on it.';
   throw new ThemisError('THEMIS_FOLDER_INVALID', `${location} is one node of a cluster. ${advice}`);
+}
+
+function hasShards(location: string): boolean {
+  const [fileSystem, path] = [nodeFileSystem(), `${location}/shards`];
+  if (fileSystem.stat(path)?.kind !== 'directory') return false;
+  return fileSystem.list(path).some((name) => /^group-\d+$/.test(name));
 }
 
 function isCluster(location: string): boolean {

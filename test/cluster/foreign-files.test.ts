@@ -1,5 +1,5 @@
 /** A new node replaces no file that it has not written. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -24,6 +24,18 @@ test('a subfolder with the name of a file of Themis is foreign, and nothing is a
     assert.match(await started.then(String, messageOf), `holds ${name}, but no Themis database`);
     assert.match(await open(directory).then(String, messageOf), `holds ${name}, but no Themis`);
     assert.equal(readdirSync(directory), [name]);
+  }
+});
+
+test('the folder of a node that lacks its file node is no plain store', async () => {
+  const directory = temporaryFolder();
+  const engine = { segmentBytes: 1 << 20 };
+  const node = await startNode({ directory, listen: '127.0.0.1:0', certificates: null, engine });
+  await node.whenReady();
+  await node.stop();
+  rmSync(join(directory, 'node'));
+  for (const options of [{}, { readOnly: true }, { recovery: 'accept-loss' }] as const) {
+    assert.match(await open(directory, options).then(String, messageOf), 'has lost its file node');
   }
 });
 
