@@ -2,14 +2,16 @@
  * Moves the groups that this node leads to their target members, one change at a time. Retries a
  * change that is refused, or that a lost leader leaves unfinished.
  */
-import { isThemisError } from '../base/index.js';
+import { isThemisError, Waiters } from '../base/index.js';
 import type { MemberName, MembershipChange } from '../consensus/index.js';
-import type { TimerHandle, Timers } from '../io/index.js';
+import { type TimerHandle, type Timers, within } from '../io/index.js';
 import { changesTo } from './membership-plan.js';
 import type { ReplicaNode } from './replica/replica-node.js';
 
 /** Delay before an unfinished change is retried. */
 const changeRetryMs = 100;
+/** Time for a leader to get the directory before it gives way: its copy may be the old one. */
+const leaveDelayMs = 200;
 
 export interface MembershipReconcilerDeps {
   readonly timers: Timers;
@@ -25,6 +27,7 @@ export class MembershipReconciler {
   readonly #retries = new Map<number, TimerHandle>();
   /** Consecutive refusals by group; each one advances to the next candidate change. */
   readonly #refused = new Map<number, number>();
+  readonly #closing = new Waiters();
   #isClosed = false;
 
   constructor(deps: MembershipReconcilerDeps) {
@@ -55,6 +58,7 @@ export class MembershipReconciler {
   /** Starts no further change. */
   close(): void {
     this.#isClosed = true;
+    this.#closing.wake();
     for (const timer of this.#retries.values()) timer.cancel();
   }
 
@@ -69,7 +73,7 @@ export class MembershipReconciler {
     try {
       // Another leader removes this one, so that no call waits for an election.
       if (change.type === 'remove' && change.node === self.node) {
-        isDone = await handOver(leader, group);
+        isDone = await this.#leave(leader, group);
       } else await leader.changeMembership(group, change);
     } catch (error) {
       if (!isThemisError(error)) throw error;
@@ -80,6 +84,14 @@ export class MembershipReconciler {
     if (this.#isClosed) return;
     if (isDone) this.changed(group);
     else this.#retryLater(group);
+  }
+
+  /** A new member with an old directory and the one that it replaces would pass the lead around. */
+  async #leave(leader: ReplicaNode, group: number): Promise<boolean> {
+    const { timers, wanted, leaderOf } = this.#deps;
+    await within(timers, leaveDelayMs, this.#closing.wait());
+    if (this.#isClosed || leaderOf(group) !== leader) return true;
+    return wanted(group)?.some(({ node }) => node === leader.self.node) || handOver(leader, group);
   }
 
   #retryLater(group: number): void {
