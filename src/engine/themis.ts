@@ -208,7 +208,10 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     await this[callStore](options, ({ space }) => space.compact(from, to), optionNames.read);
   }
 
-  /** Keys, large values and disk space. Counts up to 100,000 keys, so it takes a moment. */
+  /**
+   * Keys, large values and disk space. Counts up to 100,000 keys, so it takes a moment. Each shard
+   * counts what it has written, which may lack a commit over several that was just acknowledged.
+   */
   contents(options?: SignalOptions): Promise<StoreContents> {
     return this[callStore](options, async ({ space }) => {
       return { ...(await space.totals()), diskBytes: await folderBytes(this.#location) };

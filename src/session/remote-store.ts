@@ -161,7 +161,7 @@ export class RemoteStore implements PublicStore {
     body.varint(number);
     writePoint(body, at);
     body.varint(start);
-    body.varint(end === undefined ? 0 : end + 1);
+    body.varint(end === undefined ? 0 : Math.min(end + 1, Number.MAX_SAFE_INTEGER));
     body.rest(key);
     const opened = this.#caller.read(() => undefined);
     yield* readChunks(this.#caller, number, opened);

@@ -59,7 +59,7 @@ export class RemoteValues implements ValueService {
       const body = caller.begin(methods.readValue);
       body.varint(number);
       body.varint(start);
-      body.varint(end === undefined ? 0 : end + 1);
+      body.varint(end === undefined ? 0 : Math.min(end + 1, Number.MAX_SAFE_INTEGER));
       body.rest(manifest);
       return readChunks(
         caller,

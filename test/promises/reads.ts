@@ -403,6 +403,14 @@ export const reads: Topic = {
     assert.equal([open?.details['from'], open?.details['to']], ['\u{10ffff}', null]);
   },
 
+  'the end of a stream may be the largest safe number': async ({ db, keys: [a] }) => {
+    await db.put(a, 'x'.repeat(2 << 20));
+    let bytes = 0;
+    for await (const chunk of db.getStream(a, { end: Number.MAX_SAFE_INTEGER }))
+      bytes += chunk.length;
+    assert.is(bytes, 2 << 20);
+  },
+
   'the store reports its contents, sizes and health': async ({ db, keys: [a], range }) => {
     await db.put(a, large);
     await db.compactRange(range.gte, range.lt);
