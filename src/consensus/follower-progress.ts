@@ -32,6 +32,8 @@ export class FollowerProgress {
   /** The member's log is durable and matches the leader's up to here. */
   matchIndex = 0;
   nextIndex: number;
+  /** Where sending began. For a new learner, the entry that made it one lies before. */
+  readonly firstIndex: number;
   /** The last commit index sent to it, and the last one that it acknowledged. */
   sentCommit = 0;
   knownCommit = 0;
@@ -52,6 +54,7 @@ export class FollowerProgress {
   constructor(name: MemberName, nextIndex: number, boot: number, limits: WindowLimits) {
     this.name = name;
     this.nextIndex = nextIndex;
+    this.firstIndex = nextIndex;
     this.#probedFrom = nextIndex;
     this.boot = boot;
     this.#limits = limits;

@@ -404,7 +404,9 @@ export class Leadership {
 
   #isCaughtUp(node: number): boolean {
     const progress = this.#progress.get(node);
-    if (progress?.state !== 'replicate') return false;
+    // In a short log, a learner that has nothing yet lacks few entries.
+    if (progress?.state !== 'replicate' || progress.matchIndex + 1 < progress.firstIndex)
+      return false;
     return this.#state.log.lastIndex - progress.matchIndex <= limits.caughtUpEntries;
   }
 }
