@@ -2,7 +2,7 @@
 
 import { limits } from '../config/index.js';
 import type { EventRecorder } from '../events/index.js';
-import type { FramePort, TimerHandle, Timers } from '../io/index.js';
+import { type FramePort, type TimerHandle, type Timers, within } from '../io/index.js';
 import { groupOf, type NodeMembership, type NodeRecord } from '../metadata/index.js';
 import { askReports, NodeSessions, type RemoteNode } from '../session/index.js';
 import { type Health, judge, type NodeReport, type PlacedShard } from '../shard/index.js';
@@ -22,6 +22,9 @@ export interface HealthWatchDeps {
 
 const levels = { healthy: 'info', degraded: 'warn', failed: 'error' } as const;
 
+/** A caller waits this long for the running round before its own begins. */
+const overtakeMs = 200;
+
 export class HealthWatch {
   readonly #deps: HealthWatchDeps;
   readonly #sessions: NodeSessions;
@@ -29,6 +32,9 @@ export class HealthWatch {
   latest: Health | null = null;
   #running: Promise<Health | null> | null = null;
   #next: Promise<Health | null> | null = null;
+  /** The last round that was begun, and the one that `latest` is of. */
+  #begun = 0;
+  #judged = 0;
   #timer: TimerHandle | null = null;
   #resume: (() => void) | null = null;
   #recorded = '';
@@ -65,17 +71,22 @@ export class HealthWatch {
    * the node has no directory.
    */
   collect(): Promise<Health | null> {
-    if (this.#running === null) {
-      this.#running = this.#collect().finally(() => {
-        this.#running = null;
-      });
-      return this.#running;
-    }
-    this.#next ??= this.#running.then(() => {
+    const slow = this.#running;
+    if (slow === null) return this.#begin();
+    // A round can take 4 s while nodes hang, and two in a row outlast the deadlines of callers.
+    this.#next ??= within(this.#deps.timers, overtakeMs, slow).then(() => {
       this.#next = null;
-      return this.#running ?? this.collect();
+      return this.#running === null || this.#running === slow ? this.#begin() : this.#running;
     });
     return this.#next;
+  }
+
+  #begin(): Promise<Health | null> {
+    const running = this.#collect(++this.#begun).finally(() => {
+      if (this.#running === running) this.#running = null;
+    });
+    this.#running = running;
+    return running;
   }
 
   /** A session with each other node. */
@@ -93,7 +104,7 @@ export class HealthWatch {
     this.#sessions.close();
   }
 
-  async #collect(): Promise<Health | null> {
+  async #collect(round: number): Promise<Health | null> {
     const { directory, report, received, timers } = this.#deps;
     const known = directory();
     if (known === null || this.#isClosed) return null;
@@ -103,6 +114,8 @@ export class HealthWatch {
     received(report());
     const answers = await askReports(others, { timers }, received);
     if (this.#isClosed) return null;
+    if (round < this.#judged) return this.latest;
+    this.#judged = round;
     const nodes = records.map((record) => {
       return {
         ...record,

@@ -19,6 +19,9 @@ export interface MeasuredEngine {
   readonly sagaMeter: SagaMeter;
 }
 
+/** Nodes that an error names. */
+const reasonsMax = 5;
+
 export function observeHandlers(engine: () => MeasuredEngine): Handlers {
   return {
     [methods.observe]: async (body) => {
@@ -56,8 +59,9 @@ export async function askNodes(
   const answers = all.flatMap((one) => one.answers).sort((a, b) => a.node - b.node);
   const silent = all.flatMap((one) => one.silent);
   if (answers.length > 0) return { answers, silent };
-  const { node, code, message } = must(silent[0], 'a cluster has a node');
-  throw new ThemisError(code, `No node gave measurements. Node ${node}: ${message}`);
+  const { code } = must(silent[0], 'a cluster has a node');
+  const whys = silent.slice(0, reasonsMax).map(({ node, message }) => `Node ${node}: ${message}`);
+  throw new ThemisError(code, `No node gave measurements. ${whys.join(' ')}`);
 }
 
 export async function sendSagaCounts(
