@@ -30,6 +30,7 @@ import {
   nodeFileName,
   openStore,
   pinnedOptions,
+  refuseNamesakes,
   rejoinAdvice,
   requireWritable,
   unchangingStore,
@@ -111,6 +112,7 @@ function refuseNode(location: string): void {
     const what = `is one node of a cluster, and has lost its file ${nodeFileName}: put that back`;
     throw new ThemisError('THEMIS_FOLDER_INVALID', `${location} ${what}. ${rejoinAdvice}`);
   }
+  refuseNamesakes(nodeFileSystem(), location);
   const isEmbedded = existsIn(location, memberName) || isCluster(dirname(location));
   const advice = isEmbedded
     ? 'Open the store that contains it, or links to it.'

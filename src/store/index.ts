@@ -20,6 +20,7 @@ export {
   nodeFileName,
   openFolder,
   prepareFolder,
+  refuseNamesakes,
   rejoinAdvice,
   requireWritable,
 } from './backend/folder.js';

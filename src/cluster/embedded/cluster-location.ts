@@ -3,7 +3,7 @@ import { ThemisError } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import { isIgnoredName, makeWithParents } from '../../io/index.js';
 import { portsOf } from '../../node/index.js';
-import type { Backend } from '../../store/index.js';
+import { type Backend, isEmptyFolder, isNameOfNewFolder } from '../../store/index.js';
 import { identityBytes } from '../../wal/index.js';
 import { holdsCluster, isNodeName } from './cluster-folder.js';
 import { type FoundCluster, findCluster } from './found-cluster.js';
@@ -31,8 +31,11 @@ export function prepareLocation(
   }
   if (isCluster) return;
   const known = ['lock', 'cluster.partial'];
+  // A plain store or a node whose first start failed leaves its empty folders.
+  const isLeft = (name: string): boolean =>
+    isNameOfNewFolder(name) && isEmptyFolder(fileSystem, `${location}/${name}`);
   const unknown = names.find(
-    (name) => !known.includes(name) && !isNodeName(name) && !isIgnoredName(name),
+    (name) => !known.includes(name) && !isNodeName(name) && !isIgnoredName(name) && !isLeft(name),
   );
   if (unknown !== undefined) throw invalid(`${location} holds ${unknown}, but no cluster.`);
   if (!options.createIfMissing) throw invalid(`${location} holds no cluster.`);

@@ -114,7 +114,8 @@ export function prepareFolder({ fileSystem }: FolderPorts, options: FolderOption
   }
   const names = found === null ? [] : writable(location, () => fileSystem.list(location));
   refuseDeadLinks(fileSystem, location, names);
-  const exists = names.includes(identityName) && !isFolderIn(fileSystem, location, identityName);
+  refuseNamesakes(fileSystem, location);
+  const exists = names.includes(identityName);
   if (exists && options.errorIfExists) {
     throw invalid(location, 'already exists, and errorIfExists is true. Choose another location.');
   }
@@ -210,6 +211,28 @@ function refuseDeadLinks(fileSystem: FileSystem, location: string, names: readon
   }
 }
 
+/** Refuses files of others that have one of our names, before anything is made beside them. */
+export function refuseNamesakes(fileSystem: FileSystem, location: string): void {
+  const found = (name: string) => writable(location, () => fileSystem.stat(`${location}/${name}`));
+  // Among the other files of a store, one of the wrong length is damaged, and has other advice.
+  const isUsed = found('log')?.kind === 'directory' || found('superblock') !== null;
+  const isForeignFile = (name: string): boolean => {
+    const entry = found(name);
+    if (entry === null) return false;
+    if (entry.kind !== 'file') return name === identityName || found(identityName) === null;
+    return !isUsed && (entry.bytes === 0 || entry.bytes % limits.blockBytes !== 0);
+  };
+  const name =
+    [identityName, nodeFileName].find(isForeignFile) ??
+    subfolders.find((one) => !isUsed && found(one)?.kind === 'file');
+  if (name !== undefined) throw notOurs(location, name);
+}
+
+function notOurs(location: string, name: string): ThemisError {
+  const advice = 'Choose an empty folder, or one that Themis created.';
+  return invalid(location, `holds ${name}, but no Themis database. ${advice}`);
+}
+
 /** Refuses a folder without identity that holds anything but the remains of its creation. */
 function refuseData(fileSystem: FileSystem, location: string, names: readonly string[]): void {
   // A rejoin leaves the files of others, and emptied folders on other drives.
@@ -217,16 +240,13 @@ function refuseData(fileSystem: FileSystem, location: string, names: readonly st
   const isLeft = (name: string): boolean =>
     hasRejoined && (!isNameOfData(name) || isEmptyFolder(fileSystem, `${location}/${name}`));
   // A node would replace this file, and writes its own only under the lock.
-  const isForeign = (name: string): boolean =>
-    (name === eventFileName && !names.includes('lock')) ||
-    (name === nodeFileName && isFolderIn(fileSystem, location, name));
+  const isForeign = (name: string): boolean => name === eventFileName && !names.includes('lock');
   const unknown = names.find(
     (name) => isForeign(name) || (!isNameOfNewFolder(name) && !isLeft(name)),
   );
   const isOfNode = [nodeFileName, 'shards', 'log'].every((name) => names.includes(name));
   if (unknown !== undefined && !names.includes('superblock') && !isOfNode) {
-    const what = `holds ${unknown}, but no Themis database`;
-    throw invalid(location, `${what}. Choose an empty folder, or one that Themis created.`);
+    throw notOurs(location, unknown);
   }
   const filled = ['log', 'snapshots', 'state', 'aside'].find(
     (name) => names.includes(name) && !fileSystem.list(`${location}/${name}`).every(isIgnoredName),
@@ -240,10 +260,6 @@ function refuseData(fileSystem: FileSystem, location: string, names: readonly st
     location,
     `holds data (${data}), but the file ${identityName} is missing. ${advice}`,
   );
-}
-
-function isFolderIn(fileSystem: FileSystem, location: string, name: string): boolean {
-  return writable(location, () => fileSystem.stat(`${location}/${name}`))?.kind === 'directory';
 }
 
 /** Makes the folder, those above it, and its subfolders, as far as they are missing. */
