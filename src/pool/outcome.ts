@@ -34,6 +34,7 @@ export function outcomeValue<T>(outcome: Outcome<T>, task: string): T {
   if (outcome.kind === 'ok') return outcome.value;
   const cause = { code: outcome.code, message: outcome.message, stack: outcome.stack };
   if (isErrorCode(outcome.code)) throw new ThemisError(outcome.code, outcome.message, cause);
-  const detail = outcome.code === '' ? outcome.message : `${outcome.code}: ${outcome.message}`;
+  const { code, message } = outcome;
+  const detail = message.startsWith(code) ? message : `${code}: ${message}`;
   throw new ThemisError('THEMIS_TASK_FAILED', `Task ${task} failed: ${detail}`, cause);
 }

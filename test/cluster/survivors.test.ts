@@ -87,10 +87,11 @@ test('one node of three gives its data back, goes on alone, and fences the other
 
     assert.is(await outcome(plan(one, two)), 'THEMIS_CONFIG_INVALID');
     assert.is(await outcome(plan(one, one)), 'THEMIS_FOLDER_INVALID');
-    assert.is(
-      await outcome(recoverCluster(machine, [join(world.root, 'none')])),
-      'THEMIS_FOLDER_INVALID',
-    );
+    const none = join(world.root, 'none');
+    assert.is(await outcome(recoverCluster(machine, [none])), 'THEMIS_FOLDER_INVALID');
+    renameSync(join(one, 'superblock'), join(world.root, 'superblock'));
+    assert.is(await outcome(plan(one)), 'THEMIS_FOLDER_INVALID');
+    renameSync(join(world.root, 'superblock'), join(one, 'superblock'));
     const { givenUp, entries, lostKeys } = await plan(one);
     assert.equal([givenUp.map(({ node }) => node), entries], [[2, 3], 23 - lostKeys.length]);
     const skipped: string[] = [];

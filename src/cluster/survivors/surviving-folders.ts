@@ -4,6 +4,7 @@ import type { FileSystem } from '../../io/index.js';
 import type { NodeMembership, NodeRecord } from '../../metadata/index.js';
 import { type NodeMachine, portsOf, readNodeFile } from '../../node/index.js';
 import { nodeFileName } from '../../store/index.js';
+import { superblockPath } from '../../wal/index.js';
 import { staleness } from '../handshake.js';
 
 export interface SurvivingFolder {
@@ -29,6 +30,10 @@ export function readFolders(
     throw invalid(`${directory} ${what}.`);
   });
   for (const [at, folder] of folders.entries()) {
+    const path = superblockPath(folder.directory);
+    if (machine.fileSystem.stat(path) === null) {
+      throw invalid(`${path} is missing. Put it back, or use the folders of other nodes.`);
+    }
     for (const earlier of folders.slice(0, at)) checkPair(earlier, folder);
   }
   const all = folders.map(({ membership }) => membership);
