@@ -64,6 +64,8 @@ export async function serveHttpPages(
     connectionsCheckingInterval: limits.metricClientMs,
   });
   server.setTimeout(limits.metricClientMs);
+  // Otherwise Node.js drops the answer to a client that has ended its side, as `nc -N` does.
+  Object.assign(server, { httpAllowHalfOpen: true });
   let api: HttpApi | null = null;
   const connections = new Connections(server);
   const mount = (mounted: HttpApi): void => {

@@ -213,7 +213,10 @@ export class SloMonitor {
     if (toMs - fromMs <= limits.sloProbeMs) return;
     const total = this.#total();
     const span = this.#unjudged(total);
-    const tally = this.#judged(span.tally, Math.max(0, fromMs - span.fromMs));
+    // An event loop that is paused in the middle of a turn counts the pause as work.
+    const watchedMs = Math.max(0, fromMs - span.fromMs);
+    span.tally.add(columns.busyMs, -Math.max(0, span.tally.get(columns.busyMs) - watchedMs));
+    const tally = this.#judged(span.tally, watchedMs);
     if (span.fromMs < fromMs) this.#history.add({ fromMs: span.fromMs, toMs: fromMs, tally });
     this.#history.add(span);
     [this.#counted, this.#countedMs] = [total, span.toMs];

@@ -36,6 +36,20 @@ test('serves its pages, and refuses the rest', async () => {
   await server.close();
 });
 
+test('a client that ends its side after the request gets the answer', async () => {
+  const requests = channel('http.server.request.start');
+  let ended: Promise<unknown> = Promise.resolve();
+  const note = (message: unknown): void => {
+    ended = once((message as { socket: Socket }).socket, 'end');
+  };
+  requests.subscribe(note);
+  const server = await start({ '/late': () => ended.then(() => ({ status: 200, body: 'late' })) });
+  const socket = connect(server.port, '127.0.0.1').end('GET /late HTTP/1.1\r\nHost: a\r\n\r\n');
+  assert.match(Buffer.concat(await socket.toArray()).toString(), /^HTTP.1.1 200 .*late$/s);
+  requests.unsubscribe(note);
+  await server.close();
+});
+
 test('connections that the system cannot accept end nothing', async () => {
   const server = await start();
   const requests = channel('http.server.request.start');

@@ -12,7 +12,7 @@ import {
   sloOf,
   usageOf,
 } from '../../src/slo/index.js';
-import { Tally } from '../../src/slo/tally.js';
+import { columns, Tally } from '../../src/slo/tally.js';
 import { tiers, Windows } from '../../src/slo/windows.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { monitored, PlayedHost } from './monitored.js';
@@ -88,8 +88,10 @@ test('calls that a client gave up count when a node answers, and burn no budget'
 });
 
 test('a process that stands still observes nothing meanwhile, and says so', async () => {
-  const { monitor, clock, pass } = monitored({ host: new PlayedHost() });
+  const host = new PlayedHost();
+  const { monitor, clock, pass } = monitored({ host });
   await pass(20);
+  host.busy += 45_000;
   const running = clock.monotonicMs.bind(clock);
   const wall = clock.wallMs.bind(clock);
   Object.assign(clock, { monotonicMs: () => running() + 45_000, wallMs: () => wall() + 45_000 });
@@ -97,6 +99,8 @@ test('a process that stands still observes nothing meanwhile, and says so', asyn
   assert.is(observed_seconds, 25);
   assert.match(warnings.map(({ message }) => message).join(), /^Node 1: .* stood still for 40 s/);
   assert.equal(monitor.standstill, { fromMs: running() + 5_000, toMs: running() + 45_000 });
+  const { answers } = await monitor.observe({ sums: [3_600], slotSeconds: 0 });
+  assert.is(Tally.of(answers[0]?.sums[0] ?? []).get(columns.busyMs), 5_000);
 });
 
 test('latency, lag, elections and durability are judged by their targets', async () => {
