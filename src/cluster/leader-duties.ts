@@ -5,7 +5,7 @@ import type { NodeEngine } from '../node/index.js';
 import type { DirectoryLeader } from './directory-leader.js';
 import type { Gossip } from './gossip.js';
 import { sharesShard } from './known-nodes.js';
-import { handOverOf, isImpaired } from './leader-spread.js';
+import { handOverOf, isImpaired, reliefOf } from './leader-spread.js';
 
 export interface LeaderDutiesDeps {
   readonly directory: DirectoryLeader;
@@ -19,6 +19,11 @@ export interface LeaderDutiesDeps {
 }
 
 type Duty = 'directory' | 'spread';
+
+/** The answers to a node that catches up wait behind the entries that it lacks. */
+function isAble(one: Introduction): boolean {
+  return !isImpaired(one) && !one.vitals?.isCatchingUp;
+}
 
 export class LeaderDuties {
   readonly #deps: LeaderDutiesDeps;
@@ -45,9 +50,7 @@ export class LeaderDuties {
     void this.#run('spread', async () => {
       const introductions = this.#deps.introductions();
       this.#tellNeighbours(introductions);
-      // The answers to a node that catches up wait behind the entries that it lacks.
-      const able = introductions.filter((one) => !isImpaired(one) && !one.vitals?.isCatchingUp);
-      const nodes = able.flatMap(({ membership, led }) => {
+      const nodes = introductions.filter(isAble).flatMap(({ membership, led }) => {
         return membership === null ? [] : [{ node: membership.self.node, led }];
       });
       const wanted = handOverOf(engine.node.self.node, nodes);
@@ -55,6 +58,15 @@ export class LeaderDuties {
       for (const node of wanted.to) {
         if (await engine.handOver(wanted.group, node)) return;
       }
+    });
+  }
+
+  /** A draining node leads where no other could. Transfers the groups that have an able voter. */
+  giveWay(engine: NodeEngine): void {
+    void this.#run('spread', async () => {
+      const nodes = this.#deps.introductions().filter((one, at) => at === 0 || isAble(one));
+      const moves = reliefOf(engine.node.self.node, nodes);
+      await Promise.all(moves.map(({ group, to }) => engine.handOver(group, to)));
     });
   }
 

@@ -24,7 +24,7 @@ export function isImpaired({ vitals }: Introduction): boolean {
   return vitals !== undefined && (!vitals.isServing || vitals.isSlow || vitals.isStalled);
 }
 
-/** Transfers of all groups that a slow node leads, each to the faster voter that leads least. */
+/** Transfers of all groups that an impaired node leads, each to the sound voter that leads least. */
 export function reliefOf(
   self: number,
   introductions: readonly Introduction[],

@@ -275,6 +275,7 @@ export class NodeProcess implements RunningNode {
       this.observer.poll();
       this.#failover.poll();
       engine.leadIfNeeded();
+      if (this.#phase === 'draining') this.#duties.giveWay(engine);
       // Leaders in one process share its event loop, so balancing them gains nothing.
       if (environment.owner === undefined) this.#duties.spreadLeaders();
     });

@@ -14,7 +14,7 @@
  */
 import { isThemisError, messageOf, ThemisError, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { readDamaged, systemFailure } from '../io/index.js';
+import { readDamaged, stateSpaceOf, systemFailure } from '../io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../kernel/index.js';
 import { type NodeMembership, SlotMap } from '../metadata/index.js';
 import { removeUnusedTables } from '../state/index.js';
@@ -26,13 +26,7 @@ import {
   rejoinAdvice,
   stateDirectory,
 } from '../store/index.js';
-import {
-  prepareSnapshots,
-  releaseReserve,
-  spendReserve,
-  stateSpaceOf,
-  superblockPath,
-} from '../wal/index.js';
+import { prepareSnapshots, releaseReserve, spendReserve, superblockPath } from '../wal/index.js';
 import { lastBootOf, requireMovable, setAside } from './lost-nodes.js';
 import type { NodeMachine } from './node-machine.js';
 import { type ClusterPorts, portsOf } from './sealed-file.js';

@@ -1,6 +1,7 @@
 /** Growth, the days until each limit, and the nodes that a load needs, all from measurements. */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { stateSpaceOf } from '../io/index.js';
 import type { Measurements, NodeObservation } from './observation.js';
 import { rounded, warningsOf } from './report.js';
 import { columns, kinds, sumOf, type Tally } from './tally.js';
@@ -207,7 +208,10 @@ function limitsOf(nodes: readonly NodeCapacity[], steps: readonly UsageStep[]): 
   const ofDisks = Object.entries(diskLimits).flatMap(([limit, share]) => {
     return first(limit as keyof typeof diskLimits, (one) => {
       if (one.diskTotalBytes === 0) return null;
-      return daysUntil(one.diskFreeBytes - (1 - share) * one.diskTotalBytes, one.dataBytesPerDay);
+      const { diskTotalBytes: totalBytes, diskFreeBytes: freeBytes } = one;
+      // Writes are refused before the last byte is taken.
+      const left = share < 1 ? (1 - share) * totalBytes : stateSpaceOf({ totalBytes });
+      return daysUntil(freeBytes - left, one.dataBytesPerDay);
     });
   });
   const ofLoop = first('event_loop', ({ node, busy }) => {

@@ -7,9 +7,8 @@
  */
 import { codeOf, MiB, type ThemisError } from '../base/index.js';
 import { limits, type MemoryPlan } from '../config/index.js';
-import { type FileSystem, nodeFileSystem } from '../io/index.js';
+import { type FileSystem, nodeFileSystem, stateSpaceOf } from '../io/index.js';
 import { type LevelCalls, loadLevelCalls } from '../kernel/index.js';
-import { stateSpaceOf } from '../wal/index.js';
 import type {
   KeyCount,
   KeyRange,

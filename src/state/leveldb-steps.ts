@@ -8,8 +8,8 @@
  */
 import { compareBytes } from '../base/index.js';
 import type { FileSystem } from '../io/index.js';
+import { stateSpaceOf } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { stateSpaceOf } from '../wal/index.js';
 import { tablesIn } from './leveldb-unused.js';
 import type { LiveTable } from './leveldb-version.js';
 

@@ -1,8 +1,8 @@
 /** Whether a LevelDB that failed for lack of space would open again, once it is closed. */
 import { KiB } from '../base/index.js';
 import type { FileSystem } from '../io/index.js';
+import { stateSpaceOf } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { stateSpaceOf } from '../wal/index.js';
 import { tablesIn } from './leveldb-unused.js';
 
 /** For the first writes, and for the other states that open at the same time. */

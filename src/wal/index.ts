@@ -74,7 +74,6 @@ export {
   type SnapshotReader,
 } from './snapshot-reader.js';
 export { type SnapshotOptions, SnapshotWriter } from './snapshot-writer.js';
-export { stateSpaceOf } from './state-space.js';
 export {
   raiseFirstSequence,
   raiseLogPosition,

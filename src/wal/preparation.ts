@@ -12,6 +12,7 @@ import {
   nodeClock,
   nodeFileSystem,
   seededRandom,
+  spaceOf,
   systemFailure,
   writeWhole,
 } from '../io/index.js';
@@ -25,7 +26,6 @@ import {
 } from '../pool/index.js';
 import { logPhases, logWords } from './ring.js';
 import { SpareMaker, stepBytes } from './spare-maker.js';
-import { spaceOf } from './state-space.js';
 
 /** Plain data, sent between threads. */
 export type Preparation =

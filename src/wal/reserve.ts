@@ -5,9 +5,8 @@
  */
 import { codeOf, isThemisError, KiB } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type FileSystem, systemFailure, writeWhole } from '../io/index.js';
+import { type FileSystem, spaceOf, stateSpaceOf, systemFailure, writeWhole } from '../io/index.js';
 import { incompressible } from './preparation.js';
-import { spaceOf, stateSpaceOf } from './state-space.js';
 
 const reserveName = 'reserve';
 /** Space that LevelDB may need to open a state: it flushes the memtables found in its logs. */

@@ -17,7 +17,14 @@
  */
 import { alignUp, isThemisError, KiB, MiB, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type FileSystem, type Space, writeWhole } from '../io/index.js';
+import {
+  type FileSystem,
+  type Space,
+  spaceOf,
+  spaceOfKept,
+  stateSpaceOf,
+  writeWhole,
+} from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { makeBallast, makeShortBallast, type Preparation } from './preparation.js';
 import { logDirectory, openBytes, Reserve } from './reserve.js';
@@ -30,7 +37,6 @@ import {
 } from './segment.js';
 import { SegmentHistory } from './segment-history.js';
 import { SpareMaker } from './spare-maker.js';
-import { spaceOf, spaceOfKept, stateSpaceOf } from './state-space.js';
 
 export interface SegmentStoreDeps {
   readonly fileSystem: FileSystem;

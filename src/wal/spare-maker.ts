@@ -19,10 +19,10 @@ import {
   type FileHandle,
   type FileSystem,
   isTransient,
+  spaceOf,
   systemFailure,
   writeWhole,
 } from '../io/index.js';
-import { spaceOf } from './state-space.js';
 import { openSynced } from './sync-mode.js';
 
 /** Bytes written and synced by one step. */

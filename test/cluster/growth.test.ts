@@ -73,7 +73,7 @@ test('a node joins and takes its share; a lost one is replaced; one leaves', asy
   }
 });
 
-test('draining nodes lead when no other node can', async () => {
+test('draining nodes lead only while no other node can', async () => {
   const world = new NodeWorld(3);
   const isLed = ({ leader }: { leader: number | null }) => leader !== null && leader !== 3;
   try {
@@ -81,6 +81,8 @@ test('draining nodes lead when no other node can', async () => {
     for (const node of [first, ...others]) await node.drain();
     await world.stop(3);
     await world.until(() => first.status().groups.every(isLed));
+    await world.startAll([3]);
+    await world.until(() => first.status().groups.every(({ leader }) => leader === 3));
   } finally {
     await world.close();
   }

@@ -26,6 +26,15 @@ async function played(minutes: number, hasReads = true) {
   return monitor;
 }
 
+test('a disk is full when it refuses writes, before its last byte is taken', async () => {
+  const host = new PlayedHost();
+  host.disk.dataBytes = host.disk.totalBytes - 2 ** 20;
+  const { monitor, pass } = monitored({ host });
+  await pass(10);
+  const { limits } = await capacityOf(monitor);
+  assert.is(limits.find(({ limit }) => limit === 'disk_full')?.days, 0);
+});
+
 for (const minutes of [12, 240, 1_440]) {
   test(`${minutes} minutes of history give growth, limits and costs`, async () => {
     const report = await capacityOf(await played(minutes));

@@ -34,7 +34,9 @@ function sinceOf({ settings, environment }: CommandContext): number | undefined 
   const [, count, unit = ''] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
   if (count !== undefined) return environment.clock.wallMs() - Number(count) * (unitMs[unit] ?? 0);
   const timeMs = /^\d{4}-.*(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN;
-  if (!Number.isNaN(timeMs)) return timeMs;
+  // Date.parse moves the 30th of February into March.
+  const day = text.slice(0, 10);
+  if (!Number.isNaN(timeMs) && new Date(day).toJSON()?.startsWith(day)) return timeMs;
   const advice = 'write an age such as 30m, or a time with its zone such as 2026-06-01T12:00Z';
   throw new ThemisError('THEMIS_USAGE', `--since is ${JSON.stringify(text)}; ${advice}`);
 }

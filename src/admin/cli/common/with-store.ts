@@ -172,7 +172,7 @@ async function attached(context: CommandContext, folder: string): Promise<Themis
 }
 
 /** The options of a store are chosen where it is opened. */
-function noteUnused({ settings, terminal }: CommandContext, why: string): void {
+export function noteUnused({ settings, terminal }: CommandContext, why: string): void {
   const given = engineFlags.filter(({ key }) => settings.source(key) === 'flag');
   if (given.length === 0) return;
   const names = given.map(flagName).join(', ');

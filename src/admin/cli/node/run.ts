@@ -209,7 +209,7 @@ async function drain(
   { report, manager }: Observers,
 ): Promise<void> {
   manager.notify('STOPPING=1', 'STATUS=Stopping.');
-  if (node.phase !== 'ready') return;
+  if (node.phase !== 'ready' && node.phase !== 'draining') return;
   report(
     { event: 'draining', limitMs },
     'Draining: other nodes take over. A second signal stops at once.',

@@ -2,7 +2,7 @@
 import type { Themis } from '../../../engine/index.js';
 import type { Observable } from '../../../slo/index.js';
 import type { CommandContext } from '../common/command.js';
-import { readStore } from '../common/with-store.js';
+import { noteUnused, readStore } from '../common/with-store.js';
 
 export async function withObserved<T>(
   context: CommandContext,
@@ -13,6 +13,7 @@ export async function withObserved<T>(
   // The folder of a node names its endpoint in a file.
   const isFolder = settings.source('dir') === 'flag' && settings.source('endpoints') !== 'file';
   if (isFolder || settings.list('endpoints').length === 0) return readStore(context, ofStore);
+  noteUnused(context, 'the store is a cluster');
   const { withObserver } = await import('../cluster/read.js');
   return withObserver(context, ofNodes);
 }

@@ -72,6 +72,17 @@ test('calls that fail at the node are lines of its output', async () => {
   });
 });
 
+test('a signal drains a node again that was drained before: it may lead', async () => {
+  const node = new PlayedNode();
+  const { outcome, stop } = start(node, first);
+  while (node.looks === 0) await turn();
+  node.becomeReady();
+  await node.drain();
+  stop();
+  await outcome;
+  assert.equal(node.calls, ['drain', 'drain', 'stop']);
+});
+
 test('a signal before a node is ready stops it without a drain', async () => {
   const node = new PlayedNode();
   const { outcome, stop } = start(node, first);

@@ -3,7 +3,7 @@
  * compaction writes new tables, and only then deletes those that they replace.
  */
 import { codeOf, MiB } from '../base/index.js';
-import type { FileSystem, Space } from '../io/index.js';
+import type { FileSystem, Space } from './file-system.js';
 
 /** One table with all that it overlaps one level below: about a dozen of 16 MiB. */
 const compactionBytes = 256 * MiB;
@@ -18,7 +18,7 @@ const smallCompactionBytes = 32 * MiB;
 const tinyPart = 1 / 3;
 
 /** Below this much free space, writes that need space are refused. */
-export function stateSpaceOf({ totalBytes }: Space): number {
+export function stateSpaceOf({ totalBytes }: Pick<Space, 'totalBytes'>): number {
   const small = Math.min(smallCompactionBytes, totalBytes * tinyPart);
   return Math.min(compactionBytes, Math.floor(Math.max(small, totalBytes * smallestPart)));
 }
