@@ -28,7 +28,8 @@ export interface ConnectOptions {
   readonly balancer?: BalancerName | undefined;
   /**
    * Longest time of a read, a write or a step of an iterator, retries included, in milliseconds.
-   * By default a call waits 10 seconds for a leader, and without a limit for one that is alive.
+   * By default a call waits for the earlier calls that it follows, then 10 seconds for a leader,
+   * and without a limit for one that is alive.
    */
   readonly timeoutMs?: number | undefined;
   /** Connects also to a cluster whose restore is unfinished, as `restore` needs. Default false. */
