@@ -75,7 +75,7 @@ export { atEndOfTick, queueMicrotask, setImmediate } from './real-timers.js';
 export { RunDeadline, runTimers } from './run-deadline.js';
 export { findProgram, type ProgramEnd, programAt, type RunProgram } from './run-program.js';
 export { peerOf, SilentSockets } from './silent-sockets.js';
-export { spaceOf, spaceOfKept, stateSpaceOf } from './state-space.js';
+export { spaceOf, stateSpaceOf } from './state-space.js';
 export { SystemError, type SystemErrorCode } from './system-error.js';
 export {
   isTransient,

@@ -32,13 +32,3 @@ export function spaceOf(fileSystem: FileSystem, folder: string): Space | null {
     return null;
   }
 }
-
-/** Throws ENOENT for a folder that was removed: its open files would go on taking writes. */
-export function spaceOfKept(fileSystem: FileSystem, folder: string): Space | null {
-  try {
-    return fileSystem.space(folder);
-  } catch (error) {
-    if (codeOf(error) === undefined || codeOf(error) === 'ENOENT') throw error;
-    return null;
-  }
-}

@@ -54,6 +54,8 @@ const idle: StepResult = { kind: 'idle' };
  */
 const spaceMsMin = 10;
 const spaceMsMax = 1_000;
+/** Time between two checks that the folder is still in its place; each takes two system calls. */
+const placeMs = 10;
 /** More than all programs together write to a disk in a millisecond. */
 const filledBytesMax = 64 * MiB;
 
@@ -72,6 +74,7 @@ export class LogLoop {
   #writeMs = 0;
   /** When free space is measured again. */
   #spaceDueMs = Number.NEGATIVE_INFINITY;
+  #placeDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: LogLoopDeps) {
     this.#ring = new RingReader(deps.memory);
@@ -108,6 +111,10 @@ export class LogLoop {
 
   #writeFrom(start: number, began: number): StepResult {
     const writer = this.#writer;
+    if (began >= this.#placeDueMs) {
+      writer.checkPlace();
+      this.#placeDueMs = began + placeMs;
+    }
     let end = this.#unwrittenEnd;
     const isRetry = end !== null;
     if (end === null) {

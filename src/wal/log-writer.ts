@@ -12,10 +12,12 @@
  *   their pages clean, and a repeated sync could succeed without the data.
  * - A segment is opened only when everything in the one before is synced.
  */
+
 import { assert, isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { type FileHandle, isTransient, systemFailure, writeWhole } from '../io/index.js';
 import { BatchSealer, batchBlockBytes, batchHeaderBytes } from './batch.js';
 import { markRecord } from './idle-mark.js';
+import { failedEarlier, failedNow, requireInPlace } from './log-failures.js';
 import type { LogTail } from './log-tail.js';
 import type { Preparation } from './preparation.js';
 import { SealedSegments } from './sealed-segments.js';
@@ -268,6 +270,11 @@ export class LogWriter {
     return this.#store.isExhausted;
   }
 
+  /** Ends the log if its folder was removed, renamed or replaced. */
+  checkPlace(): void {
+    this.#attempt(() => requireInPlace(this.#handle));
+  }
+
   /** See SegmentStore.makeRoom. */
   makeRoom(): void {
     this.#attempt(() => this.#store.makeRoom());
@@ -395,6 +402,7 @@ export class LogWriter {
     const last = isGap ? Math.floor(this.#lostUpTo / this.#store.segmentBytes) : this.#sequence;
     const sequence = last + 1;
     if (!this.#isRotating) {
+      requireInPlace(this.#handle);
       this.#syncFile();
       const header = {
         identity,
@@ -447,13 +455,7 @@ export class LogWriter {
   }
 
   #requireOpen(): void {
-    if (this.#state.kind === 'failed') {
-      throw new ThemisError(
-        'THEMIS_LOG_FAILED',
-        `The log failed earlier (${messageOf(this.#state.cause)}); restart the process.`,
-        this.#state.cause,
-      );
-    }
+    if (this.#state.kind === 'failed') throw failedEarlier(this.#state.cause);
     if (this.#state.kind === 'closed') {
       throw new ThemisError('THEMIS_CLOSED', 'The log is closed; open it again to write.');
     }
@@ -489,12 +491,6 @@ export class LogWriter {
 
   #end(error: unknown): ThemisError {
     this.#state = { kind: 'failed', cause: error };
-    const path = this.#store.path(this.#sequence);
-    return new ThemisError(
-      'THEMIS_LOG_FAILED',
-      `The log failed at ${path} (${messageOf(error)}). What was not acknowledged may be lost; ` +
-        'check the disk, then restart the process.',
-      error,
-    );
+    return failedNow(this.#store.path(this.#sequence), error);
   }
 }

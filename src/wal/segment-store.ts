@@ -17,14 +17,7 @@
  */
 import { alignUp, isThemisError, KiB, MiB, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import {
-  type FileSystem,
-  type Space,
-  spaceOf,
-  spaceOfKept,
-  stateSpaceOf,
-  writeWhole,
-} from '../io/index.js';
+import { type FileSystem, type Space, spaceOf, stateSpaceOf, writeWhole } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { makeBallast, makeShortBallast, type Preparation } from './preparation.js';
 import { logDirectory, openBytes, Reserve } from './reserve.js';
@@ -153,7 +146,7 @@ export class SegmentStore {
    * quarter more than where it stopped, so that it does not stop again at once.
    */
   measureSpace(): number {
-    const space = spaceOfKept(this.#fileSystem, this.#folder);
+    const space = spaceOf(this.#fileSystem, this.#folder);
     if (space === null) return Number.POSITIVE_INFINITY;
     const needed = this.#neededBytes(space);
     const kept = this.#isSpaceLow ? 1.25 * needed : needed;

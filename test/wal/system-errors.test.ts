@@ -115,8 +115,4 @@ test('after EIO the log has failed, unless only free space was asked for', async
   }
 });
 
-test('a log whose folder was removed fails when it asks for free space', async () => {
-  assert.ok((await outcomesOf('space', 'ENOENT')).includes('THEMIS_LOG_FAILED'));
-});
-
 test.run();
