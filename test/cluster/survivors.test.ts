@@ -87,8 +87,7 @@ test('one node of three gives its data back, goes on alone, and fences the other
 
     assert.is(await outcome(plan(one, two)), 'THEMIS_CONFIG_INVALID');
     assert.is(await outcome(plan(one, one)), 'THEMIS_FOLDER_INVALID');
-    const none = join(world.root, 'none');
-    assert.is(await outcome(recoverCluster(machine, [none])), 'THEMIS_FOLDER_INVALID');
+    assert.is(await outcome(recoverCluster(machine, [`${one}-none`])), 'THEMIS_FOLDER_INVALID');
     renameSync(join(one, 'superblock'), join(world.root, 'superblock'));
     assert.is(await outcome(plan(one)), 'THEMIS_FOLDER_INVALID');
     renameSync(join(world.root, 'superblock'), join(one, 'superblock'));
@@ -110,6 +109,7 @@ test('one node of three gives its data back, goes on alone, and fences the other
     const failing = { ...machine, files: { ...machine.files, replace } };
     assert.is(await outcome(recoverCluster(failing, [one])), 'THEMIS_IO');
     assert.is(await outcome(world.start(1)), 'THEMIS_FOLDER_INVALID');
+    assert.ok((await plan(one)).shards.every(({ mayLoseWrites }) => mayLoseWrites));
     await recoverCluster(machine, [one]);
     assert.is(await outcome(plan(one, two)), 'THEMIS_FOLDER_INVALID');
 

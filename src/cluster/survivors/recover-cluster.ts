@@ -28,7 +28,7 @@ export interface ShardRecovery {
   /** The survivor with the best log, and the last entry of that log. */
   readonly node: number;
   readonly lastIndex: number;
-  /** It had no majority left, so acknowledged writes after that entry are lost. */
+  /** It had no majority left, or may have had none: acknowledged writes after that entry are lost. */
   readonly mayLoseWrites: boolean;
 }
 
@@ -55,6 +55,8 @@ export function planRecovery(
   return readSurvivors(machine, directories, async ({ folders, survivors, store }) => {
     checkNeeded(machine, folders, survivors);
     const { clusterId, nodes } = newestOf(folders);
+    // An interrupted recovery may have given any shard its majority.
+    const isResumed = wasInterrupted(machine, folders);
     const lostKeys: string[] = [];
     let lostValues = 0;
     const onLost = (key: Buffer): void => {
@@ -66,7 +68,7 @@ export function planRecovery(
       survivors: folders.map(({ membership }) => membership.self.node),
       givenUp: absentNodes(nodes, folders).map(({ node, address }) => ({ node, address })),
       shards: survivors.groups.map(({ group: shard, node, lastIndex, forced }) => {
-        return { shard, node, lastIndex, mayLoseWrites: forced !== null };
+        return { shard, node, lastIndex, mayLoseWrites: isResumed || forced !== null };
       }),
       ...{ entries, lostValues, lostKeys },
     };
@@ -145,8 +147,12 @@ function recoveredNodes({ nodes }: Topology, folders: readonly SurvivingFolder[]
   return [...lost, ...active];
 }
 
+function wasInterrupted({ fileSystem }: NodeMachine, folders: readonly SurvivingFolder[]): boolean {
+  return folders.some(({ directory }) => isRecovering(fileSystem, directory));
+}
+
 function checkNeeded(
-  { fileSystem }: NodeMachine,
+  machine: NodeMachine,
   folders: readonly SurvivingFolder[],
   { groups }: Survivors,
 ): void {
@@ -158,8 +164,8 @@ function checkNeeded(
   }
   const witnesses = nodes.filter(({ state }) => state === 'ACTIVE' || state === 'DRAINING');
   const isMinority = 2 * absentNodes(witnesses, folders).length >= witnesses.length;
-  const wasInterrupted = folders.some(({ directory }) => isRecovering(fileSystem, directory));
-  if (isMinority || wasInterrupted || groups.some(({ forced }) => forced !== null)) return;
+  if (isMinority || wasInterrupted(machine, folders)) return;
+  if (groups.some(({ forced }) => forced !== null)) return;
   const message =
     'These nodes have a majority of every shard, and need no recovery; nothing was changed. ' +
     'Start them.';
