@@ -56,6 +56,8 @@ export class Coordinator<Tx> {
   #beatenTurn = 0;
   /** Interrupts the function that is being called. */
   #stop: AbortController | null = null;
+  /** The turn of the last call, unless that failed without a doubt: it may have taken effect. */
+  #calledTurn: number | null = null;
   #lastThrown: unknown;
   #cause: unknown;
 
@@ -81,6 +83,7 @@ export class Coordinator<Tx> {
       if (!isCalled(state)) return this.#record;
       if (state.failures > 0) await this.#deps.closing.pause(retryDelayMs(state.failures));
       const event = await this.#call(this.#record, state);
+      if (event.kind === 'failed' && event.isInDoubt !== true) this.#calledTurn = null;
       this.#deps.meter()?.called(state.kind, event.kind !== 'failed');
       const next = await this.#advance(event);
       if (next === null) return null;
@@ -112,6 +115,11 @@ export class Coordinator<Tx> {
     stop?.abort(new ThemisError('THEMIS_TRANSACTION_ENDED', message));
   }
 
+  /** The steps, if a call of the stored turn has begun and its outcome was not recorded. */
+  interruptedPlan({ turn }: SagaRecord): StepPlan[] {
+    return turn === this.#calledTurn ? planOf(this.#steps) : [];
+  }
+
   #countEnd(): void {
     const { state, begunMs } = this.#record;
     if (isCalled(state)) return;
@@ -134,6 +142,7 @@ export class Coordinator<Tx> {
       stop.abort(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
     });
     this.#stop = stop;
+    this.#calledTurn = record.turn;
     this.#lastThrown = undefined;
     try {
       const running = new Set<Promise<unknown>>();

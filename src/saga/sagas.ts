@@ -157,21 +157,23 @@ export class Sagas<Tx> {
     const writes = new Map<string, Promise<unknown>>(this.#beginning);
     if (this.#claiming !== null) writes.set(this.#claiming.id, this.#claiming.done);
     for (const [id, { ended }] of this.#running) writes.set(id, ended);
+    const running = new Map(this.#running);
     this.#closing.close();
     if (writes.size === 0) return;
     const released = [...writes].map(async ([id, write]) => {
       await Promise.allSettled([write]);
-      await database.update((records) => this.#release(records, id));
+      await database.update((records) => this.#release(records, id, running.get(id)));
     });
     const endHold = this.#deps.hold();
     await within(this.#deps.timers, limits.sagaReleaseMs, Promise.allSettled(released));
     endHold();
   }
 
-  async #release(records: SagaRecords, id: string): Promise<void> {
+  async #release(records: SagaRecords, id: string, running?: RunningSaga<Tx>): Promise<void> {
     const record = await readOpen(records, id);
     if (record?.runner !== this.#deps.runner || !isCalled(record.state)) return;
-    writeRecord(records, advance(record, [], { kind: 'released' }), 'notes', this.#deps.clock);
+    const plan = running?.coordinator.interruptedPlan(record) ?? [];
+    writeRecord(records, advance(record, plan, { kind: 'released' }), 'notes', this.#deps.clock);
   }
 
   /** Creates and starts a saga, unless its id exists; returns its record. */
@@ -214,7 +216,8 @@ export class Sagas<Tx> {
 
   /** Waits for a saga, whichever process runs it. */
   async #outcome(begun: SagaRecord): Promise<Record<string, unknown>> {
-    for (;;) {
+    // Most sagas end soon, so the first looks at that of another process follow each other quickly.
+    for (let pauseMs = limits.sagaPollMs / 64; ; pauseMs *= 2) {
       const running = this.#running.get(begun.id);
       const record = running === undefined ? await this.#read(begun.id) : await running.ended;
       if (record !== null) {
@@ -224,7 +227,8 @@ export class Sagas<Tx> {
         if (!isCalled(state)) throw errorOf(record, running?.coordinator.cause);
       }
       if (this.#refusal !== null) throw this.#refusal;
-      if (!this.#running.has(begun.id)) await this.#closing.pause(limits.sagaPollMs);
+      if (this.#running.has(begun.id)) continue;
+      await this.#closing.pause(Math.min(Math.ceil(pauseMs), limits.sagaPollMs));
     }
   }
 

@@ -382,6 +382,17 @@ export const sagas: Topic = {
     assert.equal(await run(), { s0: 0, s1: 'shipped' });
   },
 
+  'a pivot that close interrupted is never turned back': async ({ db, site, prefix }) => {
+    const calls = [fail, () => 'charged'];
+    const [first, step] = [{ compensate: () => calls.splice(0) }, waiting()];
+    const ended = outcome(saga(db, prefix, first, { ...step, isPivot: true })());
+    await step.called;
+    const again = await site.reopen();
+    await ended;
+    const run = saga(again, prefix, first, { isPivot: true, run: () => calls.shift()?.() });
+    assert.equal(await run(), { s0: 0, s1: 'charged' });
+  },
+
   'orderly restarts do not count as failures of a step': marked(
     { forms: ['plain'] },
     async (trial) => {
