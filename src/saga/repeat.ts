@@ -19,7 +19,8 @@ export async function repeat<T>(
     } catch (error) {
       closing.check();
       if (!isAgain(error)) throw error;
-      await closing.pause(retryDelayMs(failures));
+      // A saga goes on soon after an outage, however long that was.
+      await closing.pause(Math.min(retryDelayMs(failures), limits.sagaPollMs));
     }
   }
 }
