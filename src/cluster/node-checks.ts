@@ -45,7 +45,7 @@ export function nodeChecks(node: CheckedNode): NodeCheck[] {
   const others = awayNodes({ ...node, reachable: new Set() });
   const isAlone = used.length === 0 && away.length > 0 && away.length === others.length;
   const whyUnled = isAlone
-    ? 'it reaches no other node'
+    ? 'it reaches no other active node'
     : sentence('no leader of shard', leaderless);
   return [
     check('serving', whyNotServing(node)),

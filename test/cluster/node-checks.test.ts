@@ -12,7 +12,7 @@ function reasonsWith(reachable: readonly number[]): readonly string[] {
 }
 
 test('a spare is ready while it reaches another node', () => {
-  assert.equal([reasonsWith([2]), reasonsWith([])], [[], ['it reaches no other node']]);
+  assert.equal([reasonsWith([2]), reasonsWith([])], [[], ['it reaches no other active node']]);
 });
 
 test.run();
