@@ -1,6 +1,6 @@
 /** What a real database counts: known operations and known errors, as a scrape shows them. */
 import { spawnSync } from 'node:child_process';
-import { readdirSync, rmSync } from 'node:fs';
+import { readdirSync, truncateSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
@@ -113,7 +113,7 @@ test('a read that meets a damaged record counts a checksum failure, however it r
   await state.close();
   // Without the log, the state cannot be rebuilt.
   const segments = readdirSync(`${folder}/log`).filter((name) => name.endsWith('.wal'));
-  for (const name of segments) rmSync(`${folder}/log/${name}`);
+  for (const name of segments) truncateSync(`${folder}/log/${name}`);
   const held = db.snapshot();
   const reads: (() => Promise<unknown>)[] = [
     () => db.get('a'),

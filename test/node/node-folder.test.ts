@@ -203,7 +203,7 @@ test('a folder on another drive stays there, and a rejoin waits until it is empt
 test('the advice for a lost file of a node spares the only copy', async () => {
   for (const names of [['identity'], ['identity', 'node'], ['node', 'superblock']]) {
     const disk = new MemoryFileSystem();
-    disk.makeDirectory('/node');
+    for (const path of ['/node', '/node/lock']) disk.makeDirectory(path);
     touch(disk, names);
     const read = NodeFolder.open('/node', machineOn(disk)).then((folder) => folder.read());
     assert.match(String(await read.catch(messageOf)), /has other nodes, .*--peers.* the only copy/);

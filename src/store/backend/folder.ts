@@ -215,7 +215,8 @@ function refuseDeadLinks(fileSystem: FileSystem, location: string, names: readon
 export function refuseNamesakes(fileSystem: FileSystem, location: string): void {
   const found = (name: string) => writable(location, () => fileSystem.stat(`${location}/${name}`));
   // Among the other files of a store, one of the wrong length is damaged, and has other advice.
-  const isUsed = found('log')?.kind === 'directory' || found('superblock') !== null;
+  const isFolder = (name: string): boolean => found(name)?.kind === 'directory';
+  const isUsed = isFolder('log') || isFolder('lock') || found('superblock') !== null;
   const isForeignFile = (name: string): boolean => {
     const entry = found(name);
     if (entry === null) return false;
