@@ -44,7 +44,7 @@ function nodeTable({ nodes }: Health): string {
 }
 
 function stateText(node: NodeHealth): string {
-  if (node.condition === 'draining') return 'drained';
+  if (node.condition === 'draining') return node.leads.length > 0 ? 'draining' : 'drained';
   const isGone = node.isFenced === true || (node.state === 'LOST' && node.condition === 'silent');
   return node.condition === 'ok' || isGone ? nodeStateText(node) : node.condition;
 }

@@ -18,7 +18,7 @@ export function nodeStanding(node: NodeHealth): readonly [Tone, string] {
   if (node.isFenced) return ['bad', 'fenced'];
   if (state === 'LOST') return ['bad', 'lost'];
   if (condition === 'silent' || condition === 'expired') return ['bad', condition];
-  if (condition === 'draining') return ['info', 'drained'];
+  if (condition === 'draining') return ['info', node.leads.length > 0 ? 'draining' : 'drained'];
   if (condition !== 'ok') return ['warn', condition];
   if (node.isSpare) return ['quiet', 'spare'];
   if (state === 'DRAINING') return ['info', 'leaving'];
