@@ -68,6 +68,8 @@ export interface ClusterNodeOptions {
   readonly others: () => readonly FragmentNode[];
   /** The nodes of the directory, for their zones. Absent: all are in one zone. */
   readonly records?: (() => readonly { node: number; zone: string }[]) | undefined;
+  /** See LogStart. */
+  readonly newSegmentBytes?: number | undefined;
   /** See LogStart. Default limits.nodeReserveBytes. */
   readonly reserveBytes?: number | undefined;
   /** Absent: the disks of other nodes count as having room. */

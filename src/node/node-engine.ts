@@ -110,15 +110,14 @@ export class NodeEngine {
     const { directory, membership } = options;
     const { snapshotSecondsMax = limits.nodeSnapshotSeconds } = options.options;
     const machine = options.machine.engine(directory, { ...options.options, snapshotSecondsMax });
-    const adopted = membership.self.boot === 0 ? membership.segmentBytes : undefined;
-    const { segmentBytes = adopted } = machine.options;
     const { clusterId, self, groups, phase } = membership;
     const telemetry = options.telemetry ?? nodeTelemetry(groups, machine.own, 'replicas');
     let engine: NodeEngine | null = null;
     try {
       const node = await openClusterNode({
         backend: { ...withoutLock(machine.member()), events: options.events ?? machine.own.events },
-        options: { ...machine.options, segmentBytes },
+        options: machine.options,
+        newSegmentBytes: membership.segmentBytes,
         self: { node: self.node, incarnation: self.incarnation },
         directory,
         completeGroups: phase === 'member' ? groups : 0,

@@ -215,7 +215,7 @@ async function readJournal(
 }
 
 function startLog(
-  { backend, options, directory, arena, reserveBytes }: ClusterNodeOptions,
+  { backend, options, directory, arena, reserveBytes, newSegmentBytes }: ClusterNodeOptions,
   identity: Identity,
   prepared: readonly (PreparedReplica | null)[],
 ) {
@@ -233,6 +233,7 @@ function startLog(
       identity,
       syncMode: options.syncMode === 'auto' ? 'direct' : options.syncMode,
       segmentBytes: options.segmentBytes,
+      newSegmentBytes,
       historyBytes: options.snapshotLogBytes,
       reserveBytes: reserveBytes ?? limits.nodeReserveBytes,
       acceptLoss: false,

@@ -90,8 +90,13 @@ function withoutFormer<T extends Pick<FoundSegment, 'header'>>(
   return all.filter((one) => isOwn(one) || !isOfCluster(one));
 }
 
-/** Segment size of the log in this folder; limits.segmentBytes without a readable header. */
-export function segmentBytesOf(fileSystem: FileSystem, directory: string, kernel: Kernel): number {
+/** Segment size of the log in this folder; `otherwise` without a readable header. */
+export function segmentBytesOf(
+  fileSystem: FileSystem,
+  directory: string,
+  kernel: Kernel,
+  otherwise: number = limits.segmentBytes,
+): number {
   const folder = logDirectory(directory);
   const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
   for (const name of names) {
@@ -101,7 +106,7 @@ export function segmentBytesOf(fileSystem: FileSystem, directory: string, kernel
     const { header } = readHeader(`${folder}/${name}`, sequence, options);
     if (header !== null) return header.segmentBytes;
   }
-  return limits.segmentBytes;
+  return otherwise;
 }
 
 function readHeader(

@@ -96,6 +96,9 @@ export function whyNotPowerOff(node: number, view: PowerView): string | null {
   if (!(wasServing.get(node) ?? own.at(-1)?.outcome === 'started')) {
     return 'it was not serving when it last answered here, so it may have been stopped on purpose';
   }
+  const address = topology.nodes.find((record) => record.node === node)?.address;
+  const there = answers.find((answer) => answer.address === address)?.membership?.self.node;
+  if (there !== undefined && there !== node) return `node ${there} answers at its address`;
   const need = needOf(node, topology, answers);
   if (need !== null) return need.why;
   if (own.length >= limits.powerOffsMax) return `${own.length} attempts were made within an hour`;

@@ -39,7 +39,7 @@ export function readFolders(
   const all = folders.map(({ membership }) => membership);
   for (const { directory, membership } of folders) {
     const why = staleness(membership.self, all);
-    if (why !== null) throw invalid(`${directory} cannot take part: ${why}. Leave it out.`);
+    if (why !== null) throw invalid(`${directory} cannot be used: ${why}. Use only other nodes.`);
   }
   return folders;
 }

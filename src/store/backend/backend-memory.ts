@@ -116,7 +116,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
         fileSystem,
         kernel,
         clock,
-        staging: stagingFor(start.segmentBytes ?? limits.segmentBytes),
+        staging: stagingFor(start.segmentBytes ?? start.newSegmentBytes ?? limits.segmentBytes),
         memory: shared.ring,
         control,
         meter: logMeter(attachLane(shared.metrics.layout(), 'log')),

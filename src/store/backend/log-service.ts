@@ -41,8 +41,10 @@ export interface LogStart {
   readonly directory: string;
   readonly identity: Identity;
   readonly syncMode: SyncMode;
-  /** Default: that of the log, limits.segmentBytes for a new one. */
+  /** Default: that of the log, `newSegmentBytes` for one without a file. */
   readonly segmentBytes?: number | undefined;
+  /** Default limits.segmentBytes. */
+  readonly newSegmentBytes?: number | undefined;
   /** See SegmentStoreDeps. */
   readonly historyBytes?: number;
   /** Least size of the file that keeps space for the next open. Default 0. */
@@ -183,7 +185,9 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const { fileSystem, kernel } = deps;
   const { superblock: before, repaired } = typed(start, () => superblockOf(start, deps));
   const reading = readingOf(start, kernel);
-  const segmentBytes = start.segmentBytes ?? segmentBytesOf(fileSystem, start.directory, kernel);
+  const segmentBytes =
+    start.segmentBytes ??
+    segmentBytesOf(fileSystem, start.directory, kernel, start.newSegmentBytes);
   let replayFrom: LogReport['replayFrom'] = null;
   let grownBytes = 0;
   // Shared by recovery and by the writer that continues the log.
