@@ -2,7 +2,6 @@
 import type { Readable } from 'node:stream';
 import {
   type AbstractDeferOptions,
-  type AbstractLevel,
   AbstractSublevel,
   type AbstractSublevelOptions,
 } from 'abstract-level';
@@ -28,19 +27,8 @@ import type {
   UpdateOptions,
   ValueEntry,
 } from './entry-methods.js';
+import { timeWritesOf } from './sublevel-lifetimes.js';
 import { type Transaction, updating } from './transaction.js';
-
-type HookedLevel = Pick<AbstractLevel<Uint8Array, unknown, unknown>, 'hooks'> & {
-  readonly parent: HookedLevel | null;
-};
-
-/** An operation as abstract-level's hooks get it. */
-interface HookedOperation {
-  readonly type: 'put' | 'del';
-  readonly sublevel?: unknown;
-  ttlMs?: number | undefined;
-  readonly expiresMs?: number | undefined;
-}
 
 /** Methods of sublevels beyond abstract-level's; `Themis` documents them. */
 export interface SublevelMethods<K, V> extends ByteMethods<K>, EntryMethods<K, V> {}
@@ -121,13 +109,7 @@ export class ThemisSublevel<Parent, K, V>
     this.#root = root as RootDatabase<K, V>;
     this.#running = running;
     this.ttlMs = ttlMs ?? (parent instanceof ThemisSublevel ? parent.ttlMs : undefined);
-    if (this.ttlMs === undefined) return;
-    this.hooks.prewrite.add((operation: HookedOperation) => {
-      giveTtl(operation, operation.sublevel ?? this);
-    });
-    // A batch on an ancestor may name this sublevel; lower levels then receive only the key.
-    let above: HookedLevel | null = parent as HookedLevel;
-    for (; above !== null; above = above.parent) above.hooks.prewrite.add(giveSublevelTtl);
+    if (this.ttlMs !== undefined) timeWritesOf(this, ttlOf);
   }
 
   getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
@@ -195,18 +177,6 @@ export class ThemisSublevel<Parent, K, V>
   /** Options for a method of the database. */
   #here<T extends KeyOptions>(options: T | undefined): T {
     return { ...optionsOf(options), sublevel: options?.sublevel ?? this } as T;
-  }
-}
-
-/** One hook function for all sublevels, so that each level registers it once. */
-function giveSublevelTtl(operation: HookedOperation): void {
-  giveTtl(operation, operation.sublevel);
-}
-
-function giveTtl(operation: HookedOperation, level: unknown): void {
-  const { type, ttlMs, expiresMs } = operation;
-  if (type === 'put' && ttlMs === undefined && expiresMs === undefined) {
-    operation.ttlMs = ttlOf(level);
   }
 }
 

@@ -312,6 +312,24 @@ export const expiry: Topic = {
     }
   },
 
+  'a put that a hook adds gets the time of its sublevel': async ({ db, prefix }) => {
+    const top = db.sublevel(prefix);
+    const hook: Parameters<typeof top.hooks.prewrite.add>[0] = ({ key }, batch) => {
+      if (/^\w+$/.test(key)) batch.add({ ...put(`${key} added`), sublevel: wrong(timed) });
+    };
+    // This hook is older than the sublevel that it adds to.
+    top.hooks.prewrite.add(hook);
+    const timed = wrong<typeof top>(top.sublevel('timed', { ttlMs: 2 * hourMs }));
+    timed.hooks.prewrite.add(hook);
+    for (const [name, level] of Object.entries({ top, timed })) {
+      await level.put(`${name}Put`, 'v');
+      await level.batch().put(`${name}Chained`, 'v').write();
+      await db.transaction((tx) => tx.in(level).put(`${name}Tx`, 'v'));
+    }
+    const entries = await all((await timed.keys().all()).map((key) => timed.getEntry(key)));
+    assert.equal(entries.map(hoursLeft), Array(9).fill(2));
+  },
+
   'a time that is none is refused': async ({ db, keys: [a], prefix }) => {
     const years100 = 100 * 366 * 24 * hourMs;
     for (const ttlMs of [0, -1, Number.NaN, Infinity, years100, '5', null, 5n]) {

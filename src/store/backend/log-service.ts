@@ -185,9 +185,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const { fileSystem, kernel } = deps;
   const { superblock: before, repaired } = typed(start, () => superblockOf(start, deps));
   const reading = readingOf(start, kernel);
-  const segmentBytes =
-    start.segmentBytes ??
-    segmentBytesOf(fileSystem, start.directory, kernel, start.newSegmentBytes);
+  const segmentBytes = segmentBytesFor(start, deps);
   let replayFrom: LogReport['replayFrom'] = null;
   let grownBytes = 0;
   // Shared by recovery and by the writer that continues the log.
@@ -331,6 +329,11 @@ function readingOf({ journals, appliedIndex }: LogStart, kernel: Kernel): Readin
     return { kind: 'journals', builder: new JournalRecovery(journals, kernel) };
   }
   return { kind: 'commands', builder: new BacklogBuilder(commandStream, appliedIndex) };
+}
+
+function segmentBytesFor(start: LogStart, { fileSystem, kernel }: LogFiles): number {
+  const { directory, segmentBytes, newSegmentBytes } = start;
+  return segmentBytes ?? segmentBytesOf(fileSystem, directory, kernel, newSegmentBytes);
 }
 
 function placeOf(position: number, segmentBytes: number): BatchLocation {
