@@ -4,6 +4,7 @@ import type { SlotSource } from './followed-slots.js';
 import type { ShardLeader } from './shard-leader.js';
 
 export class DirectorySlots implements SlotSource {
+  readonly isPolled = true;
   readonly #metadata: ShardLeader;
   #slots: SlotMap;
   #reading: Promise<void> | null = null;

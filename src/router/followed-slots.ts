@@ -7,7 +7,7 @@
  */
 import { assert, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { heldPause, RunDeadline, type Timers } from '../io/index.js';
+import { heldPause, RunDeadline, type Timers, within } from '../io/index.js';
 import type { SlotMap } from '../metadata/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import type { WriteOperation } from '../shard/index.js';
@@ -15,6 +15,8 @@ import type { LeftWrite, SessionWriter } from './session-writer.js';
 
 export interface SlotSource {
   readonly slots: SlotMap;
+  /** `slots` changes only by `refresh`. */
+  readonly isPolled?: true;
   /** Resolves when `slots` is the current map. */
   refresh(): Promise<void>;
 }
@@ -89,7 +91,24 @@ export class FollowedSlots {
     return this.#following;
   }
 
-  /** The same for a caller that this shard has refused. */
+  /** For work on all shards: it names no key, so no shard would refuse it for a former map. */
+  async withNewest<T>(work: () => Promise<T>): Promise<T> {
+    const { source } = this.#deps;
+    if (source.isPolled) await source.refresh();
+    while (source.slots.version > this.current.version) await this.follow(this.current);
+    return work();
+  }
+
+  /** The shards of the newest map that can be had soon, whether or not they have leaders. */
+  async newestShards(): Promise<readonly number[]> {
+    const { source, timers } = this.#deps;
+    // The caller looks into an outage, which may be that of the metadata shard.
+    const refreshed = source.isPolled && source.refresh().catch(() => undefined);
+    if (refreshed) await within(timers, limits.leaderChangeMs, refreshed);
+    return source.slots.shards;
+  }
+
+  /** The same as `follow`, for a caller that this shard has refused. */
   async moved(shard: number): Promise<void> {
     // A switch that is under way may be to a map that still has the shard.
     while (this.current.shards.includes(shard)) await this.follow(this.current);

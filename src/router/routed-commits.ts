@@ -12,11 +12,18 @@ import {
 import type { ShardLeader } from './shard-leader.js';
 
 export function unfinishedAt(
-  leaders: () => readonly ShardLeader[],
+  leaders: () => Promise<readonly ShardLeader[]>,
   timers: Timers,
 ): UnfinishedTransactions {
-  const shards = () => new Map(leaders().map((one) => [groupOf(one.group), shownParts(one)]));
-  return unfinishedOver(shards, timers);
+  const over = async (): Promise<UnfinishedTransactions> => {
+    const shards = new Map((await leaders()).map((one) => [groupOf(one.group), shownParts(one)]));
+    return unfinishedOver(() => shards, timers);
+  };
+  return {
+    list: async (options) => (await over()).list(options),
+    get: async (id) => (await over()).get(id),
+    resolve: async (id) => (await over()).resolve(id),
+  };
 }
 
 /** Users see the numbers of groups only. */

@@ -2,8 +2,9 @@
 import type { StoreSpace } from '../shard/index.js';
 import type { ShardLeader } from './shard-leader.js';
 
-export function spaceOf(shards: readonly ShardLeader[]): StoreSpace {
-  const ofEach = <T>(work: (space: StoreSpace) => Promise<T>): Promise<T[]> => {
+export function spaceOf(leaders: () => Promise<readonly ShardLeader[]>): StoreSpace {
+  const ofEach = async <T>(work: (space: StoreSpace) => Promise<T>): Promise<T[]> => {
+    const shards = await leaders();
     return Promise.all(shards.map((shard) => shard.call(({ space }) => work(space))));
   };
   return {
@@ -13,7 +14,7 @@ export function spaceOf(shards: readonly ShardLeader[]): StoreSpace {
     },
     /** On every node: each has a state of its own. */
     compact: async (start, end) => {
-      const services = shards.flatMap((shard) => shard.services);
+      const services = (await leaders()).flatMap((shard) => shard.services);
       await Promise.all(services.map(({ space }) => space.compact(start, end)));
     },
     totals: async () => {

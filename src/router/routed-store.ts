@@ -4,7 +4,7 @@
  * and scans and snapshots read cuts.
  */
 
-import { isThemisError, must, ThemisError } from '../base/index.js';
+import { isThemisError, must } from '../base/index.js';
 import { type ByteRange, namingKey } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
@@ -53,6 +53,7 @@ import type { ShardLeader } from './shard-leader.js';
 import { type Route, type RouteDeps, routeOf } from './shard-route.js';
 import { SilentShards } from './silent-shards.js';
 import { WaitingBatches } from './waiting-batches.js';
+import { movedApart } from './write-errors.js';
 
 export interface RoutedStoreDeps extends RouteDeps {
   readonly kernel: Kernel;
@@ -118,7 +119,9 @@ export class RoutedStore implements Routed {
     this.leases = deps.leases ?? new SnapshotLeases({ ...deps, secondsMax: 0 });
     this.sagaMeter = deps.sagaMeter ?? silentSagaMeter;
     const { form, clock, timers, source } = deps;
-    this.unfinished = unfinishedAt(() => this.leaders, timers);
+    this.unfinished = unfinishedAt(async () => {
+      return (await this.#followed.newestShards()).map((shard) => this.routeTo(shard).leader);
+    }, timers);
     this.#commits = new RecentCommits(clock);
     const shards = {
       places: () => this.#places,
@@ -307,7 +310,7 @@ export class RoutedStore implements Routed {
 
   /** Sums over the shards, as their leaders keep them. */
   get space(): StoreSpace {
-    return spaceOf(this.leaders);
+    return spaceOf(() => this.#followed.withNewest(async () => this.leaders));
   }
 
   get leaders(): ShardLeader[] {
@@ -319,7 +322,7 @@ export class RoutedStore implements Routed {
       ...noDevices,
       inUse: true,
       readStream: (reference, range) => this.#readValue(reference, range),
-      repair: (request, onChange) => this.#repair.run(request, onChange),
+      repair: (...job) => this.#followed.withNewest(() => this.#repair.run(...job)),
     };
   }
 
@@ -491,10 +494,4 @@ export class RoutedStore implements Routed {
   shardOf(key: Uint8Array): number {
     return this.#places.shardOf(key);
   }
-}
-
-function movedApart(): ThemisError {
-  const message =
-    'The keys of the batch came to several shards while it was written. Write it again.';
-  return new ThemisError('THEMIS_BATCH_ACROSS_SHARDS', message);
 }

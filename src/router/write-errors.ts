@@ -29,3 +29,9 @@ export function outcomeUnknown(cause: unknown): ThemisError {
     cause,
   );
 }
+
+export function movedApart(): ThemisError {
+  const message =
+    'The keys of the batch came to several shards while it was written. Write it again.';
+  return new ThemisError('THEMIS_BATCH_ACROSS_SHARDS', message);
+}

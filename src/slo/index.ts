@@ -40,5 +40,5 @@ export {
   usageOf,
 } from './questions.js';
 export type { SloReport } from './report.js';
-export { callKinds, type KindNumber, kinds } from './tally.js';
+export { boundsMs, callKinds, type KindNumber, kinds } from './tally.js';
 export type { UsageHistory, UsagePoint } from './usage.js';

@@ -266,6 +266,26 @@ function hinderSplit(put: (name: string, ttlMs: number) => Promise<unknown>) {
   return { ended: ended.promise, undo: () => Object.assign(prototype, { end, owns }) };
 }
 
+test('an idle client counts and scrubs the shards that were split meanwhile', async () => {
+  const world = new NodeWorld(1);
+  try {
+    await world.startAll([1], { shards: 1 });
+    const [counting, scrubbing] = [await clientOf(world), await clientOf(world)];
+    for (let at = 0; at < 8; at++) await counting.put(bytes(`large${at}`), Buffer.alloc(2 ** 21));
+    await scrubbing.get(bytes('absent'));
+    await world.change({ kind: 'split', shard: 1 });
+    const fresh = await clientOf(world);
+    const isMoved = async () => (await countsIn(fresh)) && fresh.leaders.length === 2;
+    while (!(await isMoved()));
+    const job = await scrubbing.blobs.repair({ kind: 'scrub' }, () => undefined);
+    assert.ok(job.documentsScanned >= 8, `${job.documentsScanned} were scanned`);
+    await counting.space.totals();
+    assert.equal([counting.leaders.length, scrubbing.leaders.length], [2, 2]);
+  } finally {
+    await world.close();
+  }
+});
+
 test('a watch gets one del of each value that expires during a split', async () => {
   const world = new NodeWorld(1);
   const keysOf = (name: string) => Array.from({ length: 20 }, (_, at) => `brief ${name} ${at}`);

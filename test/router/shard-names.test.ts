@@ -23,7 +23,7 @@ test('so does the list of unfinished transactions', async () => {
   const part = { id: 't', number: 1, state: 'prepared', home, others, ageMs: 0, waiting: 0 };
   const stub = { group: shardNumber(5, 3), call: async () => [part] };
   const leader: ShardLeader = Object.create(stub);
-  const found = await unfinishedAt(() => [leader], memoryTimers(new ManualClock())).get('t');
+  const found = await unfinishedAt(async () => [leader], memoryTimers(new ManualClock())).get('t');
   assert.equal([found?.home, found?.shards], [2, [3, 5]]);
 });
 

@@ -24,7 +24,7 @@ function shardsWith(parts: readonly object[]) {
       leaderWaitMs: limits.leaderWaitMs,
     });
   });
-  return { time, unfinished: unfinishedAt(() => leaders, time.timers) };
+  return { time, unfinished: unfinishedAt(async () => leaders, time.timers) };
 }
 
 test('the other shards are listed, shown and resolved without waiting for the leader', async () => {

@@ -1,5 +1,5 @@
 /** A report of the objectives for people. */
-import type { SloReport } from '../../../slo/index.js';
+import { boundsMs, type SloReport } from '../../../slo/index.js';
 import { renderTable } from '../text/table.js';
 import { printable } from '../text/text-width.js';
 import { countText, durationText, plural, spanText } from '../text/units-text.js';
@@ -84,7 +84,8 @@ function objectiveRows(report: SloReport): string[][] {
     rows.push(row('replication lag', actual, wanted, lag.met));
   }
   const { elections, max_ms, target_ms, met } = election;
-  const longest = elections === 0 ? 'none' : `${elections}, up to ${durationText(max_ms)}`;
+  const time = `up to ${durationText(max_ms)}${max_ms === boundsMs.at(-1) ? ' or more' : ''}`;
+  const longest = elections === 0 ? 'none' : `${elections}, ${time}`;
   return [...rows, row('elections', longest, durationText(target_ms), met)];
 }
 
