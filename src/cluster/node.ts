@@ -30,7 +30,7 @@ export type NodeStoreOptions = Pick<
 export interface NodeOptions extends FailoverOptions {
   /** The node's folder, empty at its first start. It keeps the node's cluster, address and zone. */
   readonly directory: string;
-  /** `host:port` at which this node serves. Default: its address of the last start. */
+  /** `host:port` at which this node serves. Default without `peers`: that of the last start. */
   readonly listen?: string | undefined;
   /**
    * `host:port` at which nodes and clients reach this node: its address in `peers` and in the
