@@ -226,11 +226,18 @@ export class ClientStore extends RoutedStore {
   }
 
   async observe(question: SloQuestion): Promise<Measurements> {
-    await within(this.#deps.timers, limits.sloGivenUpWaitMs, this.calls.flush());
+    const { timers, view, slackMs } = this.#deps;
+    const flushed = within(timers, limits.sloGivenUpWaitMs, this.calls.flush());
+    // Nodes may have joined since the last look.
+    await Promise.all([
+      flushed,
+      within(timers, limits.leaderChangeMs + (slackMs?.() ?? 0), view.update()),
+    ]);
     return this.#nodes.round(() => askNodes(this.#nodes.all(), question));
   }
 
   async takeSnapshot(): Promise<void> {
+    await this.#deps.view.update();
     const taken = this.#nodes.allDirect().map((node) => {
       return node.takeSnapshot().catch((error: unknown) => {
         const isUnsent =

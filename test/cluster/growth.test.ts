@@ -5,6 +5,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RunningNode } from '../../src/cluster/index.js';
 import { nodeTimers, pause } from '../../src/io/index.js';
+import { clientOver } from '../client/client-over.js';
+import { descriptionBy } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 
 /** Replicas of each node that vote, as the leaders have committed them. */
@@ -68,6 +70,29 @@ test('a node joins and takes its share; a lost one is replaced; one leaves', asy
     await world.until(() => String(loads(world)) === '3,0,3,3');
     await world.stop(2);
     await untilHealthy(world);
+  } finally {
+    await world.close();
+  }
+});
+
+test('a client measures a node that has joined since its last call', async () => {
+  const world = new NodeWorld(1);
+  try {
+    const [first] = await world.startAll([1]);
+    const links = world.land.links();
+    const describe = () => ({ ...descriptionBy(first), revision: first.status().nodes.length });
+    const client = await clientOver(describe, {
+      openSession: (address) => links.openSession(address),
+      close: () => links.close(),
+    });
+    await world.startAll([2]);
+    await world.until(() => first.status().nodes.length === 2);
+    const { answers } = await client.observe({ sums: [0], slotSeconds: 0 });
+    assert.equal(
+      answers.map(({ node }) => node),
+      [1, 2],
+    );
+    await client.close();
   } finally {
     await world.close();
   }
