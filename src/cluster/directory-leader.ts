@@ -111,7 +111,7 @@ export class DirectoryLeader {
     const names = others.map(({ node }) => node).join(', ');
     const message =
       `Node ${names} does not answer, or runs an earlier release; a split needs all nodes. ` +
-      'Take out one that is gone for good with themis cluster leave.';
+      'Replace one that is gone for good, or add a node and let it leave.';
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 

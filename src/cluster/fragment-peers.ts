@@ -1,7 +1,9 @@
 /** The other nodes of the cluster that keep fragments of large values. */
+
 import { ThemisError } from '../base/index.js';
 import type { FramePort } from '../io/index.js';
 import type { NodeMembership, NodeRecord } from '../metadata/index.js';
+import { isPresent } from '../metadata/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { RemoteFragments, RemoteNode } from '../session/index.js';
 import { otherNodes } from './known-nodes.js';
@@ -30,9 +32,7 @@ export class FragmentPeers {
   }
 
   all(): RemoteFragments[] {
-    const present = otherNodes(this.#deps.membership()).filter(({ state }) => {
-      return state === 'ACTIVE' || state === 'DRAINING';
-    });
+    const present = otherNodes(this.#deps.membership()).filter(isPresent);
     return present.map((record) => this.#peer(record).fragments);
   }
 

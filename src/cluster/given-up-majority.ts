@@ -3,8 +3,10 @@
  * beside a copy that was recovered as an exercise. Its first introduction would fence them, and
  * their writes since the copy would be gone. So the node asks them before it listens.
  */
+
 import { ThemisError } from '../base/index.js';
 import type { Introduction, MetadataCalls, NodeMembership } from '../metadata/index.js';
+import { isPresent } from '../metadata/index.js';
 import { isFenced } from './handshake.js';
 import { askNameless } from './taken-address.js';
 
@@ -15,7 +17,7 @@ export async function refuseGivenUpMajority(
   callsOf: (address: string) => MetadataCalls,
 ): Promise<void> {
   const present = own.nodes.filter(({ state }) => state !== 'LEFT');
-  const givenUp = present.filter((record) => record.state === 'LOST' && record.isFenced);
+  const givenUp = present.filter((record) => record.isFenced);
   if (2 * givenUp.length < present.length) return;
   const asked = givenUp.map((record) => askNameless(callsOf(record.address), address));
   const running = (await Promise.all(asked)).find((answer) => answer && hasMajority(own, answer));
@@ -30,6 +32,6 @@ export async function refuseGivenUpMajority(
 
 function hasMajority(own: NodeMembership, { membership: other, heard }: Introduction): boolean {
   if (other?.clusterId !== own.clusterId || !isFenced(own, other.self)) return false;
-  const voters = other.nodes.filter(({ state }) => state === 'ACTIVE' || state === 'DRAINING');
+  const voters = other.nodes.filter(isPresent);
   return 2 * voters.filter(({ node }) => heard.includes(node)).length > voters.length;
 }

@@ -21,12 +21,14 @@
  * - Answers may be old: nodes only move forward from founding to entering to member, and lose a
  *   folder only when they exit. `test/cluster/handshake-model.test.ts` tries every order.
  */
+
 import { must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import {
   type FoundingPlan,
   type Introduction,
   isOlderStart,
+  isPresent,
   type NodeMembership,
   type NodeStart,
 } from '../metadata/index.js';
@@ -210,7 +212,7 @@ function startStep(own: NodeMembership, peers: readonly NodeMembership[]): Hands
 
 /** Nodes of which a majority must store a start. Joining, departed and lost nodes do not count. */
 function witnessesOf({ nodes }: NodeMembership): number[] {
-  const present = nodes.filter(({ state }) => state === 'ACTIVE' || state === 'DRAINING');
+  const present = nodes.filter(isPresent);
   return present.map(({ node }) => node);
 }
 

@@ -1,6 +1,8 @@
 /** Tells the operator why a starting node finds no leaders, and what to do. */
+
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
+import { isPresent } from '../metadata/index.js';
 import type { NodeEngine } from '../node/index.js';
 import { damageText } from '../store/index.js';
 import { missingText } from '../wal/index.js';
@@ -42,9 +44,9 @@ export function whyLeaderless(deps: LeaderlessDeps): () => string {
 }
 
 function causesOf({ engine, record, gossip }: LeaderlessDeps): string[] {
-  const others = otherNodes(record.current).filter(({ node, state }) => {
-    return (state === 'ACTIVE' || state === 'DRAINING') && !engine.hears(node);
-  });
+  const others = otherNodes(record.current)
+    .filter(isPresent)
+    .filter(({ node }) => !engine.hears(node));
   const unheard = others.map(({ node, address }) => {
     const answer = gossip.answers.get(address);
     if (answer === undefined) return `node ${node} does not answer`;

@@ -2,6 +2,7 @@
 
 import { limits } from '../config/index.js';
 import type { NodeRecord } from '../metadata/index.js';
+import { isPresent } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
 import type { Health } from '../shard/index.js';
 import type { NodeCheck, NodePhase } from './node.js';
@@ -31,9 +32,7 @@ export function awayNodes({
   nodes,
   reachable,
 }: Pick<CheckedNode, 'self' | 'nodes' | 'reachable'>): NodeRecord[] {
-  return nodes.filter(({ node, state }) => {
-    return (state === 'ACTIVE' || state === 'DRAINING') && node !== self && !reachable.has(node);
-  });
+  return nodes.filter(isPresent).filter(({ node }) => node !== self && !reachable.has(node));
 }
 
 export function nodeChecks(node: CheckedNode): NodeCheck[] {

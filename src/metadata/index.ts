@@ -56,6 +56,7 @@ export { SlotMap, slotOf } from './slot-map.js';
 export { beginMove, type SlotMove } from './slot-move.js';
 export {
   inState,
+  isPresent,
   type NodeRecord,
   type NodeState,
   nodeMarks,

@@ -39,6 +39,11 @@ export function inState({ isSpare, ...record }: NodeRecord, state: NodeState): N
   return { ...record, state };
 }
 
+/** Whether the cluster counts on the node. A fenced one may be listed as leaving. */
+export function isPresent({ state, isFenced }: NodeRecord): boolean {
+  return (state === 'ACTIVE' || state === 'DRAINING') && isFenced !== true;
+}
+
 /** The state as people read it. */
 export function nodeStateText(record: Pick<NodeRecord, 'state' | 'isSpare' | 'isFenced'>): string {
   if (record.isFenced === true && record.state === 'LOST') return 'fenced';

@@ -132,6 +132,24 @@ test('one node of three gives its data back, goes on alone, and fences the other
   }
 });
 
+test('nodes that were given up and told to leave hold up no start', async () => {
+  const world = new NodeWorld(3);
+  try {
+    await world.startAll([1, 2, 3]);
+    for (const node of [1, 2, 3]) await world.stop(node);
+    await recoverCluster(world.machine, [world.folder(1)]);
+    await world.startAll([1]);
+    for (const node of [2, 3]) await world.change({ kind: 'remove', node });
+    await world.stop(1);
+    const [first] = await world.startAll([1]);
+    await world.startAll([4, 5], { peers: [first.address] });
+    const states = () => first.status().nodes.map(({ state }) => state);
+    await world.until(() => String(states()) === 'ACTIVE,LEFT,LEFT,ACTIVE,ACTIVE');
+  } finally {
+    await world.close();
+  }
+});
+
 test('a recovered copy does not start while the nodes that it gave up are a majority', async () => {
   const world = new NodeWorld(3);
   const copy = { directory: join(world.root, 'copy') };

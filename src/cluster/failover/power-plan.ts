@@ -10,8 +10,10 @@
  *
  * The state is that of one leadership. All that must outlast it is in the directory.
  */
+
 import { limits } from '../../config/index.js';
 import type { Introduction, PowerOffRecord, Topology } from '../../metadata/index.js';
+import { isPresent } from '../../metadata/index.js';
 import { isCurrent, needOf } from './fence-rules.js';
 
 export interface PowerView {
@@ -110,7 +112,7 @@ export function whyNotPowerOff(node: number, view: PowerView): string | null {
 }
 
 function hasQuorum(topology: Topology, answers: readonly Introduction[]): boolean {
-  const present = topology.nodes.filter(({ state }) => state === 'ACTIVE' || state === 'DRAINING');
+  const present = topology.nodes.filter(isPresent);
   const current = answers.filter((answer) => isCurrent(answer, topology));
   const answering = present.filter(({ node }) => {
     return current.some(({ membership }) => membership?.self.node === node);

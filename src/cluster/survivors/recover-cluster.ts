@@ -10,9 +10,10 @@
  *
  * After an interruption, all steps are repeated.
  */
+
 import { ThemisError, Undo } from '../../base/index.js';
 import { systemFailure } from '../../io/index.js';
-import { inState, type NodeRecord, type Topology } from '../../metadata/index.js';
+import { inState, isPresent, type NodeRecord, type Topology } from '../../metadata/index.js';
 import { NodeFolder, type NodeMachine } from '../../node/index.js';
 import { countEntries, sourceOfStore } from '../../recovery/index.js';
 import { floorAbove, versionFloorKey } from '../../state/index.js';
@@ -162,7 +163,7 @@ function checkNeeded(
     const message = `${folders[0]?.directory} is one node of a store with replicas. ${advice}`;
     throw new ThemisError('THEMIS_FOLDER_INVALID', message);
   }
-  const witnesses = nodes.filter(({ state }) => state === 'ACTIVE' || state === 'DRAINING');
+  const witnesses = nodes.filter(isPresent);
   const isMinority = 2 * absentNodes(witnesses, folders).length >= witnesses.length;
   if (isMinority || wasInterrupted(machine, folders)) return;
   if (groups.some(({ forced }) => forced !== null)) return;
