@@ -94,12 +94,15 @@ export class ExpirySweeper {
     // LevelDB is slow to skip fresh tombstones. A timer covers entries that are added before `last`
     // meanwhile.
     let last: Expiry | null = null;
+    let count = sweepKeysMax;
     while (this.#isRunning) {
-      const earliest: readonly Expiry[] = await this.#deps.earliest(sweepKeysMax, last);
+      const earliest: readonly Expiry[] = await this.#deps.earliest(count, last);
       const nowMs = this.#wall.nowMs();
       const due = firstRound(earliest.filter(({ expiresMs }) => expiresMs <= nowMs));
       if (due.length > 0 && this.#isRunning) await this.#deps.expire(due);
       last = due.at(-1) ?? last;
+      // A round takes few long keys, and the next would read all the others again.
+      count = Math.min(sweepKeysMax, 2 * due.length);
       const next = earliest[due.length];
       if (next !== undefined && next.expiresMs > nowMs) this.#wakeAfter(next.expiresMs - nowMs);
       if (due.length === 0 || (next !== undefined && next.expiresMs > nowMs)) return;

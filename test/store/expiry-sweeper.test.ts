@@ -13,12 +13,14 @@ class World {
   /** Entries that each round took. */
   readonly rounds: number[] = [];
   looks = 0;
+  entriesRead = 0;
   failure: Error | null = null;
   readonly sweeper = new ExpirySweeper({
     clock: this.clock,
     timers: memoryTimers(this.clock),
     earliest: async (count) => {
       this.looks++;
+      this.entriesRead += Math.min(count, this.list.length);
       return this.list.slice(0, count);
     },
     expire: async (due) => {
@@ -62,6 +64,15 @@ test('rounds are bounded in keys and in bytes, and go on until all is gone', asy
   assert.is(world.list.length, 0);
   assert.ok(world.rounds.every((keys) => keys <= sweepKeysMax));
   assert.equal(world.rounds.slice(-3), [1, 1, 1]);
+});
+
+test('long keys are not read again by every round', async () => {
+  const world = new World();
+  world.sweeper.start();
+  world.put(10, 500, 16_384);
+  await world.pass(3);
+  assert.is(world.list.length, 0);
+  assert.ok(world.entriesRead < 4 * 500, `${world.entriesRead} were read`);
 });
 
 test('a clock that is set forward for a moment deletes nothing', async () => {
