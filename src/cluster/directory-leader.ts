@@ -27,6 +27,8 @@ import { nodeAt, sharesShard } from './known-nodes.js';
 import type { MembershipRecord } from './membership-record.js';
 
 export interface DirectoryLeaderDeps {
+  /** See Observations. */
+  readonly reached?: ReadonlySet<string>;
   readonly clock: Clock;
   readonly record: MembershipRecord;
   /** Null while another node leads. */
@@ -62,7 +64,7 @@ export class DirectoryLeader {
       // Embedded clusters of format 1 have no record of the metadata shard.
       const lacksOwn = known.shards.every(({ shard }) => shard !== 0);
       if (lacksOwn) return { shards: founding().shards.slice(0, 1) };
-      return upkeepOf(known, { introductions, lost });
+      return upkeepOf(known, { introductions, lost, reached: this.#deps.reached });
     });
     return this.#learn(directory);
   }

@@ -21,6 +21,8 @@ export interface Observations {
   readonly introductions: readonly Introduction[];
   /** Nodes that have been unreachable for longer than the grace period. */
   readonly lost: ReadonlySet<number>;
+  /** Addresses at which the leader's own calls are answered. Absent: all. */
+  readonly reached?: ReadonlySet<string> | undefined;
 }
 
 export function upkeepOf(topology: Topology, seen: Observations): TopologyUpdate {
@@ -38,7 +40,7 @@ export function upkeepOf(topology: Topology, seen: Observations): TopologyUpdate
 function nodeAsSeen(
   record: NodeRecord,
   { shards }: Topology,
-  { introductions, lost }: Observations,
+  { introductions, lost, reached }: Observations,
 ): NodeRecord {
   const { node, incarnation, state } = record;
   const newer = introductions.filter(isTakingPart).find(({ membership }) => {
@@ -64,7 +66,9 @@ function nodeAsSeen(
     return isDone ? { ...record, state: 'LEFT' } : record;
   }
   if (introduction === undefined) return state === 'ACTIVE' ? { ...record, state: 'LOST' } : record;
-  const next = admitted(record, introduction, shards);
+  // An active node counts for the majority of starts, also if its address is wrong.
+  const isUnproven = state === 'JOINING' && reached?.has(introduction.address) === false;
+  const next = isUnproven ? record : admitted(record, introduction, shards);
   const { address, zone } = introduction;
   const isSame = address === record.address && zone === record.zone;
   return isSame ? next : { ...next, address, zone };

@@ -27,6 +27,8 @@ export class Gossip {
   readonly fragmentLosses = new Map<number, number>();
   /** A sentence by address, where the last query failed because of a certificate. */
   readonly refusals = new Map<string, string>();
+  /** Addresses at which the last query was answered. Unlike `answers`, only this node's queries. */
+  readonly reached = new Set<string>();
   /** Rises when a node misses a round, or answers with news. */
   changes = 0;
   readonly #deps: GossipDeps;
@@ -71,7 +73,7 @@ export class Gossip {
     isAwaited: (answer: Introduction | undefined) => boolean = () => false,
   ): Promise<void> {
     const addresses = this.#deps.addresses();
-    for (const known of [this.#answers, this.refusals]) {
+    for (const known of [this.#answers, this.refusals, this.reached]) {
       for (const address of known.keys()) if (!addresses.includes(address)) known.delete(address);
     }
     const asked = addresses.length <= count ? addresses : this.#next(addresses, count);
@@ -116,9 +118,11 @@ export class Gossip {
       const answer = await links.callsOf(address).introduce(introduction());
       this.refusals.delete(address);
       if (this.#isClosed) return;
+      if (answer.address === address) this.reached.add(address);
       await learn(answer);
       this.receive(answer);
     } catch (error) {
+      this.reached.delete(address);
       const refusal = links.refusalOf?.(address, error) ?? null;
       if (refusal === null) this.refusals.delete(address);
       else this.refusals.set(address, refusal);

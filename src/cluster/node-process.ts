@@ -140,7 +140,7 @@ export class NodeProcess implements RunningNode {
       directory: async () => (await this.#engine?.directory()) ?? null,
       introductions,
       hears: (node) => this.#engine?.hears(node) === true,
-      nodeLostMs,
+      ...{ nodeLostMs, reached: this.#gossip.reached },
     });
     const engine = () => (this.#phase === 'ready' ? this.#engine : null);
     const store = () => this.#routed();

@@ -75,6 +75,22 @@ test('a node joins and takes its share; a lost one is replaced; one leaves', asy
   }
 });
 
+test('a node that nobody reaches stays joining, and holds up no start', async () => {
+  const world = new NodeWorld(1);
+  try {
+    const [first] = await world.startAll([1]);
+    await world.start(2, { advertise: '127.0.0.1:7199' });
+    const second = () => world.running.get(1)?.status().nodes[1];
+    await world.until(() => second() !== undefined);
+    // Node 3 is admitted in a later round than node 2 would have been.
+    await world.startAll([3], { peers: [first.address] });
+    await world.until(() => first.status().nodes[2]?.state === 'ACTIVE');
+    assert.is(second()?.state, 'JOINING');
+  } finally {
+    await world.close();
+  }
+});
+
 test('a client measures a node that has joined since its last call', async () => {
   const world = new NodeWorld(1);
   try {

@@ -5,7 +5,7 @@ import { isIgnoredName, makeWithParents } from '../../io/index.js';
 import { portsOf } from '../../node/index.js';
 import { type Backend, isEmptyFolder, isNameOfNewFolder } from '../../store/index.js';
 import { identityBytes } from '../../wal/index.js';
-import { holdsCluster, isNodeName } from './cluster-folder.js';
+import { clusterName, holdsCluster, isNodeName } from './cluster-folder.js';
 import { type FoundCluster, findCluster } from './found-cluster.js';
 
 /** Checks that a cluster exists or may be created; creates the folder if it is missing. */
@@ -23,7 +23,10 @@ export function prepareLocation(
   if (found.kind !== 'directory') throw invalid(`${location} is not a folder.`);
   const names = fileSystem.list(location);
   if (names.includes('identity')) {
-    throw invalid(`${location} holds a database without replicas; open it without that option.`);
+    const stray = names.filter((name) => name === clusterName || isNodeName(name));
+    const advice =
+      stray.length > 0 ? `move ${stray.join(', ')} out of it` : 'open it without that option';
+    throw invalid(`${location} holds a database without replicas; ${advice}.`);
   }
   const isCluster = holdsCluster(fileSystem, location);
   if (isCluster && options.errorIfExists) {
