@@ -1,4 +1,5 @@
 /** The store of a cluster whose nodes are all behind connections. */
+
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { EventQuery, ThemisEvent } from '../events/index.js';
@@ -7,6 +8,7 @@ import type { Kernel } from '../kernel/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { DirectorySlots, RoutedStore, ShardLeader } from '../router/index.js';
 import { defineSagaMetrics, ReportedSagas } from '../saga/index.js';
+import type { RemoteNode } from '../session/index.js';
 import {
   askEvents,
   askNodes,
@@ -236,16 +238,13 @@ export class ClientStore extends RoutedStore {
     return this.#nodes.round(() => askNodes(this.#nodes.all(), question));
   }
 
+  /** At the known nodes, and then at those that have joined since the last look. */
   async takeSnapshot(): Promise<void> {
+    const known = this.#nodes.allDirect();
+    await Promise.all(known.map(takeSnapshotAt));
     await this.#deps.view.update();
-    const taken = this.#nodes.allDirect().map((node) => {
-      return node.takeSnapshot().catch((error: unknown) => {
-        const isUnsent =
-          isThemisError(error, 'THEMIS_UNAVAILABLE') && error.hints.wasSent === false;
-        throw isUnsent ? notRelayed(node.number, error) : error;
-      });
-    });
-    await Promise.all(taken);
+    const isNew = ({ number }: RemoteNode): boolean => known.every((one) => one.number !== number);
+    await Promise.all(this.#nodes.allDirect().filter(isNew).map(takeSnapshotAt));
   }
 
   override async close(): Promise<void> {
@@ -297,4 +296,11 @@ export class ClientStore extends RoutedStore {
     if (isRefused && answers.every(({ report }) => report === null)) throw failure;
     return answers;
   }
+}
+
+function takeSnapshotAt(node: RemoteNode): Promise<void> {
+  return node.takeSnapshot().catch((error: unknown) => {
+    const isUnsent = isThemisError(error, 'THEMIS_UNAVAILABLE') && error.hints.wasSent === false;
+    throw isUnsent ? notRelayed(node.number, error) : error;
+  });
 }
