@@ -32,6 +32,7 @@ export { type EventDetails, type EventLevel, eventLevels, type ThemisEvent } fro
 export { decodeFileSlices, decodeFileText } from './file-text.js';
 export { groupBy } from './group-by.js';
 export { inLanes } from './in-lanes.js';
+export { isoTimeOf } from './iso-time.js';
 export { KeyOrder } from './key-order.js';
 export { SerialQueue } from './serial-queue.js';
 export { Undo } from './undo.js';

@@ -28,7 +28,7 @@ import type { MembershipRecord } from './membership-record.js';
 
 export interface DirectoryLeaderDeps {
   /** See Observations. */
-  readonly reached?: ReadonlySet<string>;
+  readonly reached: ReadonlySet<string>;
   readonly clock: Clock;
   readonly record: MembershipRecord;
   /** Null while another node leads. */

@@ -21,8 +21,8 @@ export interface Observations {
   readonly introductions: readonly Introduction[];
   /** Nodes that have been unreachable for longer than the grace period. */
   readonly lost: ReadonlySet<number>;
-  /** Addresses at which the leader's own calls are answered. Absent: all. */
-  readonly reached?: ReadonlySet<string> | undefined;
+  /** Addresses at which the leader's own calls are answered. */
+  readonly reached: ReadonlySet<string>;
 }
 
 export function upkeepOf(topology: Topology, seen: Observations): TopologyUpdate {
@@ -67,7 +67,7 @@ function nodeAsSeen(
   }
   if (introduction === undefined) return state === 'ACTIVE' ? { ...record, state: 'LOST' } : record;
   // An active node counts for the majority of starts, also if its address is wrong.
-  const isUnproven = state === 'JOINING' && reached?.has(introduction.address) === false;
+  const isUnproven = state === 'JOINING' && !reached.has(introduction.address);
   const next = isUnproven ? record : admitted(record, introduction, shards);
   const { address, zone } = introduction;
   const isSame = address === record.address && zone === record.zone;

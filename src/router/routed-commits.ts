@@ -15,15 +15,9 @@ export function unfinishedAt(
   leaders: () => Promise<readonly ShardLeader[]>,
   timers: Timers,
 ): UnfinishedTransactions {
-  const over = async (): Promise<UnfinishedTransactions> => {
-    const shards = new Map((await leaders()).map((one) => [groupOf(one.group), shownParts(one)]));
-    return unfinishedOver(() => shards, timers);
-  };
-  return {
-    list: async (options) => (await over()).list(options),
-    get: async (id) => (await over()).get(id),
-    resolve: async (id) => (await over()).resolve(id),
-  };
+  return unfinishedOver(async () => {
+    return new Map((await leaders()).map((one) => [groupOf(one.group), shownParts(one)]));
+  }, timers);
 }
 
 /** Users see the numbers of groups only. */

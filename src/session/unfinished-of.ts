@@ -11,7 +11,7 @@ import {
 } from '../transaction/index.js';
 import type { QuestionName, StoreQuestions } from './store-questions.js';
 
-const nothing = unfinishedOver(() => new Map());
+const nothing = unfinishedOver(async () => new Map());
 
 export function unfinishedOf({ unfinished = nothing }: PublicStore): UnfinishedTransactions {
   return unfinished;

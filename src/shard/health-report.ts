@@ -73,7 +73,7 @@ export interface NodeHealth extends NodeRecord {
   /** Shards of keys that it leads, and those that the directory places on it. */
   readonly leads: readonly number[];
   readonly holds: readonly number[];
-  /** Null if all data stays available when this node stops now. */
+  /** Null if all data stays available when this node stops now, and it can start again. */
   readonly whyNotStop: string | null;
 }
 

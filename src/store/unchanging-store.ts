@@ -12,7 +12,7 @@ async function refuse(): Promise<never> {
 }
 
 export function unchangingStore(store: PublicStore): PublicStore {
-  const { transactions, unfinished = unfinishedOver(() => new Map()) } = store;
+  const { transactions, unfinished = unfinishedOver(async () => new Map()) } = store;
   return {
     put: refuse,
     delete: refuse,

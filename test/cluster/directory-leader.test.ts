@@ -42,6 +42,7 @@ test('a shard is split when all nodes are of this release, one shard at a time',
         const state = { address, zone: '', plan: null, heard: [], led: [], fragments: 0 };
         return { ...state, membership, splitsShards: !old.has(at + 1) };
       }),
+    reached: new Set(addresses),
     hears: () => true,
     nodeLostMs: 1_000,
   });
@@ -73,6 +74,7 @@ test('an empty folder joins as the member at its address, not as one that had it
       record: new MembershipRecord(membershipOf(1), async () => undefined),
       directory: async () => directory,
       introductions: () => [],
+      reached: new Set(),
       hears: () => false,
       nodeLostMs: 1_000,
     });

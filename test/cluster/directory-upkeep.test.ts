@@ -1,4 +1,5 @@
 /** What the leader of the metadata shard makes of what nodes say. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { membersOf, upkeepOf } from '../../src/cluster/directory-upkeep.js';
@@ -8,6 +9,7 @@ import {
   type NodeRecord,
   type Topology,
 } from '../../src/metadata/index.js';
+import { seenBy } from './failover/views.js';
 
 const topology = foundingTopology(['a:1', 'b:1', 'c:1'], 1);
 
@@ -38,7 +40,6 @@ function introductions({ nodes, shards, slots }: Topology): Introduction[] {
   }));
 }
 
-const nobody: ReadonlySet<number> = new Set();
 const all = introductions(topology);
 
 function withState(node: number, state: NodeRecord['state']): Topology {
@@ -47,35 +48,37 @@ function withState(node: number, state: NodeRecord['state']): Topology {
 }
 
 test('a cluster in which all is well is left alone', () => {
-  assert.equal(upkeepOf(topology, { introductions: all, lost: nobody }), {});
+  assert.equal(upkeepOf(topology, seenBy(all)), {});
 });
 
 test('a node that moved has its new address and zone', () => {
   const moved = all.map((one, at) => (at === 1 ? { ...one, address: 'b:2', zone: 'z' } : one));
-  const [node] = upkeepOf(topology, { introductions: moved, lost: nobody }).nodes ?? [];
+  const [node] = upkeepOf(topology, seenBy(moved)).nodes ?? [];
   assert.equal([node?.node, node?.address, node?.zone], [2, 'b:2', 'z']);
 });
 
 test('a copy that waits for its node to end does not get its address', () => {
   const running = all.map((one, at) => (at === 1 ? { ...one, heard: [1, 2] } : one));
   const copy = { ...(all[1] as Introduction), address: 'copy:1' };
-  assert.equal(upkeepOf(topology, { introductions: [copy, ...running], lost: nobody }), {});
+  assert.equal(upkeepOf(topology, seenBy([copy, ...running])), {});
 });
 
 test('nodes become active when they are complete, and lost after the grace time', () => {
-  const joining = upkeepOf(withState(2, 'JOINING'), { introductions: all, lost: nobody });
+  const unreached = { ...seenBy(all), reached: new Set<string>() };
+  assert.equal(upkeepOf(withState(2, 'JOINING'), unreached), {}, 'its address is not proven');
+  const joining = upkeepOf(withState(2, 'JOINING'), seenBy(all));
   assert.equal(
     joining.nodes?.map(({ state }) => state),
     ['ACTIVE'],
   );
   const without = all.slice(0, 2);
-  assert.equal(upkeepOf(topology, { introductions: without, lost: nobody }), {});
-  const lost = upkeepOf(topology, { introductions: without, lost: new Set([3]) });
+  assert.equal(upkeepOf(topology, seenBy(without)), {});
+  const lost = upkeepOf(topology, seenBy(without, [3]));
   assert.equal(
     lost.nodes?.map(({ node, state }) => [node, state]),
     [[3, 'LOST']],
   );
-  const back = upkeepOf(withState(3, 'LOST'), { introductions: all, lost: nobody });
+  const back = upkeepOf(withState(3, 'LOST'), seenBy(all));
   assert.equal(
     back.nodes?.map(({ state }) => state),
     ['ACTIVE'],
@@ -86,12 +89,12 @@ test('a node that leaves is gone when no group has it any more', () => {
   const leaving = withState(3, 'DRAINING');
   const shards = leaving.shards.map((shard) => ({ ...shard, members: [1, 2] }));
   const moved = { ...leaving, shards };
-  assert.equal(upkeepOf(moved, { introductions: all, lost: nobody }), {}, 'it still votes');
+  assert.equal(upkeepOf(moved, seenBy(all)), {}, 'it still votes');
   const seen = introductions(moved);
   const leaderless = seen.map((one) => ({ ...one, led: one.led.slice(1) }));
-  const stays = upkeepOf(moved, { introductions: leaderless, lost: nobody });
+  const stays = upkeepOf(moved, seenBy(leaderless));
   assert.equal(stays, {}, 'a group without a leader may need its vote');
-  const left = upkeepOf(moved, { introductions: seen, lost: nobody });
+  const left = upkeepOf(moved, seenBy(seen));
   assert.equal(
     left.nodes?.map(({ node, state }) => [node, state]),
     [[3, 'LEFT']],
@@ -103,8 +106,8 @@ test('a node that is taken out after it was lost is gone, too', () => {
   const shards = leaving.shards.map((shard) => ({ ...shard, members: [1, 2] }));
   const moved = { ...leaving, shards };
   const seen = introductions(moved).slice(0, 2);
-  assert.equal(upkeepOf(moved, { introductions: seen, lost: nobody }), {}, 'it may come back');
-  const left = upkeepOf(moved, { introductions: seen, lost: new Set([3]) });
+  assert.equal(upkeepOf(moved, seenBy(seen)), {}, 'it may come back');
+  const left = upkeepOf(moved, seenBy(seen, [3]));
   assert.equal(
     left.nodes?.map(({ node, state }) => [node, state]),
     [[3, 'LEFT']],

@@ -10,7 +10,7 @@ import {
   nextPlacement,
   type Topology,
 } from '../../src/metadata/index.js';
-import { answersOf, clusterOf, withNodes } from '../cluster/failover/views.js';
+import { answersOf, clusterOf, seenBy, withNodes } from '../cluster/failover/views.js';
 import { layouts, leastLosses, lossesOf } from '../fixtures/zone-layouts.js';
 
 function inZones(topology: Topology, layout: string): Topology {
@@ -87,7 +87,7 @@ function withoutFirst(layout: string, spares: string, state: 'LOST' | 'DRAINING'
   const up = topology.nodes.map(({ node }) => node).slice(state === 'LOST' ? 1 : 0);
   const leaving = topology.nodes.slice(0, 1).map((one) => ({ ...one, state }));
   if (state === 'DRAINING') topology = withNodes(topology, leaving);
-  const seen = { introductions: answersOf(topology, up), lost: new Set([1]) };
+  const seen = seenBy(answersOf(topology, up), [1]);
   return atRest(withNodes(topology, upkeepOf(topology, seen).nodes));
 }
 

@@ -122,6 +122,9 @@ const rows: Row[] = [
     [1, 2, 3],
     /^Shard 1 cannot be read/,
   ],
+  // Nodes without replicas: all data is available without them, but a start needs a majority.
+  [healthOf(6, { 5: null, 6: null }, [1, 2, 3]), 'degraded', 1, [1, 2, 3, 4, 5, 6], /^Nodes 5 and/],
+  [healthOf(6, { 4: null, 5: null, 6: null }, [1, 2, 3]), 'degraded', 1, [4, 5, 6], /^Nodes 4, 5/],
   [healthOf(3, { 3: full }), 'degraded', 0, [3], /^Node 3: its drive is full\. All .* no node may/],
   [healthOf(3, { 2: full, 3: full }), 'failed', 0, [], /^Shard 1 cannot be written\. Node 2: its/],
   [healthOf(3, { 3: behind }), 'degraded', 0, [3], /^Node 3 has not caught up in shard 1\./],

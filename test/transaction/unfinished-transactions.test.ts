@@ -69,7 +69,7 @@ class Shards {
   }
 
   get unfinished() {
-    return unfinishedOver(() => new Map(this.participants.entries()));
+    return unfinishedOver(async () => new Map(this.participants.entries()));
   }
 
   /** Locks a key at each shard for a transaction whose coordinator then says no more. */
@@ -171,7 +171,9 @@ test('nobody guesses while the shard that decides has no leader', async () => {
   const home = await shards.prepare('a');
   await home.decide('a', [1], unchecked);
   shards.lost.add(0);
-  const away = unfinishedOver(() => new Map([[1, must(shards.participants[1], 'it exists')]]));
+  const away = unfinishedOver(
+    async () => new Map([[1, must(shards.participants[1], 'it exists')]]),
+  );
   assert.is((await away.get('a'))?.state, 'prepared');
   assert.is(await away.resolve('a').catch(codeOf), 'THEMIS_UNAVAILABLE');
   assert.is(await shards.unfinished.resolve('a').catch(codeOf), 'THEMIS_UNAVAILABLE');
@@ -212,7 +214,9 @@ test('under three-phase commit a majority ends it', async () => {
 test('resolve gives up while the shards wait for each other', async () => {
   const clock = new ManualClock();
   const waiting = { parts: async () => [], resolve: () => new Promise<null>(() => undefined) };
-  const resolved = unfinishedOver(() => new Map([[1, waiting]]), memoryTimers(clock)).resolve('a');
+  const unfinished = unfinishedOver(async () => new Map([[1, waiting]]), memoryTimers(clock));
+  const resolved = unfinished.resolve('a');
+  await new Promise(setImmediate);
   clock.advance(12_000);
   assert.is(await resolved.catch(codeOf), 'THEMIS_UNAVAILABLE');
 });
@@ -389,7 +393,9 @@ for (const isOld of [false, true]) {
 test('a connection gives the same answers', async () => {
   const shards = new Shards(2);
   const { caller, commitsAt } = connected(shards);
-  const remote = unfinishedOver(() => new Map([0, 1].map((shard) => [shard, commitsAt(shard)])));
+  const remote = unfinishedOver(
+    async () => new Map([0, 1].map((shard) => [shard, commitsAt(shard)])),
+  );
   await shards.prepare('a');
   assert.equal(await remote.list(), await shards.unfinished.list());
   assert.equal(await remote.get('a'), await shards.unfinished.get('a'));

@@ -1,5 +1,5 @@
 /** The times that an archive can restore. */
-import { isThemisError, ThemisError } from '../../base/index.js';
+import { isoTimeOf, isThemisError, ThemisError } from '../../base/index.js';
 import { type ArchiveObjects, newBaseAdvice } from './archive-objects.js';
 import { type BaseName, hasExpired, listBases } from './bases.js';
 import { type ArchiveSegment, allSegments, newestNumber, readSegment } from './segments.js';
@@ -105,20 +105,11 @@ export function spanAt(
   );
 }
 
-const isoTime =
-  /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d{1,9})?)?)(Z|[+-]\d\d(?::?\d\d)?)?$/i;
-
 /** Milliseconds since 1970. Throws THEMIS_CONFIG_INVALID. */
 export function parseTime(text: string): number {
-  const [, day, time = '', zone] = isoTime.exec(text) ?? [];
-  const offset = zone
-    ?.toUpperCase()
-    .replace(/^([+-]\d\d):?(\d\d)?$/, (_, h, m) => `${h}:${m ?? '00'}`);
-  const ms = Date.parse(`${day}T${time.replace(',', '.')}${offset ?? 'Z'}`);
-  // Date.parse moves the 30th of February into March.
-  const isTime = !Number.isNaN(ms) && timeText(Date.parse(`${day}`)).startsWith(`${day}`);
-  if (isTime && zone !== undefined) return ms;
-  const wrong = isTime ? 'has no time zone' : 'is no ISO time';
+  const time = isoTimeOf(text);
+  if (time?.hasZone) return time.ms;
+  const wrong = time === null ? 'is no ISO time' : 'has no time zone';
   const advice = 'write it like 2031-05-04T12:30:00Z or 2031-05-04T14:30:00+02:00';
   throw new ThemisError('THEMIS_CONFIG_INVALID', `${JSON.stringify(text)} ${wrong}; ${advice}.`);
 }

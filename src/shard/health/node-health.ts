@@ -1,5 +1,6 @@
 /** Judges each node: its condition, and whether it may stop now. */
 import type { ShardHealthReport } from '../../blob/index.js';
+import { isPresent } from '../../metadata/index.js';
 import type {
   ClusterReport,
   GroupHealth,
@@ -30,7 +31,8 @@ export function judgeNodes(
       ...conditionOf(reported, used, cluster.embedded === undefined ? 'answer' : 'run'),
       leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
       holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
-      whyNotStop: quorumAtRisk(node, going, groups) ?? valuesAtRisk(report),
+      whyNotStop:
+        quorumAtRisk(node, going, groups) ?? startAtRisk(reported, cluster) ?? valuesAtRisk(report),
     };
   });
 }
@@ -105,6 +107,15 @@ function quorumAtRisk(
   const texts = [...reasons].map(([other, problem]) => `${named('node', [other])}: ${problem}`);
   const subject = capitalized(groupsName(atRisk.map(({ group }) => group)));
   return `${subject} would have no majority (${texts.join(', ') || 'too few replicas'}).`;
+}
+
+/** A start needs a majority of the nodes, also of those without replicas: see handshake.ts. */
+function startAtRisk(own: ReportedNode, { nodes }: ClusterReport): string | null {
+  const present = nodes.filter(isPresent);
+  const silent = present.flatMap(({ node, report }) => (report === null ? node : []));
+  if (own.report === null || 2 * silent.length < present.length) return null;
+  const absent = named('node', silent);
+  return `It could not start again: that needs a majority of all nodes (${absent}: silent).`;
 }
 
 /** Returns why the large values need a node with this report, or null. */

@@ -96,12 +96,12 @@ export function listingOf(
 
 /** Without `timers`, calls wait until every shard has answered or failed. */
 export function unfinishedOver(
-  shards: () => ReadonlyMap<number, PartsOfShard>,
+  shards: () => Promise<ReadonlyMap<number, PartsOfShard>>,
   timers?: Timers,
 ): UnfinishedTransactions {
   const partsOf = async (id: string | null, allowEmpty: boolean): Promise<TransactionListing> => {
     const found = new Map<string, TransactionStatus>();
-    const asked = shards();
+    const asked = await shards();
     const missing = new Set(asked.keys());
     const reads = Array.from(asked, async ([shard, parts]) => {
       for await (const part of id === null ? allParts(parts) : await parts.parts({ id })) {
@@ -123,7 +123,7 @@ export function unfinishedOver(
     get: async (id) => (await partsOf(id, false))[0],
     resolve: async (id) => {
       const answers = new Set<boolean>();
-      const calls = Array.from(shards().values(), async (shard) => {
+      const calls = Array.from((await shards()).values(), async (shard) => {
         const isCommitted = await shard.resolve(id);
         if (isCommitted !== null) answers.add(isCommitted);
       });

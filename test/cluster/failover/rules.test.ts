@@ -13,7 +13,7 @@ import { reliefOf } from '../../../src/cluster/leader-spread.js';
 import { validateNodeOptions } from '../../../src/cluster/node-options.js';
 import { type NodeVitals, nodeStateText, type Topology } from '../../../src/metadata/index.js';
 import { Fitness, fitnessBounds } from '../../../src/node/replica/fitness.js';
-import { answersOf, clusterOf, withNodes } from './views.js';
+import { answersOf, clusterOf, seenBy, withNodes } from './views.js';
 
 const recordOf = ({ nodes }: Topology, node: number) => must(nodes[node - 1], 'a node');
 const statesOf = ({ nodes }: Topology): string => nodes.map(nodeStateText).join(' ');
@@ -69,7 +69,7 @@ test('one spare replaces one lost node: one that answers, from the emptiest zone
   const settled = (first: Topology, up: number[], lost: number[]): Topology => {
     let topology = first;
     for (let round = 0; round < 20; round++) {
-      const seen = { introductions: answersOf(topology, up), lost: new Set(lost) };
+      const seen = seenBy(answersOf(topology, up), lost);
       const { nodes, shards = [] } = upkeepOf(topology, seen);
       const placed = topology.shards.map((old) => shards.find((s) => s.shard === old.shard) ?? old);
       topology = { ...withNodes(topology, nodes), shards: placed };

@@ -63,3 +63,9 @@ export function withNodes(topology: Topology, changed: readonly NodeRecord[] = [
   const nodes = topology.nodes.map((old) => changed.find(({ node }) => node === old.node) ?? old);
   return { ...topology, nodes };
 }
+
+/** The observations of a leader that reaches each of these nodes at its address. */
+export function seenBy(introductions: readonly Introduction[], lost: readonly number[] = []) {
+  const reached = new Set(introductions.map(({ address }) => address));
+  return { introductions, lost: new Set(lost), reached };
+}

@@ -1,5 +1,5 @@
 /** themis cluster events: the recent events of all nodes that answer, oldest first. */
-import { ThemisError } from '../../../base/index.js';
+import { isoTimeOf, ThemisError } from '../../../base/index.js';
 import type { EventLevel, ThemisEvent } from '../../../events/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { renderTable } from '../text/table.js';
@@ -33,10 +33,8 @@ function sinceOf({ settings, environment }: CommandContext): number | undefined 
   if (text === null) return undefined;
   const [, count, unit = ''] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
   if (count !== undefined) return environment.clock.wallMs() - Number(count) * (unitMs[unit] ?? 0);
-  const timeMs = /^\d{4}-.*(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN;
-  // Date.parse moves the 30th of February into March.
-  const day = text.slice(0, 10);
-  if (!Number.isNaN(timeMs) && new Date(day).toJSON()?.startsWith(day)) return timeMs;
+  const time = isoTimeOf(text);
+  if (time?.hasZone) return time.ms;
   const advice = 'write an age such as 30m, or a time with its zone such as 2026-06-01T12:00Z';
   throw new ThemisError('THEMIS_USAGE', `--since is ${JSON.stringify(text)}; ${advice}`);
 }

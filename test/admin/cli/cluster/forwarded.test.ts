@@ -55,6 +55,8 @@ const questions: [line: string, answer: RegExp][] = [
   ['cluster status', /^(?!.*silent).*\n +1 +node \d/s],
   ['shard list', /\n +1 +node \d/],
   ['cluster events', /^Time +Level/],
+  ['cluster events --since 2020-02-29T00:00+01:00', /^Time +Level/],
+  ['cluster events --since 2020-02-30T00:00Z', /USAGE: --since is/],
   ['slo -o json', /^(?!.*missing)\{/s],
   ['capacity -o json', /^(?!.*missing)\{/s],
 ];
