@@ -235,7 +235,7 @@ export class ClientStore extends RoutedStore {
       flushed,
       within(timers, limits.leaderChangeMs + (slackMs?.() ?? 0), view.update()),
     ]);
-    return this.#nodes.round(() => askNodes(this.#nodes.all(), question));
+    return this.#nodes.round(() => askNodes(this.#nodes.all(), question, this.#deps));
   }
 
   /** At the known nodes, and then at those that have joined since the last look. */

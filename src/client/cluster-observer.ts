@@ -51,7 +51,7 @@ export class ClusterObserver {
   }
 
   observe(question: SloQuestion): Promise<Measurements> {
-    return this.#nodes.round(() => askNodes(this.#nodes.all(), question));
+    return this.#nodes.round(() => askNodes(this.#nodes.all(), question, this.#deps));
   }
 
   close(): void {

@@ -92,7 +92,8 @@ export async function askEvents(
   };
 }
 
-function inTime<T>(answer: Promise<T>, { timers, slackMs }: Patience): Promise<T> {
+/** Rejects with THEMIS_UNAVAILABLE when the patience ends. */
+export function inTime<T>(answer: Promise<T>, { timers, slackMs }: Patience): Promise<T> {
   return new Promise((resolve, reject) => {
     let waitMs = limits.reportWaitMs;
     const passed = (): void => {

@@ -11,6 +11,7 @@ import {
   type Observable,
   type SloQuestion,
 } from '../slo/index.js';
+import { inTime, type Patience } from './ask-nodes.js';
 import { methods } from './calls.js';
 import type { RemoteNode } from './remote-node.js';
 
@@ -40,12 +41,14 @@ export function observeHandlers(engine: () => MeasuredEngine): Handlers {
 export async function askNodes(
   nodes: readonly RemoteNode[],
   { silent: known = [], ...question }: SloQuestion,
+  patience: Patience,
 ): Promise<Measurements> {
   const asked = nodes.map(async (node): Promise<Measurements> => {
     const before = known.filter((one) => one.node === node.number);
     if (before.length > 0) return { answers: [], silent: before };
     try {
-      return (await callJson(node.caller(), methods.observe, question)) as Measurements;
+      const answer = callJson(node.caller(), methods.observe, question);
+      return (await inTime(answer, patience)) as Measurements;
     } catch (error) {
       if (!isThemisError(error)) throw error;
       const isOld = lacksCall(error);
