@@ -48,10 +48,12 @@ export class TransactionCursor implements StoreCursor {
 
   async nextv(count: number): Promise<StoreEntry[]> {
     const entries: StoreEntry[] = [];
+    let hidden = 0;
     // Only stored entries count: the transaction's own are in memory anyway.
     for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes; ) {
       if (this.#storedAt === this.#stored.length && !this.#isDone) {
-        await this.#fetch(count - entries.length);
+        // Doubles while own deletes hide what it reads: a fetch may be a round trip.
+        await this.#fetch(Math.max(count - entries.length, hidden));
       }
       const stored = this.#stored[this.#storedAt];
       const own = this.#deps.own[this.#ownAt];
@@ -63,7 +65,10 @@ export class TransactionCursor implements StoreCursor {
         continue;
       }
       const { name, value } = must(own, 'one of both is there');
-      if (stored?.name === name) this.#storedAt++;
+      if (stored?.name === name) {
+        this.#storedAt++;
+        if (value === null) hidden++;
+      }
       this.#ownAt++;
       if (value !== null) entries.push([keyOf(name), Buffer.from(value)]);
     }

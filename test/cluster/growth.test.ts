@@ -75,7 +75,7 @@ test('a node joins and takes its share; a lost one is replaced; one leaves', asy
   }
 });
 
-test('a node that nobody reaches stays joining, and holds up no start', async () => {
+test('a node that nobody reaches stays joining', async () => {
   const world = new NodeWorld(1);
   try {
     const [first] = await world.startAll([1]);

@@ -1,8 +1,9 @@
-/** Rounds of reports, of which one is late. */
+/** Rounds of questions to all nodes, of which one is late. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
-import { simultaneous } from '../../src/session/index.js';
+import { memoryFramePorts } from '../../src/io/index.js';
+import { askNodes, RemoteNode, simultaneous } from '../../src/session/index.js';
 import type { NodeAnswer } from '../../src/shard/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
 
@@ -24,6 +25,24 @@ test('nodes that answered are asked again after a long round, and only then', as
     end();
     assert.equal(await answers, [answerOf(1, isLong ? 'new' : 'old'), silent]);
   }
+});
+
+test('a node that hangs holds up measurements no longer than a report', async () => {
+  const clock = new ManualClock();
+  const timers = memoryTimers(clock);
+  const [near] = memoryFramePorts({ defer: setImmediate });
+  const deps = { timers, hold: () => () => undefined, lost: () => undefined };
+  const node = new RemoteNode({ ...deps, number: 1, connect: () => near });
+  let outcome = 'waiting';
+  askNodes([node], { sums: [0], slotSeconds: 0 }, { timers }).catch((error: Error) => {
+    outcome = error.message;
+  });
+  for (let ms = 0; ms <= limits.reportWaitMs; ms += 50) {
+    clock.advance(50);
+    await new Promise(setImmediate);
+  }
+  assert.match(outcome, 'Node 1: Its measurements are missing: It sent no answer within 2 s.');
+  node.close();
 });
 
 test.run();

@@ -1,0 +1,29 @@
+/** The reads that a transaction's cursor makes of the store. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { StoreEntry } from '../../src/state/index.js';
+import { nameOf, TransactionCursor } from '../../src/transaction/index.js';
+
+test('keys that the transaction has deleted are passed in few reads', async () => {
+  const keys = Array.from({ length: 3_000 }, (_, at) => Buffer.from(`${at}`.padStart(4, '0')));
+  const stored = keys.map((key): StoreEntry => [key, key]);
+  let reads = 0;
+  const nextv = async (count: number) => {
+    reads++;
+    return stored.splice(0, count);
+  };
+  const nothing = () => undefined;
+  const cursor = new TransactionCursor({
+    ...{ checkOpen: nothing, track: nothing, check: nothing, closed: nothing },
+    open: async () => ({ nextv, seek: nothing, close: async () => undefined }),
+    range: {},
+    own: keys.slice(0, 1_000).map((key) => ({ name: nameOf(key), value: null })),
+  });
+  assert.equal(
+    (await cursor.nextv(1)).map(([key]) => `${key}`),
+    ['1000'],
+  );
+  assert.equal([reads, stored.length], [11, 3_000 - 1_024]);
+});
+
+test.run();
