@@ -81,6 +81,8 @@ export class VersionedAttempt implements RunningAttempt {
   #expiries: Map<string, number> | null = null;
   /** The earliest of those times. */
   #expiresMs = Number.POSITIVE_INFINITY;
+  /** The same for each cursor, and under null for the reads of keys. */
+  readonly #expiresMsBy = new Map<StoreCursor | null, number>();
   /** The latest time at which a key was found absent. */
   #absentMs = 0;
   #ended: (() => ThemisError) | null = null;
@@ -165,11 +167,13 @@ export class VersionedAttempt implements RunningAttempt {
     return readBy(cursor, async (count) => {
       const entries = await this.#orConflict(cursor.nextv(count));
       for (const [key, , expiresMs = 0] of entries) {
-        if (expiresMs > 0) this.#noteExpiry(nameOf(key), expiresMs);
+        if (expiresMs > 0) this.#noteExpiry(nameOf(key), expiresMs, cursor);
       }
       const spans = unchecked;
       unchecked = [];
-      if (spans.length > 0) await this.#confirm(ledgers(), { keys: [], spans });
+      // The page leaves out what has expired, so nothing that was read elsewhere may have.
+      const beforeMs = this.#expiryBeside(cursor);
+      if (spans.length > 0) await this.#confirm(ledgers(), { keys: [], spans }, beforeMs);
       return entries;
     });
   }
@@ -299,7 +303,7 @@ export class VersionedAttempt implements RunningAttempt {
       if (!ledger.add(keys, names, read)) throw writeConflict();
       for (const [at, name] of names.entries()) {
         const value = must(read.values[at], 'each key has an answer');
-        if (value.expiresMs > 0) this.#noteExpiry(name, value.expiresMs);
+        if (value.expiresMs > 0) this.#noteExpiry(name, value.expiresMs, null);
         if (value.value === undefined) this.#absentMs = Math.max(this.#absentMs, read.wallMs);
         const known = this.#known.get(name);
         if (known === undefined) this.#known.set(name, value);
@@ -322,9 +326,15 @@ export class VersionedAttempt implements RunningAttempt {
   }
 
   /** Rejects with a conflict unless the leaders confirm that `reads`, or all, are unchanged. */
-  async #confirm(ledgers: readonly ShardLedger[], reads?: Reads): Promise<void> {
+  async #confirm(
+    ledgers: readonly ShardLedger[],
+    reads?: Reads,
+    expiresMs?: number,
+  ): Promise<void> {
     const checks = ledgers.map((ledger) => {
-      return this.#shards.commitsOf(ledger.number).checkReads(ledger.unchanged(reads));
+      const unchanged = ledger.unchanged(reads);
+      const timed = expiresMs === undefined ? unchanged : { ...unchanged, expiresMs };
+      return this.#shards.commitsOf(ledger.number).checkReads(timed);
     });
     try {
       await Promise.all(checks);
@@ -347,10 +357,18 @@ export class VersionedAttempt implements RunningAttempt {
     }
   }
 
-  #noteExpiry(name: string, expiresMs: number): void {
+  #noteExpiry(name: string, expiresMs: number, by: StoreCursor | null): void {
+    this.#expiresMsBy.set(by, Math.min(this.#expiresMsBy.get(by) ?? expiresMs, expiresMs));
     this.#expiries ??= new Map();
     this.#expiries.set(name, expiresMs);
     this.#expiresMs = Math.min(this.#expiresMs, expiresMs);
+  }
+
+  /** Its own entries do not count, or no scan of many short-lived values would end. */
+  #expiryBeside(cursor: StoreCursor): number | undefined {
+    let first: number | undefined;
+    for (const [by, ms] of this.#expiresMsBy) if (by !== cursor) first = Math.min(first ?? ms, ms);
+    return first;
   }
 
   /** Every shard validates before this time, so all locks are held before a value expires. */

@@ -52,8 +52,10 @@ export function expiryOf(
   if (expiresMs === undefined) {
     return ttlMs === undefined ? undefined : Math.ceil(clock.wallMs() + ttlMs);
   }
-  if (isTime(expiresMs) && ttlMs === undefined) return expiresMs;
-  const message = isTime(expiresMs)
+  // The faked clock of a test may begin in 1970, and `update` passes on the times that it gave.
+  const isValid = isTime(expiresMs) || (isTime(expiresMs, 1) && clock.wallMs() < expiresMsMin);
+  if (isValid && ttlMs === undefined) return expiresMs;
+  const message = isValid
     ? 'Both ttlMs and expiresMs are given; leave one of them out.'
     : `expiresMs is ${shown(expiresMs)}; it must be a whole number of milliseconds since 1970, ` +
       'such as date.getTime(), and not before 1973.';
@@ -67,9 +69,9 @@ export function stoppedClock(clock: Pick<Clock, 'wallMs'>): Pick<Clock, 'wallMs'
 }
 
 /** Whether `expiresMs` may be this. */
-export function isTime(value: unknown): value is number {
+export function isTime(value: unknown, min = expiresMsMin): value is number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value)) return false;
-  return value >= expiresMsMin && value <= expiresMsMax;
+  return value >= min && value <= expiresMsMax;
 }
 
 function shown(value: unknown): string {

@@ -22,4 +22,17 @@ test('writes, reads and close need no global timer', async () => {
   }
 });
 
+test('update keeps the time of a value under a clock that begins in 1970', async () => {
+  const db = await open(temporaryFolder());
+  mock.timers.enable({ apis: ['Date'] });
+  try {
+    await db.put('a', '1', { ttlMs: 60_000 });
+    await db.update('a', () => '2');
+    assert.is((await db.getEntry('a'))?.expiresMs, 60_000);
+  } finally {
+    mock.timers.reset();
+    await db.close();
+  }
+});
+
 test.run();

@@ -278,6 +278,23 @@ export const expiry: Topic = {
     }
   },
 
+  'an iterator has the value that its callback has read': async ({ db, keys: [a] }) => {
+    const scan = async (tx: Transaction) => (await tx.values({ gte: a, lte: a }).all())[0];
+    for (const protocol of protocols) {
+      for (const first of [scan, (tx: Transaction) => tx.get(a)]) {
+        await db.put(a, 'v', { expiresMs: Date.now() + hourMs });
+        const clock = { offsetMs: 0 };
+        const work = async (tx: Transaction) => {
+          const before = await first(tx);
+          clock.offsetMs = 2 * hourMs;
+          return [before, await scan(tx)];
+        };
+        const [before, after] = await withClock(clock, () => db.transaction(work, { protocol }));
+        assert.is(after, before, protocol);
+      }
+    }
+  },
+
   'reads across an expiry get all values of that time or none': async ({ db, keys }) => {
     const reads = [
       () => db.getMany([...keys]),
