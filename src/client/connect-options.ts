@@ -60,6 +60,7 @@ export function validateConnectOptions(
   endpoints: string | readonly string[],
   options: ConnectOptions,
 ): string[] {
+  const places = placesOf(endpoints);
   if (typeof options !== 'object' || options === null) throw invalid('The options are an object.');
   for (const name of Object.keys(options)) {
     if (known.includes(name)) continue;
@@ -78,6 +79,10 @@ export function validateConnectOptions(
   }
   checkReads(options);
   checkCalls(options);
+  return places;
+}
+
+function placesOf(endpoints: string | readonly string[]): string[] {
   const isList = typeof endpoints === 'string' && !isSourceOfNodes(endpoints);
   const places = isList ? endpoints.split(',') : [endpoints].flat();
   if (places.length > 0 && places.every((place) => typeof place === 'string' && place !== '')) {

@@ -145,6 +145,7 @@ export const sloFileBytes = 4 * MiB;
 export const sloFileBytesMax = 128 * MiB;
 /** A sudden difference between the wall clock and the monotonic one that is reported. */
 export const sloClockStepMs = 2_000;
-/** How long the first measurement of the disk is awaited, and how long a later one. */
-export const sloDiskWaitMs = 2_000;
+/** How long a first or thorough measurement of the disk is awaited; below `reportWaitMs`. */
+export const sloDiskWaitMs = 1_000;
+/** The same for a later one. */
 export const sloScrapeWaitMs = 10;

@@ -8,14 +8,18 @@ const blockBytes = 512;
 
 /**
  * Recursive disk usage of a folder; 0 if it is absent. Follows links: a node's folder may be on a
- * separate drive. `skipped`: a name that is left out at every depth.
+ * separate drive. `skipped`: names that are left out at every depth.
  */
-export function folderBytes(path: string, skipped = ''): Promise<number> {
+export function folderBytes(path: string, skipped: readonly string[] = []): Promise<number> {
   return bytesBelow(path, new Set(), skipped);
 }
 
 /** `counted`: files and folders that were already counted under another name. */
-async function bytesBelow(path: string, counted: Set<string>, skipped: string): Promise<number> {
+async function bytesBelow(
+  path: string,
+  counted: Set<string>,
+  skipped: readonly string[],
+): Promise<number> {
   try {
     const found = await stat(path);
     const file = `${found.dev}:${found.ino}`;
@@ -23,7 +27,7 @@ async function bytesBelow(path: string, counted: Set<string>, skipped: string): 
     counted.add(file);
     const ownBytes = found.blocks * blockBytes;
     if (!found.isDirectory()) return ownBytes;
-    const names = (await readdir(path)).filter((name) => name !== skipped);
+    const names = (await readdir(path)).filter((name) => !skipped.includes(name));
     const sizes = await Promise.all(
       names.map((name) => bytesBelow(join(path, name), counted, skipped)),
     );

@@ -27,7 +27,7 @@ export interface ProcessUse {
 export interface HostMeter {
   readonly files: Pick<BackgroundFiles, 'read' | 'append' | 'replace'>;
   space(path: string): Promise<DiskSpace>;
-  /** Disk usage of a folder without its logs, whose size follows snapshots and not the data. */
+  /** Disk usage of a folder without its logs and `lost/`, whose sizes do not follow the data. */
   dataBytes(path: string): Promise<number>;
   /** Time in which the event loop has not waited, in milliseconds. */
   busyMs(): number;
@@ -38,7 +38,7 @@ export function nodeHostMeter(): HostMeter {
   return {
     files: nodeBackgroundFiles(),
     space: async (path) => diskSpaceOf(await statfs(path)),
-    dataBytes: (path) => folderBytes(path, 'log'),
+    dataBytes: (path) => folderBytes(path, ['log', 'lost']),
     busyMs: () => performance.eventLoopUtilization().active,
     process: processUse,
   };

@@ -118,6 +118,8 @@ async function onStore(): Promise<string[]> {
   await tab.untilText('The console does not answer').finally(() => server.kill('SIGCONT'));
   await store.close();
   await tab.untilText('The store does not answer');
+  await tab.visit('Overview');
+  await tab.untilText('Availability, –');
   await tab.check('ended');
   await tab.page.evaluate('localStorage.clear()');
   await tab.untilText('Not signed in');

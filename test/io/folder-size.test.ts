@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB } from '../../src/base/index.js';
-import { folderBytes } from '../../src/io/index.js';
+import { folderBytes, nodeHostMeter } from '../../src/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 test('what lies behind links counts, and everything once', async () => {
@@ -21,6 +21,9 @@ test('what lies behind links counts, and everything once', async () => {
   fs.symlinkSync(store, join(folder, 'link'));
   assert.is(await folderBytes(join(folder, 'link')), bytes);
   assert.is(await folderBytes(join(folder, 'nothing')), 0);
+  fs.mkdirSync(join(store, 'lost'));
+  fs.writeFileSync(join(store, 'lost', 'old'), Buffer.alloc(65_536, 1));
+  assert.is(await nodeHostMeter().dataBytes(store), bytes);
 });
 
 test.run();

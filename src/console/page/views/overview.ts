@@ -66,7 +66,8 @@ export function OverviewView({ health }: ViewProps): VNode {
   const isReplicated = health.nodes.length > 0;
   return el(
     'div.stack',
-    headline(recent.value, objectives.value),
+    // These figures have no time beside them, so none of them may be old.
+    headline(recent.failure ? null : recent.value, objectives.failure ? null : objectives.value),
     activityPanel(health.activities),
     panel(
       'Load',
