@@ -240,8 +240,10 @@ class Copy {
   /** An earlier backup may have been opened and written to since. */
   async #refuseOthersWrites(target: PublicStore, { completeAt }: CopiedValues): Promise<void> {
     if (completeAt === null || !(await isWritten(target, completeAt))) return;
-    const advice = 'Choose another folder: those writes may exist only there.';
-    const message = `${this.#target.folder} was written to after it was backed up to. ${advice}`;
+    const { folder } = this.#target;
+    const message =
+      `${folder} was written to after it was backed up to. Choose another folder: those writes ` +
+      `may exist only there. This call has begun a copy; ${givingUp(folder, 'to free its space')}.`;
     throw new ThemisError('THEMIS_FOLDER_INVALID', message);
   }
 
