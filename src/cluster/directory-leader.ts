@@ -23,7 +23,7 @@ import {
 } from '../metadata/index.js';
 import { renamed, upkeepOf } from './directory-upkeep.js';
 import { withFences } from './handshake.js';
-import { nodeAt, sharesShard } from './known-nodes.js';
+import { atNewestAddresses, nodesAt, sharesShard } from './known-nodes.js';
 import type { MembershipRecord } from './membership-record.js';
 
 export interface DirectoryLeaderDeps {
@@ -138,7 +138,9 @@ export class DirectoryLeader {
   #nextName(topology: Topology, { address, zone, former }: JoinRequest): NodeRecord {
     const { nodes } = topology;
     const known =
-      former === null ? nodeAt(nodes, address) : nodes.find(({ node }) => node === former.node);
+      former === null
+        ? this.#ownerOf(address, nodes)
+        : nodes.find(({ node }) => node === former.node);
     if (known === undefined) {
       const node = former?.node ?? Math.max(...nodes.map((record) => record.node)) + 1;
       if (node <= limits.nodeNumberMax)
@@ -158,6 +160,19 @@ export class DirectoryLeader {
     const incarnation = Math.max(...used) + 1;
     const state = known.state === 'LEFT' ? 'JOINING' : known.state;
     return { ...renamed(known, incarnation), address, zone, state };
+  }
+
+  /** Throws THEMIS_CONFIG_INVALID rather than guess: the wrong node would lose its data, too. */
+  #ownerOf(address: string, nodes: readonly NodeRecord[]): NodeRecord | undefined {
+    const newest = atNewestAddresses({ ...this.#deps.record.membership, nodes });
+    const owners = nodesAt(newest.nodes, address);
+    const members = owners.filter(({ state, isFenced }) => state !== 'LEFT' && isFenced !== true);
+    if (members.length < 2) return owners[0];
+    throw invalid(
+      `Nodes ${members.map(({ node }) => node).join(' and ')} were last at ${address}, so an ` +
+        'empty folder could replace either. First start the one that has its folder, at another ' +
+        'address. If neither has one, fence one of them (themis node fence).',
+    );
   }
 
   /** Whether a process other than the one at `address` runs as this node. */

@@ -32,7 +32,7 @@ import {
   type NodeMembership,
   type NodeStart,
 } from '../metadata/index.js';
-import { nodeAt } from './known-nodes.js';
+import { nodesAt } from './known-nodes.js';
 
 export interface HandshakeState {
   readonly address: string;
@@ -133,7 +133,8 @@ function firstStep(state: HandshakeState): HandshakeStep {
     return differentSegments(state, running(state)) ?? joinStep(state, cluster);
   const hint = answers.has(address) ? `; one of them is this node: write it as ${address}` : '';
   if (plan === null || !plan.peers.includes(address)) {
-    return { kind: 'wait', why: `none of the peers has a cluster to join${hint}` };
+    const advice = hint || '; nodes that found one have themselves among the peers';
+    return { kind: 'wait', why: `none of the peers has a cluster to join${advice}` };
   }
   const refusal = differentPlan(state, plan);
   if (refusal !== null) return { kind: 'refuse', error: refusal };
@@ -149,7 +150,7 @@ function firstStep(state: HandshakeState): HandshakeStep {
 }
 
 function joinStep({ address, plan }: HandshakeState, cluster: NodeMembership): HandshakeStep {
-  const known = nodeAt(cluster.nodes, address);
+  const [known] = nodesAt(cluster.nodes, address);
   if (known !== undefined)
     return { kind: 'join', why: `the folder of node ${known.node} is empty` };
   const same = cluster.nodes.find((node) => plainAddress(node.address) === plainAddress(address));

@@ -70,12 +70,17 @@ export function placedGroups(
   });
 }
 
-/** Nodes that left or were lost keep their last address, which another node may have taken. */
-export function nodeAt(nodes: readonly NodeRecord[], address: string): NodeRecord | undefined {
+/**
+ * The nodes that an address most likely belongs to. Those that left or were lost keep their last
+ * address, which another node may have taken; so does a stopped one in the middle of a swap.
+ */
+export function nodesAt(nodes: readonly NodeRecord[], address: string): NodeRecord[] {
   const rankOf = ({ state, isFenced }: NodeRecord): number => {
     return state === 'LEFT' ? 3 : Number(state === 'LOST') + Number(isFenced === true);
   };
-  return nodes.filter((one) => one.address === address).sort((a, b) => rankOf(a) - rankOf(b))[0];
+  const listed = nodes.filter((one) => one.address === address);
+  const best = Math.min(...listed.map(rankOf));
+  return listed.filter((one) => rankOf(one) === best);
 }
 
 export function identityOf(membership: NodeMembership | null): NodeIdentity | null {

@@ -60,7 +60,12 @@ test('a shard is split when all nodes are of this release, one shard at a time',
 });
 
 test('an empty folder joins as the member at its address, not as one that had it', async () => {
-  for (const former of [{ state: 'LEFT' }, { state: 'LOST', isFenced: true }] as const) {
+  const formers = [
+    { state: 'LEFT' },
+    { state: 'LOST', isFenced: true },
+    { state: 'ACTIVE' },
+  ] as const;
+  for (const former of formers) {
     const { store } = await openOn(newMachine());
     const directory = new ClusterDirectory(metadataStoreOn(store));
     const founded = foundingTopology(addresses, 2);
@@ -78,8 +83,13 @@ test('an empty folder joins as the member at its address, not as one that had it
       hears: () => false,
       nodeLostMs: 1_000,
     });
-    const { self } = await leader.join({ address: 'shared:1', zone: '', former: null });
-    assert.equal(self, { node: 3, incarnation: 2, boot: 0 });
+    const joined = await leader.join({ address: 'shared:1', zone: '', former: null }).then(
+      ({ self }) => self,
+      (error: Error) => error.message,
+    );
+    // In the middle of a swap both are members.
+    if (former.state === 'ACTIVE') assert.match(`${joined}`, 'Nodes 2 and 3 were last at shared:1');
+    else assert.equal(joined, { node: 3, incarnation: 2, boot: 0 });
     await store.close();
   }
 });
