@@ -4,7 +4,7 @@ import { ThemisError } from '../base/index.js';
 import { type RepairCounts, repairCountsOf } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { EventQuery } from '../events/index.js';
-import { packageVersion } from '../io/index.js';
+import { packageVersion, whyNoThreads } from '../io/index.js';
 import type { NodeMembership } from '../metadata/index.js';
 import type { NodeEngine, ReplicaSummary } from '../node/index.js';
 import { askEvents, type GatheredEvents } from '../session/index.js';
@@ -234,7 +234,9 @@ export class NodeObserver {
             ...slots.findings(),
             ...this.#restore.findings,
             ...this.#security().map((one) => `${subject}: ${one}`),
-            ...(archive?.problem ? [`${subject}: ${archive.problem}`] : []),
+            ...[archive?.problem, whyNoThreads()].flatMap((one) =>
+              one ? `${subject}: ${one}` : [],
+            ),
           ],
       groups: this.#replicaReports(groups),
       outgoing: this.#replicaReports(engine?.openGroups().filter((one) => !isPlaced(one)) ?? []),

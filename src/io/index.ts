@@ -95,4 +95,4 @@ export {
 export type { Network, Transport } from './transport.js';
 export { MemoryNetwork } from './transport-memory.js';
 export { unchangedFiles } from './unchanged-files.js';
-export { readingFrom, wholePath, workingFolder } from './whole-path.js';
+export { readingFrom, wholePath, whyNoThreads, workingFolder } from './whole-path.js';

@@ -20,6 +20,20 @@ export function workingFolder(): string | null {
   }
 }
 
+/** Why Node.js can start no thread; null if it can. `process.cwd` would answer from its cache. */
+export function whyNoThreads(): string | null {
+  try {
+    realpathSync.native('.');
+    return null;
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT') return null;
+    return (
+      'The working directory of the process was removed, and Node.js starts no thread without ' +
+      'one: opens, large values and backups may fail. Restart it, or call process.chdir.'
+    );
+  }
+}
+
 /** Reads relative paths from `folder`, wherever the process works by then. */
 export function readingFrom(folder: string | null, files: BackgroundFiles): BackgroundFiles {
   if (folder === null) return files;

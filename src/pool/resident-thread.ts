@@ -13,6 +13,7 @@ import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threa
 import { Piscina } from 'piscina';
 import { messageOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { whyNoThreads } from '../io/index.js';
 import { LoadingThreads } from './loading-threads.js';
 import { type Outcome, outcomeValue } from './outcome.js';
 
@@ -186,7 +187,9 @@ export class ResidentThread implements ThreadPart {
     // piscina has already started a replacement thread; close ends it.
     this.#loading.watch(this.#piscina.threads);
     if (this.#exitError !== null) return this.#exitError;
-    const message = `The ${this.#name} thread ended unexpectedly (${why}); check the limits of open files and memory, then close and reopen.`;
+    const advice =
+      whyNoThreads() ?? 'Check the limits of open files and memory, then close and reopen.';
+    const message = `The ${this.#name} thread ended unexpectedly (${why}). ${advice}`;
     const exitError = new ThemisError('THEMIS_TASK_FAILED', message);
     if (this.#closing) return exitError;
     this.#exitError = exitError;

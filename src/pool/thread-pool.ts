@@ -7,7 +7,7 @@
 import { Piscina } from 'piscina';
 import { messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { queueMicrotask } from '../io/index.js';
+import { queueMicrotask, whyNoThreads } from '../io/index.js';
 import { LoadingThreads } from './loading-threads.js';
 import { type Outcome, outcomeValue } from './outcome.js';
 
@@ -141,7 +141,8 @@ class PiscinaPool implements ThreadPool {
       const message = `Pool ${this.#name} has ${this.#queueMax} tasks waiting; retry ${task} later.`;
       return new ThemisError('THEMIS_OVERLOADED', message, error);
     }
-    return new ThemisError('THEMIS_TASK_FAILED', `The thread of ${where} died: ${text}`, error);
+    const message = `The thread of ${where} died: ${whyNoThreads() ?? text}`;
+    return new ThemisError('THEMIS_TASK_FAILED', message, error);
   }
 
   #closedError(task: string): ThemisError {

@@ -1,5 +1,6 @@
 /** Collects the findings of the parts of a store for its verdict. */
 import type { ThemisError } from '../base/index.js';
+import { whyNoThreads } from '../io/index.js';
 import { caveatsOf, type Health, judge, neverSurveyed } from '../shard/index.js';
 
 import type { StoreDeps } from './store-deps.js';
@@ -8,6 +9,8 @@ import type { StoreDeps } from './store-deps.js';
 export function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   const findings: string[] = [];
   if (failure !== null) findings.push(failure.message);
+  const threads = whyNoThreads();
+  if (threads !== null) findings.push(threads);
   const { interruption } = deps.state;
   if (interruption !== null) findings.push(interruption.message);
   const checkpoint = deps.checkpoint.failure;
