@@ -129,8 +129,11 @@ function running(state: HandshakeState): NodeMembership[] {
 function firstStep(state: HandshakeState): HandshakeStep {
   const { address, plan, answers } = state;
   const [cluster] = running(state);
-  if (cluster !== undefined)
-    return differentSegments(state, running(state)) ?? joinStep(state, cluster);
+  if (cluster !== undefined) {
+    return (
+      mixedPeers(state) ?? differentSegments(state, running(state)) ?? joinStep(state, cluster)
+    );
+  }
   const hint = answers.has(address) ? `; one of them is this node: write it as ${address}` : '';
   if (plan === null || !plan.peers.includes(address)) {
     const advice = hint || '; nodes that found one have themselves among the peers';
@@ -147,6 +150,18 @@ function firstStep(state: HandshakeState): HandshakeStep {
   if (from !== undefined) return differentSegments(state, [from]) ?? { kind: 'adopt', from };
   if (plan.peers[0] === address) return { kind: 'found' };
   return { kind: 'wait', why: `${plan.peers[0]} has not made the cluster yet` };
+}
+
+/** One of them may have founded a cluster by mistake, and could answer first. */
+function mixedPeers({ given, answers }: HandshakeState): HandshakeStep | null {
+  const members = given.flatMap((peer) => {
+    const membership = answers.get(peer)?.membership;
+    return membership && membership.phase !== 'founding' ? { peer, id: membership.clusterId } : [];
+  });
+  if (new Set(members.map(({ id }) => id)).size < 2) return null;
+  const ids = members.map(({ peer, id }) => `${peer} has ${id}`).join(', ');
+  const message = `The peers are of different clusters (${ids}). Give only those of the one to join.`;
+  return { kind: 'refuse', error: new ThemisError('THEMIS_CLUSTER_FOREIGN', message) };
 }
 
 function joinStep({ address, plan }: HandshakeState, cluster: NodeMembership): HandshakeStep {

@@ -40,7 +40,8 @@ export function systemFailure(what: string, error: unknown): unknown {
   const code = codeOf(error);
   if (isThemisError(error) || code === undefined || code.startsWith('ERR_')) return error;
   const typed = transientCodes[code] ?? 'THEMIS_IO';
-  const message = `${what} failed (${messageOf(error)}); ${advice[typed]}.`;
+  const next = code === 'EACCES' ? 'check the owner and permissions of that path' : advice[typed];
+  const message = `${what} failed (${messageOf(error)}); ${next}.`;
   return new ThemisError(typed, message, error);
 }
 

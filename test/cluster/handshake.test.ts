@@ -117,6 +117,21 @@ test('a lone node is refused if a peer that it was given is of another cluster',
   assert.is(stepWith({ own: membershipOf(1, three), given }, foreign), 'waiting for b:1, c:1');
 });
 
+test('an empty folder joins neither of two clusters among its peers', () => {
+  const empty = { zone: 'default', plan: null, heard: [], led: [], fragments: 0 };
+  const answers = new Map(
+    ['b:1', 'c:1'].map((address, at) => {
+      const membership = { ...membershipOf(2, ['ACTIVE', 'ACTIVE']), clusterId: `0${at}` };
+      return [address, { ...empty, address, membership }];
+    }),
+  );
+  assert.match(
+    stepWith({ answers, given: ['b:1', 'c:1'] }),
+    /^THEMIS_CLUSTER_FOREIGN: .*c:1 has 01/,
+  );
+  assert.is(stepWith({ answers, given: ['b:1'] }), 'join', 'the other one has only called');
+});
+
 test('a start that cannot go on names its own cause', () => {
   const peers = addresses.slice(0, 2);
   const otherShards = stepWith({ plan: { peers, shards: 2 } }, { plan: { peers, shards: 3 } });

@@ -117,10 +117,11 @@ async function failCalls(): Promise<void> {
 }
 
 const incidents: Record<string, Incident> = {
+  // First: after the restarts of the others, it fires for a node that flaps.
+  ThemisNodeDown: { cause: () => site.stop(3) },
   ThemisBudgetBurnsFast: burn,
   ThemisBudgetBurnsSlowly: burn,
   ThemisUnavailable: outage,
-  ThemisNodeDown: { cause: () => site.stop(3) },
   ThemisDegraded: { cause: () => site.signal(3, 'SIGSTOP') },
   ThemisReplicaLags: { cause: () => site.signal(3, 'SIGSTOP') },
   ThemisDiskFillsUp: { cause: () => withDisk({ kind: 'full' }), mend: workingDisk },

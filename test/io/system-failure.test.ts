@@ -42,4 +42,9 @@ test('typed errors and defects stay what they are', () => {
   }
 });
 
+test('a denied access is not blamed on the disk', () => {
+  const denied = Object.assign(new Error('permission denied'), { code: 'EACCES' });
+  assert.match(`${systemFailure('Opening /data', denied)}`, 'check the owner and permissions');
+});
+
 test.run();
