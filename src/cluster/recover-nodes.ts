@@ -14,6 +14,7 @@ import { MemoryNetwork, setImmediate } from '../io/index.js';
 import type { NodeMembership, NodeStart } from '../metadata/index.js';
 import {
   forcedGroups,
+  hasDevices,
   haveAll,
   isAway,
   isDamage,
@@ -145,7 +146,9 @@ async function recover(
   };
   // An unreachable node may return with more entries.
   const mayTakeOver = isMajorityLost && missing.every(({ kind }) => kind === 'lost');
-  const isTakenOver = recovery.isTakenOver || (mayTakeOver && haveAll(found));
+  const isTakenOver =
+    recovery.isTakenOver ||
+    (mayTakeOver && !risksValues(recovery, known, missing) && haveAll(found));
   if (isMajorityLost && !isTakenOver && !isUnsafe) throw majorityLost(count, missing);
   const forced = forcedGroups({
     ...found,
@@ -165,6 +168,20 @@ async function recover(
     const groups = forced.get(engine.node);
     if (groups !== undefined) await engine.start(groups);
   }
+}
+
+/**
+ * Lost nodes rejoin without their fragments, and no log has those. Nodes that an earlier recovery
+ * has fenced have none left that count.
+ */
+function risksValues(
+  { machine, folderOf }: NodeRecovery,
+  { nodes, starts }: NodeMembership,
+  missing: readonly MissingNode[],
+): boolean {
+  const fences = starts.filter(({ boot }) => boot === fenceBoot);
+  if (missing.every(({ node }) => fences.some((fence) => fence.node === node))) return false;
+  return nodes.some(({ node }) => hasDevices(machine, folderOf(node)));
 }
 
 /** The log ends of lost nodes, by node and group, where their folders still record them. */

@@ -34,3 +34,4 @@ export { isDamage, ReplicaHost } from './replica/replica-host.js';
 export { ShardReplica } from './replica/shard-replica.js';
 export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file.js';
 export { tooWideFor } from './values/cluster-code.js';
+export { hasDevices } from './values/local-fragments.js';

@@ -299,9 +299,7 @@ export class LocalFragments implements FragmentNode {
   /** Null while there are no devices, and so no fragments. */
   async openIfUsed(): Promise<DeviceSet | null> {
     const { backend, directory } = this.#deps;
-    // Either may be lost: the table of devices is written again, and fragments are rebuilt.
-    const exists = (name: string) => backend.fileSystem.stat(`${directory}/${name}`) !== null;
-    const isUsed = this.#opening !== null || exists('devices') || exists('device-0');
+    const isUsed = this.#opening !== null || hasDevices(backend, directory);
     return isUsed ? this.#open() : null;
   }
 
@@ -360,4 +358,10 @@ export class LocalFragments implements FragmentNode {
 function notSound({ blob, stripe, number }: FragmentName, why: string): ThemisError {
   const message = `Fragment ${number} of stripe ${stripe} of value ${blob} arrived damaged: ${why}.`;
   return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+}
+
+/** Whether the node in this folder has ever stored a fragment. */
+export function hasDevices({ fileSystem }: Pick<Backend, 'fileSystem'>, folder: string): boolean {
+  // Either may be lost: the table of devices is written again, and fragments are rebuilt.
+  return ['devices', 'device-0'].some((name) => fileSystem.stat(`${folder}/${name}`) !== null);
 }

@@ -409,6 +409,29 @@ test('incarnations that format 1 used up are not given again', async () => {
   }
 });
 
+test('a majority without logs is refused where it has large values, which stay', async () => {
+  for (const value of [Buffer.from('small'), Buffer.alloc(2 * MiB, 'large')]) {
+    const disk = await closedCluster();
+    const options = clusterOptions();
+    const first = await openOnDisk(disk, options);
+    await first.put(bytes('b'), value);
+    await whenWhole(first);
+    await first.close();
+    const logs = [1, 2].map((node) => `${nodeFolder('/cluster', node)}/log`);
+    for (const [at, log] of logs.entries()) disk.fileSystem.rename(log, `/away-${at}`);
+    if (value.length > MiB) {
+      assert.is(await codeOfFailure(openOnDisk(disk, options)), 'THEMIS_UNAVAILABLE');
+      for (const [at, log] of logs.entries()) {
+        disk.fileSystem.removeTree(log);
+        disk.fileSystem.rename(`/away-${at}`, log);
+      }
+    }
+    const again = await openOnDisk(disk, options);
+    assert.ok(value.equals(must(await again.get(bytes('b')), 'it was written')));
+    await again.close();
+  }
+});
+
 test('format 1 with a lost majority is recovered', async () => {
   const disk = copyOf(await closed);
   toFormat1(disk);
