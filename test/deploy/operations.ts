@@ -112,7 +112,8 @@ async function failCalls(): Promise<void> {
   const { endpoints, certificates } = site.demo;
   const db = await connect(endpoints, { certificates, timeoutMs: 2_000 });
   await outage.cause();
-  await Promise.allSettled(Array.from({ length: 1_000 }, (_, at) => db.put(`key-${at}`, '')));
+  // Well above a twentieth of the demo's own calls in five minutes.
+  await Promise.allSettled(Array.from({ length: 10_000 }, (_, at) => db.put(`key-${at}`, '')));
   await db.close();
 }
 
