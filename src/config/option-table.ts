@@ -69,7 +69,7 @@ const rows = {
   errorIfExists: {
     range: { kind: 'boolean' },
     default: false,
-    help: 'refuse a folder that exists already',
+    help: 'refuse a folder that holds a store already',
   },
   readOnly: {
     range: { kind: 'boolean' },

@@ -56,7 +56,7 @@ export interface ThemisOptions {
   readonly shards?: number | undefined;
   /** Create the folder when there is none. Default true. */
   readonly createIfMissing?: boolean | undefined;
-  /** Refuse a folder that exists already. Default false. */
+  /** Refuse a folder that holds a store already. Default false. */
   readonly errorIfExists?: boolean | undefined;
   /**
    * Open without writing to the folder: for read-only disks and folders. Writes are refused with
