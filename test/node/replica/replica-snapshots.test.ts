@@ -90,6 +90,10 @@ test('a record that LevelDB lost is back on real stores, and one node was rebuil
   const state = join(folder, 'node-2/shards/group-1/state');
   let db = await open(folder, options);
   for (let i = 0; i < 20; i++) await db.put(`k${i}`, `v${i}`);
+  // Node 2 need not be of the majority that has acknowledged them.
+  while ((await db.health()).groups.some(({ behind }) => behind > 0)) {
+    await new Promise(setImmediate);
+  }
   await db.close();
   assert.ok(await lose(state, 'k7'), 'it was there');
   db = await open(folder, options);
