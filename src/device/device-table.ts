@@ -31,7 +31,7 @@
  *
  * A store whose table is lost in both copies makes a new one from the identities that it finds.
  */
-import { alignUp, bufferOf, readU64, viewOf, writeU64 } from '../base/index.js';
+import { alignUp, bufferOf, readU64, ThemisError, viewOf, writeU64 } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { FileSystem } from '../io/index.js';
 import { type BlockFormat, type Kernel, sealBlock } from '../kernel/index.js';
@@ -77,6 +77,10 @@ export function readTable(
   kernel: Kernel,
 ): TwinRead<DeviceTable> {
   const path = `${directory}/${tableName}`;
+  if (fileSystem.stat(path)?.kind === 'directory') {
+    const advice = 'Move that folder elsewhere: the store needs the name for a file of its own.';
+    throw new ThemisError('THEMIS_FOLDER_INVALID', `${path} is a folder. ${advice}`);
+  }
   const read = readTwin(fileSystem, path, (copy) => decodeTable(kernel, copy, path));
   if (read.kind !== 'valid') return read;
   return { ...read, value: withPaths(read.value, (stored) => wholePath(directory, stored)) };

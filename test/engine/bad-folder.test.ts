@@ -246,6 +246,11 @@ const rows: readonly Row[] = [
       }
     },
   ],
+  [
+    'a folder that is named devices',
+    /^THEMIS_FOLDER_INVALID$/,
+    (folder) => fs.mkdirSync(join(folder, 'devices')),
+  ],
   ['a file where the log was', /^THEMIS_/, (folder) => replaceByFile(join(folder, 'log'))],
   ['a file where the lock was', /^THEMIS_/, (folder) => replaceByFile(join(folder, 'lock'))],
 ];

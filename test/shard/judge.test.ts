@@ -203,7 +203,7 @@ test('work in progress says how far it is, and what it waits for', () => {
     ],
     [
       healthOf(4, { 4: null }, [1, 2, 4], [1, 2, 3]),
-      'Node 4 copies shard 1: 0 of 500 entries; waits for node 4 to answer.',
+      'Node 4 copies shard 1: 0 of 500 entries; waits for node 4 to answer, or for themis cluster leave 4.',
     ],
     [healthOf(3, { 3: starting }), 'Node 3 catches up in shard 1: 0 of 500 entries.'],
     [

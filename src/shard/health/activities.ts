@@ -69,6 +69,9 @@ function copies(health: GroupHealth, { nodes }: JudgedCluster): Activity[] {
     if (isGone || (!isNew && problem !== 'behind')) return [];
     const subject = `Node ${node} ${isNew ? 'copies' : 'catches up in'} ${groupName(shard)}`;
     const leaderless = isReadable ? null : `a leader of ${groupName(shard)}`;
+    // The cluster moves one replica at a time, so a silent receiver holds up all other moves.
+    const isStuck = isNew && own?.condition === 'silent' && own.state === 'ACTIVE';
+    const wayOut = isStuck ? `node ${node} to answer, or for themis cluster leave ${node}` : null;
     return activity(subject, {
       kind: isNew ? 'move' : 'catch-up',
       node,
@@ -76,7 +79,7 @@ function copies(health: GroupHealth, { nodes }: JudgedCluster): Activity[] {
       done: Math.min(applied, committed),
       total: committed,
       unit: 'entries',
-      waitsFor: obstacleAt(own) ?? leaderless,
+      waitsFor: wayOut ?? obstacleAt(own) ?? leaderless,
     });
   });
 }

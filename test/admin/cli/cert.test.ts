@@ -51,6 +51,12 @@ test('init makes one folder for nodes and for a client with all roles', async ()
   assert.ok(certificate.checkHost('localhost'));
 });
 
+test('--dir is not taken for the folder of certificates in silence', async () => {
+  const { exit, err } = await new Machine().run(['cert', 'init', '--dir', 'tls']);
+  assert.is(exit, 0);
+  assert.match(err, /^note: --dir names a store; .* --certs, which is \/work\/certs\n$/);
+});
+
 test('nothing is overwritten without being told, not even a part', async () => {
   const machine = await machineWithCerts();
   const before = read(machine, 'certs/node.crt');

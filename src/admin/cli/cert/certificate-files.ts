@@ -13,7 +13,12 @@ export const revokedHeader =
   '# Serial numbers of certificates that are refused, one a line, in hexadecimal.\n';
 
 export function certsFolder(context: CommandContext): string {
-  return absolute(context, must(context.settings.text('certs'), '--certs has a default'));
+  const { settings, terminal } = context;
+  const folder = absolute(context, must(settings.text('certs'), '--certs has a default'));
+  if (settings.source('dir') === 'flag' && settings.source('certs') === 'default') {
+    terminal.note(`note: --dir names a store; certificates are in --certs, which is ${folder}\n`);
+  }
+  return folder;
 }
 
 /** Throws THEMIS_USAGE if one of the files exists and `--overwrite` was not given. */

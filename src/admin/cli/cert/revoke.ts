@@ -106,7 +106,8 @@ function parsed(word: string, text: string): X509Certificate {
 
 /** The certificates in `text` and in the folder. A broken file must not prevent a revocation. */
 function othersOf(context: CommandContext, text: string): X509Certificate[] {
-  const paths = ['ca.crt', ...holderFiles].map((name) => join(certsFolder(context), name));
+  const folder = certsFolder(context);
+  const paths = ['ca.crt', ...holderFiles].map((name) => join(folder, name));
   const reads = paths.map((path) => () => readText(context.environment.fileSystem, path) ?? '');
   return [() => text, ...reads].flatMap(certificatesOf);
 }

@@ -1,7 +1,9 @@
 /** From the settings of `themis node` to the options of a node. */
+import { join } from 'node:path';
 import { hostPortOf, ThemisError } from '../../../base/index.js';
 import type { NodeOptions, NodeStoreOptions } from '../../../cluster/index.js';
 import { archiveOptionNames, isUrl } from '../../../config/index.js';
+import { nodeFileName } from '../../../store/index.js';
 import { absolute } from '../common/absolute.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
@@ -13,7 +15,6 @@ import { nodeEngineFlags } from './flags.js';
 /** Throws THEMIS_USAGE for what is missing; the node checks the values. */
 export function nodeOptions(context: CommandContext): NodeOptions {
   const { settings } = context;
-  const peers = settings.list('peers');
   const engine: NodeStoreOptions = {
     ...engineOptions(settings, nodeEngineFlags),
     ...archiveOf(context),
@@ -27,13 +28,24 @@ export function nodeOptions(context: CommandContext): NodeOptions {
     // An empty value overrides that of the last start.
     advertise: settings.text('advertise') || undefined,
     announce: settings.text('announce') || undefined,
-    peers: peers.length === 0 ? undefined : peers,
+    peers: peersOf(context),
     certificates: certificatesOf(context),
     zone: settings.text('zone') || (isZoneEnded ? 'default' : undefined),
     shards: settings.number('shards') ?? undefined,
     engine,
     ...failoverOptions(settings),
   };
+}
+
+/** With an unset variable in `--peers "$PEERS"`, each new node would found a cluster of its own. */
+function peersOf(context: CommandContext): string[] | undefined {
+  const { settings, environment } = context;
+  const [peers, place] = [settings.list('peers'), settings.place('peers')];
+  if (peers.length > 0) return peers;
+  const isMember = environment.fileSystem.stat(join(storeFolder(context), nodeFileName)) !== null;
+  if (place === null || isMember || settings.source('peers') === 'file') return undefined;
+  const message = `${place} is empty; name the nodes, or leave it out to run this one alone`;
+  throw new ThemisError('THEMIS_USAGE', message);
 }
 
 /** Paths are absolute, since later starts reuse them. An empty value overrides the last start's. */

@@ -269,6 +269,8 @@ const wrong: [words: string, env: Record<string, string>, exit: number, message:
   ['node --dir d --certs c', { THEMIS_INSECURE: '1' }, 2, /exclude each other/],
   ['node --dir d --insecure --http here', {}, 2, /write a port or host:port/],
   ['node --dir d --insecure --http 70000', {}, 2, /write a port or host:port/],
+  ['node --dir d --insecure --peers=', {}, 2, /--peers is empty/],
+  ['node --dir d --insecure', { THEMIS_PEERS: '' }, 2, /THEMIS_PEERS is empty/],
   ['node --dir d --insecure extra', {}, 2, /see themis node --help/],
   ['node --dir d --insecure --durability buffered', {}, 2, /unknown option '--durability'/],
   ['node --dir d', { THEMIS_INSECUR: '1' }, 2, /did you mean "THEMIS_INSECURE"/],
