@@ -60,7 +60,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
 
   /**
    * As `since`, it resumes the watch after the last commit that `next` gave, or at its start. It
-   * also advances over writes of other keys. Undefined until `started` has resolved.
+   * also advances over writes of other keys. It may be undefined until `started` has resolved.
    */
   get position(): string | undefined {
     return this.#undelivered[0] ?? this.#stream?.position;

@@ -12,7 +12,10 @@ export interface KeyTotals {
 }
 
 export interface StoreContents extends KeyTotals {
-  /** Disk space of the folder: the log, the state, snapshots, and the devices that lie in it. */
+  /**
+   * Disk space of the folder: the log, the state, snapshots, and the devices that lie in it.
+   * Through `connect` it is the `approximateSize` of all keys, which may be 0 for new ones.
+   */
   readonly diskBytes: number;
 }
 

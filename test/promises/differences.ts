@@ -173,6 +173,13 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     assert.is(await db.get(keys[1]), 'own');
     return runs === 1 ? 'may commit' : 'runs again';
   },
+  'diskBytes of contents()': async ({ db }) => {
+    const { diskBytes } = await db.contents();
+    const entries = await db.approximateSize(Buffer.alloc(0), Buffer.alloc(16 * KiB, 0xff), {
+      keyEncoding: 'buffer',
+    });
+    return diskBytes > entries ? 'of the folder' : 'approximateSize of all keys, at one replica';
+  },
   'metrics()': async ({ db }) => {
     return /^themis_log_/m.test(await db.metrics()) ? 'of the store' : 'of this client';
   },
