@@ -20,7 +20,7 @@ export interface MemoryPlan {
 
 interface MemoryOptions {
   readonly memoryBytes?: number | undefined;
-  readonly cacheBytes: number;
+  readonly cacheBytes?: number | undefined;
   readonly ringBytes: number;
 }
 
@@ -31,7 +31,7 @@ export function cacheBytesWithin(memoryBytes: number): number {
 
 /** `nodes` share the process. Without `memoryBytes` the cache takes nothing from the others. */
 export function planMemory(options: MemoryOptions, nodes = 1): MemoryPlan {
-  const { memoryBytes, cacheBytes, ringBytes } = options;
+  const { memoryBytes, cacheBytes = limits.stateCacheBytes, ringBytes } = options;
   const rest =
     memoryBytes === undefined
       ? 3 * cacheBytesWithin(limits.nodeMemoryBytes)

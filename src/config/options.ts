@@ -88,7 +88,10 @@ export interface ThemisOptions {
    * fit. Default 512 MiB, or three quarters of a smaller container.
    */
   readonly memoryBytes?: number | undefined;
-  /** Memory for blocks of the state that were read, in bytes. Default 64 MiB. */
+  /**
+   * Memory for values and short ranges that were read, in bytes. Default 64 MiB; a plain store
+   * takes a 64th of the machine's memory if that is more, up to 256 MiB.
+   */
   readonly cacheBytes?: number | undefined;
   /** Threads for snapshots and audits. Default 2. */
   readonly computeThreads?: number | undefined;
@@ -158,6 +161,7 @@ type Optional =
   | 'kernel'
   | 'coder'
   | 'memoryBytes'
+  | 'cacheBytes'
   | 'segmentBytes'
   | 'inlineBytesMax'
   | 'devices'
@@ -233,8 +237,10 @@ export function resolveOptions(inputs: OptionInputs): {
   if (values.location === undefined) {
     throw invalid(`location is missing: give the folder that holds the data.`);
   }
+  // Its default depends on the kind of store, which the folder may decide.
+  if (sources.cacheBytes === 'default') delete values.cacheBytes;
   if (typeof values.memoryBytes === 'number') {
-    const given = sources.cacheBytes === 'default' ? undefined : Number(values.cacheBytes);
+    const given = values.cacheBytes === undefined ? undefined : Number(values.cacheBytes);
     values.cacheBytes = cacheWithin(values.memoryBytes, given);
   }
   // The table has checked every value; the types are those of its rows.

@@ -99,8 +99,10 @@ export const applyOperationsMax = 4_096;
 /** Bytes of one atomic batch into the applied state, unless one command alone is longer. */
 export const applyBytesMax = shareOfMemory(1 / 256, { least: MiB, most: 4 * MiB });
 
-/** Memory for the cache of values that were read. */
+/** Memory for the cache of values that were read, in a store with replicas. */
 export const stateCacheBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 64 * MiB });
+/** The same in a plain store, which has no budget to keep and takes more of a large machine. */
+export const plainCacheBytes = shareOfMemory(1 / 64, { least: stateCacheBytes, most: 256 * MiB });
 /**
  * LevelDB's cache of blocks, one for all states of a process. Without the addon each has its own,
  * which stays almost empty: classic-level's LevelDB maps the first 1,000 tables into memory.

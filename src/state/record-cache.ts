@@ -23,7 +23,7 @@
  * A record is here only while it is the newest that left the pending index. `replaced` keeps that
  * true for writes that leave it, and the mark of `begin` for reads that are in flight meanwhile.
  */
-import { copiedPart } from '../base/index.js';
+import { copiedPart, MiB } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Counter } from '../telemetry/index.js';
 import {
@@ -55,10 +55,11 @@ const bucketBytes = 128;
 /** A record takes this share of the memory at most. */
 const recordShare = 1 / 64;
 /**
- * Past this share the memory takes its whole size, because growing copies on the event loop. The
- * system gives its pages as they are written.
+ * Past this share or size the memory takes its whole size, because growing copies on the event
+ * loop. The system gives its pages as they are written.
  */
 const doubledShareMax = 1 / 8;
+const doubledBytesMax = 4 * MiB;
 /** Records that one new record moves to the front at most. */
 const movesMax = 8;
 /** Number of key groups whose last write is tracked, for `begin`. */
@@ -311,7 +312,8 @@ export class RecordCache {
     const [memory, used] = [this.#memory, this.#used];
     const least = Math.min(this.#bytesMax, limits.recordCacheBytesMin);
     const doubled = Math.max(least, 2 * memory.length);
-    this.#allocate(doubled > this.#bytesMax * doubledShareMax ? this.#bytesMax : doubled);
+    const most = Math.min(this.#bytesMax * doubledShareMax, doubledBytesMax);
+    this.#allocate(doubled > most ? this.#bytesMax : doubled);
     memory.copy(this.#memory, 0, 0, used);
     while (this.#next < used) {
       const at = this.#advance(this.#bytesAt(this.#next));

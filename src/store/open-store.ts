@@ -67,7 +67,8 @@ export const openStore = (
   options: ValidatedOptions,
   use: Pick<NodeBackendOptions, 'keepsExpired'> = {},
 ): Promise<Store> => {
-  const { readOnly, location, kernel, coder, computeThreads, deviceThreads, cacheBytes } = options;
+  const { readOnly, location, kernel, coder, computeThreads, deviceThreads } = options;
+  const { cacheBytes = limits.plainCacheBytes } = options;
   const given = { kernel, coder, computeThreads, deviceThreads, cacheBytes, ...use };
   const backend = readOnly ? createReadOnlyBackend(location, given) : createNodeBackend(given);
   return openStoreOn(backend, readOnly ? { ...options, createIfMissing: false } : options);
