@@ -149,7 +149,7 @@ const rows = {
   cacheBytes: {
     range: { kind: 'bytes', min: 1 * MiB, max: 64 * GiB },
     default: limits.stateCacheBytes,
-    help: 'memory for values and short ranges that were read; a plain store raises the default to a 64th of the memory, up to 256 MiB',
+    help: 'memory for values and ranges that were read; a plain store may default to more',
   },
   computeThreads: {
     range: { kind: 'integer', min: 1, max: 64 },
