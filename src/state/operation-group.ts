@@ -4,8 +4,9 @@
  *
  * Sorting compares numbers, not keys: four bytes of the key, taken after the group's common prefix,
  * times 2^20, plus the operation's number. Numbers are sorted without a comparison function in
- * native code; only keys whose four bytes are equal are compared whole. Operations on one key end
- * up next to each other, oldest first.
+ * native code. Many keys whose four bytes are equal, as those of one sublevel, are sorted in that
+ * way again; only the rest are compared whole. Operations on one key end up next to each other,
+ * oldest first.
  */
 import { assert } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -14,6 +15,11 @@ import { operationHeaderBytes, operationKeyBytes } from './command.js';
 const numberRange = 2 ** 20;
 const groupMax = limits.applyOperationsMax + limits.batchOperationsMax;
 assert(groupMax < numberRange, 'operation numbers of a batch fit 20 bits');
+
+/** Bounds the work for keys whose prefixes are nested deeply. */
+const passesMax = 4;
+/** Fewer keys are compared whole. */
+const numberedMin = 8;
 
 /** Small, because a node has two for each of its groups. */
 const firstOperations = 64;
@@ -43,25 +49,8 @@ export class OperationGroup {
   }
 
   sort(): void {
-    const size = this.size;
-    const common = this.#commonPrefix();
-    const numbers = this.#numbers;
-    for (let i = 0; i < size; i++) {
-      numbers[i] = this.#fourBytes(this.offsets[i] as number, common) * numberRange + i;
-    }
-    numbers.subarray(0, size).sort();
-    let from = 0;
-    let prefix = -1;
-    for (let at = 0; at < size; at++) {
-      const number = numbers[at] as number;
-      const high = Math.floor(number / numberRange);
-      this.order[at] = number - high * numberRange;
-      if (high === prefix) continue;
-      this.#sortWhole(from, at);
-      from = at;
-      prefix = high;
-    }
-    this.#sortWhole(from, size);
+    for (let i = 0; i < this.size; i++) this.order[i] = i;
+    this.#sortByNumbers(0, this.size, passesMax);
   }
 
   /**
@@ -81,10 +70,34 @@ export class OperationGroup {
     return end;
   }
 
-  /** Sorts a stretch of `order` by whole keys; nearly always it is one operation long. */
-  #sortWhole(from: number, to: number): void {
+  #sortByNumbers(from: number, to: number, passes: number): void {
+    const [numbers, order] = [this.#numbers, this.order];
+    const common = this.#commonPrefix(from, to);
+    for (let at = from; at < to; at++) {
+      const i = order[at] as number;
+      numbers[at] = this.#fourBytes(this.offsets[i] as number, common) * numberRange + i;
+    }
+    numbers.subarray(from, to).sort();
+    let first = from;
+    let prefix = -1;
+    for (let at = from; at < to; at++) {
+      const number = numbers[at] as number;
+      const high = Math.floor(number / numberRange);
+      order[at] = number - high * numberRange;
+      if (high === prefix) continue;
+      this.#sortAlike(first, at, passes - 1);
+      first = at;
+      prefix = high;
+    }
+    // A pass that parts no keys would be repeated in vain.
+    this.#sortAlike(first, to, first === from ? 0 : passes - 1);
+  }
+
+  /** Sorts a stretch of `order` whose four bytes are equal; mostly it is one operation long. */
+  #sortAlike(from: number, to: number, passes: number): void {
     if (to - from < 2) return;
-    this.order.subarray(from, to).sort((a, b) => this.#compareKeys(a, b) || a - b);
+    if (passes > 0 && to - from >= numberedMin) this.#sortByNumbers(from, to, passes);
+    else this.order.subarray(from, to).sort((a, b) => this.#compareKeys(a, b) || a - b);
   }
 
   #compareKeys(a: number | undefined, b: number | undefined): number {
@@ -103,14 +116,14 @@ export class OperationGroup {
     return lengthA - lengthB;
   }
 
-  #commonPrefix(): number {
-    if (this.size === 0) return 0;
+  #commonPrefix(from: number, to: number): number {
+    if (from === to) return 0;
     const memory = this.memory;
-    const first = this.offsets[0] as number;
+    const first = this.offsets[this.order[from] as number] as number;
     const firstKey = first + operationHeaderBytes;
     let common = operationKeyBytes(memory, first);
-    for (let i = 1; i < this.size && common > 0; i++) {
-      const offset = this.offsets[i] as number;
+    for (let at = from + 1; at < to && common > 0; at++) {
+      const offset = this.offsets[this.order[at] as number] as number;
       const key = offset + operationHeaderBytes;
       const length = Math.min(common, operationKeyBytes(memory, offset));
       let same = 0;

@@ -9,14 +9,14 @@ import { commandOf, writeCommand } from './commands.js';
 /** Keys that share prefixes, end in zeros, and repeat: where a sort by four bytes must be fixed. */
 const keys = fc
   .tuple(
-    fc.constantFrom('', 'user:', 'user:0000'),
+    fc.constantFrom('', 'user:', 'user:0000', 'user:0000:mail:', 'user:0000:mail:0000:'),
     fc.array(fc.constantFrom(0, 1, 0x30, 0x31, 0xff), { maxLength: 7 }),
   )
   .map(([prefix, rest]) => Uint8Array.from([...Buffer.from(prefix), ...rest]));
 
 test('sorting agrees with a stable sort by whole keys, and endOfKey finds each key once', () => {
   fc.assert(
-    fc.property(fc.array(keys, { maxLength: 60 }), (list) => {
+    fc.property(fc.array(keys, { maxLength: 300, size: 'max' }), (list) => {
       const changes = list.map((key) => ({ key, value: null }));
       const memory = new Uint8Array(commandOf(changes).length);
       const group = new OperationGroup();
