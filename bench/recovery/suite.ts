@@ -65,7 +65,7 @@ async function measure(what: RecoveryKind, folder: string, options: RecoverySuit
       name,
       run: async () => {
         const copy = path.join(folder, 'copy');
-        fs.cpSync(filled, copy, { recursive: true });
+        copySynced(filled, copy);
         if (name === 'state lost') {
           for (const state of statesIn(copy)) fs.rmSync(state, { recursive: true });
         }
@@ -100,7 +100,7 @@ async function measureHeld(
   const opens: number[] = [];
   const run = async (): Promise<Sample> => {
     fs.rmSync(copy, { recursive: true, force: true });
-    fs.cpSync(filled, copy, { recursive: true });
+    copySynced(filled, copy);
     const request = { kind: 'restart', what, folder: copy, entries, valueBytes } as const;
     const restart = (await runOne(request, progress)) as ClusterRestart;
     opens.push(restart.openedMs);
@@ -112,6 +112,17 @@ async function measureHeld(
     rows: rowsOf({ workload: what, parameters, samples, durability: 'sync per group' }),
     notes: [`${what}, killed: opened after ${Math.round(median(opens))} ms`],
   };
+}
+
+/** The log of a killed process is on the disk; a restart must not wait for that of a copy. */
+function copySynced(from: string, to: string): void {
+  fs.cpSync(from, to, { recursive: true });
+  for (const entry of fs.readdirSync(to, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile()) continue;
+    const descriptor = fs.openSync(path.join(entry.parentPath, entry.name), 'r+');
+    fs.fsyncSync(descriptor);
+    fs.closeSync(descriptor);
+  }
 }
 
 /** The folders of applied states: of the store, or of every replica. */
