@@ -25,8 +25,9 @@ import {
 export async function run(context: CommandContext): Promise<Answer> {
   const [word = ''] = context.words;
   const { fileSystem } = context.environment;
-  const path = join(certsFolder(context), 'revoked');
-  const { serial, entry, holder, authorities } = revokedBy(context, word);
+  const folder = certsFolder(context);
+  const path = join(folder, 'revoked');
+  const { serial, entry, holder, authorities } = revokedBy(context, folder, word);
   const before = readText(fileSystem, path) ?? revokedHeader;
   const keys = [...new Set(authorities.map(keyEntryOf))];
   const keyLines = keys.map((key) => `${key} # the key of the CA ${serial}\n`);
@@ -55,16 +56,18 @@ interface Revoked {
   readonly authorities: readonly X509Certificate[];
 }
 
-function revokedBy(context: CommandContext, word: string): Revoked {
+function revokedBy(context: CommandContext, folder: string, word: string): Revoked {
   const text = readText(context.environment.fileSystem, absolute(context, word));
   if (text === null) {
     const serial = word.toUpperCase();
     if (/^[0-9A-F:]+$/.test(serial) && revocationIn(serial) !== null) {
-      const authorities = othersOf(context, '').filter(({ ca, serialNumber, fingerprint256 }) => {
-        return (
-          ca && [serialNumber, fingerprint256].map(revocationIn).includes(revocationIn(serial))
-        );
-      });
+      const authorities = othersOf(context, folder, '').filter(
+        ({ ca, serialNumber, fingerprint256 }) => {
+          return (
+            ca && [serialNumber, fingerprint256].map(revocationIn).includes(revocationIn(serial))
+          );
+        },
+      );
       return { serial, entry: serial, holder: '', authorities };
     }
     throw new ThemisError('THEMIS_USAGE', `${word} is no file, and no serial number`);
@@ -73,7 +76,7 @@ function revokedBy(context: CommandContext, word: string): Revoked {
   checkChain(word, certificate, text);
   const { serialNumber: serial, fingerprint256 } = certificate;
   const identity = identityOf(certificate);
-  const isShared = othersOf(context, text).some((other) => {
+  const isShared = othersOf(context, folder, text).some((other) => {
     return other.serialNumber === serial && other.fingerprint256 !== fingerprint256;
   });
   return {
@@ -105,8 +108,7 @@ function parsed(word: string, text: string): X509Certificate {
 }
 
 /** The certificates in `text` and in the folder. A broken file must not prevent a revocation. */
-function othersOf(context: CommandContext, text: string): X509Certificate[] {
-  const folder = certsFolder(context);
+function othersOf(context: CommandContext, folder: string, text: string): X509Certificate[] {
   const paths = ['ca.crt', ...holderFiles].map((name) => join(folder, name));
   const reads = paths.map((path) => () => readText(context.environment.fileSystem, path) ?? '');
   return [() => text, ...reads].flatMap(certificatesOf);
