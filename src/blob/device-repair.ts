@@ -172,7 +172,7 @@ export class DeviceRepair {
     let bytes = 0;
     for await (const step of this.#scrubValue(entry, 0)) bytes += step.bytes;
     await this.#repair.inspect([entry]);
-    progress({ documentsScanned: 1, documentsTotal: 1, bytes });
+    progress({ documentsScanned: 1, documentsTotal: 1, bytes, bytesTotal: bytes });
   }
 
   async *#scrubFrom(first: number): AsyncGenerator<ScrubStep> {

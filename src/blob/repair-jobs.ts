@@ -11,6 +11,7 @@ export type RepairRequest =
 
 export interface RepairJob {
   readonly jobId: string;
+  /** `0` in a plain store; empty with `replicas` and `connect`. */
   readonly shardId: string;
   /** Empty unless the job is about one document. */
   readonly documentId: string;
@@ -25,8 +26,9 @@ export interface RepairJob {
   readonly documentsTotal: number;
   /** Documents that are known to lack fragments and wait for their repair. */
   readonly documentsLeft: number;
-  /** Bytes read so far, and in total. */
+  /** Bytes read so far. */
   readonly bytes: number;
+  /** Bytes to read; 0 until they are counted, and in a repair of all values. */
   readonly bytesTotal: number;
   /** Time left at the rate so far; null while there is no rate. */
   readonly etaSeconds: number | null;

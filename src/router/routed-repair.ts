@@ -71,8 +71,10 @@ export class RoutedRepair {
       why = step.why ?? why;
       progress(sum);
     };
-    if (request.kind === 'key') await this.#repairKey(request.key, onStep);
-    else {
+    if (request.kind === 'key') {
+      await this.#repairKey(request.key, onStep);
+      progress({ documentsTotal: sum.documentsScanned, bytesTotal: sum.bytes });
+    } else {
       const leaderless: Leaderless = new Map();
       progress(await this.#count(request, leaderless));
       await this.#runOnAll(request.kind, request.shard, onStep, leaderless);

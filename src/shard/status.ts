@@ -31,15 +31,24 @@ export interface RecoveryReport {
   readonly setAside: readonly string[];
 }
 
+/**
+ * Through `connect` only `kernel`, `durability`, `committedIndex`, `appliedIndex`,
+ * `oldestSnapshot`, `groups` and `archive` describe the cluster. The other fields are 0, empty or
+ * fixed words.
+ */
 export interface StoreStatus {
   readonly location: string;
   readonly kernel: { readonly name: string; readonly reason: string };
   readonly durability: 'sync' | 'buffered';
   /** How the log syncs here: `direct`, `dsync`, `fdatasync` or `buffered`. */
   readonly syncMode: string;
-  /** Of large values, in words: `4+2`, `MIRROR:3` or `NONE`; and by key prefix. */
+  /**
+   * Of large values in a plain store: `4+2`, `MIRROR:3` or `NONE`. With `replicas` it is that of
+   * the log, such as `3 replicas`; `stat` gives the code of a large value.
+   */
   readonly redundancy: string;
   readonly redundancyByPrefix: Readonly<Record<string, string>>;
+  /** Over several groups, this and `appliedIndex` are sums. */
   readonly committedIndex: number;
   readonly appliedIndex: number;
   /** Operations acknowledged or in flight that are not applied yet. */
@@ -50,9 +59,9 @@ export interface StoreStatus {
   readonly liveSnapshots: number;
   /** The oldest open snapshot, which keeps replaced values on disk; null when none is open. */
   readonly oldestSnapshot: OldestSnapshot | null;
-  /** Index of the newest snapshot on disk, 0 when there is none. */
+  /** Index of the newest snapshot on disk, 0 for none; with `replicas` the lowest of all groups. */
   readonly snapshotIndex: number;
-  /** Times that the state was rebuilt: at the open, and since. */
+  /** Times that a plain store's state was rebuilt: at the open, and since. Otherwise 0. */
   readonly stateRebuilds: number;
   /** The last time, or null; absent in a store with replicas. */
   readonly lastRebuild?: StateRebuildReport | null;
@@ -96,9 +105,11 @@ export interface DeviceStatus {
   /** Why it is not healthy; empty when it is. */
   readonly why: string;
   readonly fragments: number;
-  /** Bytes that its fragments occupy, that compaction can free, and that are free. */
+  /** Bytes that its fragments occupy. */
   readonly liveBytes: number;
+  /** Bytes that compaction can free. */
   readonly deadBytes: number;
+  /** Free on its file system at the last check; 0 before the first. */
   readonly freeBytes: number;
 }
 

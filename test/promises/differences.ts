@@ -178,7 +178,13 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     const entries = await db.approximateSize(Buffer.alloc(0), Buffer.alloc(16 * KiB, 0xff), {
       keyEncoding: 'buffer',
     });
-    return diskBytes > entries ? 'of the folder' : 'approximateSize of all keys, at one replica';
+    return diskBytes > entries ? 'of the folder' : 'approximateSize of all keys';
+  },
+  'Buffers, snapshots and recovery in info()': async ({ db }) => {
+    const { ringBytes, recovery, liveSnapshots, snapshotIndex } = await db.info();
+    if (ringBytes > 0 && recovery.durationMs > 0) return 'reported';
+    const sum = ringBytes + recovery.durationMs + liveSnapshots + snapshotIndex;
+    return sum === 0 ? '0 or empty' : 'partly';
   },
   'metrics()': async ({ db }) => {
     return /^themis_log_/m.test(await db.metrics()) ? 'of the store' : 'of this client';

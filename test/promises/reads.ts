@@ -416,7 +416,9 @@ export const reads: Topic = {
     await db.compactRange(range.gte, range.lt);
     assert.type(await db.approximateSize(range.gte, range.lt), 'number');
     assert.ok((await db.contents()).diskBytes > 0);
-    assert.is((await db.repair({ key: a })).success, true);
+    const { success, documentsScanned, documentsTotal, ...read } = await db.repair({ key: a });
+    assert.equal([success, documentsScanned, documentsTotal], [true, 1, 1]);
+    assert.ok(read.bytes > 0 && read.bytesTotal === read.bytes);
     await until('it is healthy', async () => (await db.health()).verdict === 'healthy');
   },
 };
