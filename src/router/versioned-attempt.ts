@@ -155,7 +155,7 @@ export class VersionedAttempt implements RunningAttempt {
       checkOpen: () => this.#checkCallback(),
       open: () => this.#orConflict(this.#openCursor(shards, range)),
       range,
-      own: this.#writes.entriesIn(range),
+      own: this.#writes.cursor(range),
       track: (span) => {
         for (const { spans } of ledgers()) spans.push(span);
       },

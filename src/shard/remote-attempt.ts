@@ -84,7 +84,7 @@ export class RemoteAttempt implements Attempt {
       checkOpen: () => this.#checkCallback(),
       open: () => this.#read(() => this.#openCursor(range)),
       range,
-      own: this.#writes.entriesIn(range),
+      own: this.#writes.cursor(range),
       // The leader tracks and checks the reads.
       track: () => undefined,
       check: () => undefined,

@@ -167,7 +167,7 @@ export class TransactionAttempt implements RunningAttempt {
         return isOne ? only : new MergedCursor(cursors, range.reverse === true);
       },
       range,
-      own: this.#writes.entriesIn(range),
+      own: this.#writes.cursor(range),
       track: (span) => {
         for (const { spans } of begun) spans.push(span);
         this.#addRead(span.low.length + (span.high?.length ?? 0));

@@ -5,8 +5,8 @@
 import { must } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { bytesOfEntry, type KeyRange, type StoreCursor, type StoreEntry } from '../state/index.js';
-import { isInRange, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
-import type { OwnEntry } from './write-set.js';
+import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
+import type { OwnCursor } from './sorted-writes.js';
 
 export interface TransactionCursorDeps {
   /** Throws when the transaction has ended. */
@@ -14,8 +14,8 @@ export interface TransactionCursorDeps {
   /** Opens the cursor of the store; called by the first read. */
   readonly open: () => Promise<StoreCursor>;
   readonly range: KeyRange;
-  /** The transaction's writes in the range, in the range's direction. */
-  readonly own: readonly OwnEntry[];
+  /** Over the transaction's writes in the range. */
+  readonly own: OwnCursor;
   /** A span that the cursor extends as it reads; it counts as read from then on. */
   readonly track: (span: KeySpan) => void;
   /** Called after each read with the added span; throws when that span was written meanwhile. */
@@ -37,7 +37,6 @@ export class TransactionCursor implements StoreCursor {
   #stored: { readonly name: string; readonly entry: StoreEntry }[] = [];
   #storedAt = 0;
   #isDone = false;
-  #ownAt = 0;
 
   constructor(deps: TransactionCursorDeps) {
     this.#deps = deps;
@@ -56,7 +55,7 @@ export class TransactionCursor implements StoreCursor {
         await this.#fetch(Math.max(count - entries.length, hidden));
       }
       const stored = this.#stored[this.#storedAt];
-      const own = this.#deps.own[this.#ownAt];
+      const own = this.#deps.own.current;
       if (stored === undefined && own === undefined) break;
       if (stored !== undefined && (own === undefined || this.#isBefore(stored.name, own.name))) {
         entries.push(stored.entry);
@@ -69,14 +68,13 @@ export class TransactionCursor implements StoreCursor {
         this.#storedAt++;
         if (value === null) hidden++;
       }
-      this.#ownAt++;
+      this.#deps.own.next();
       if (value !== null) entries.push([keyOf(name), Buffer.from(value)]);
     }
     return entries;
   }
 
   seek(target: Uint8Array): void {
-    const { own, range } = this.#deps;
     const name = nameOf(target);
     this.#target = Uint8Array.from(target);
     this.#stored = [];
@@ -84,8 +82,7 @@ export class TransactionCursor implements StoreCursor {
     this.#isDone = false;
     this.#from = name;
     this.#span = null;
-    const at = own.findIndex((one) => !this.#isBefore(one.name, name));
-    this.#ownAt = at < 0 || !isInRange(name, range) ? own.length : at;
+    this.#deps.own.seek(name);
   }
 
   async close(): Promise<void> {

@@ -2,7 +2,8 @@
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { KeyRange } from '../state/index.js';
-import { isInRange, nameOf } from './common/key-span.js';
+import { nameOf } from './common/key-span.js';
+import { type OwnCursor, SortedWrites } from './sorted-writes.js';
 
 export type TransactionOperation =
   | {
@@ -14,16 +15,11 @@ export type TransactionOperation =
     }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
-/** A write as the transaction's own cursors see it. */
-export interface OwnEntry {
-  readonly name: string;
-  /** Null for a deletion. */
-  readonly value: Uint8Array | null;
-}
-
 export class WriteSet {
   readonly #operations = new Map<string, TransactionOperation>();
   #bytes = 0;
+  /** Kept from the first cursor on. `unsorted`: the keys that were written since the last one. */
+  #order: { readonly sorted: SortedWrites; readonly unsorted: Set<string> } | null = null;
 
   get size(): number {
     return this.#operations.size;
@@ -49,6 +45,7 @@ export class WriteSet {
     const before = this.#operations.get(name);
     this.#bytes += bytesOf(own) - (before === undefined ? 0 : bytesOf(before));
     this.#operations.set(name, own);
+    this.#order?.unsorted.add(name);
     if (
       this.#operations.size <= limits.batchOperationsMax &&
       this.#bytes <= limits.transactionBytesMax
@@ -78,11 +75,17 @@ export class WriteSet {
     return [...this.#operations.values()];
   }
 
-  /** The writes in a range, in the range's direction. */
-  entriesIn(range: KeyRange): OwnEntry[] {
-    const names = [...this.#operations.keys()].filter((name) => isInRange(name, range)).sort();
-    if (range.reverse === true) names.reverse();
-    return names.map((name) => ({ name, value: this.get(name) ?? null }));
+  /** Over the writes in a range, as they are now. */
+  cursor(range: KeyRange): OwnCursor {
+    const names = this.#order?.unsorted ?? this.#operations.keys();
+    const sorted = this.#order?.sorted ?? new SortedWrites();
+    const entries = Array.from(names, (name) => {
+      const operation = this.#operations.get(name);
+      return { name, value: operation?.type === 'put' ? operation.value : null };
+    });
+    sorted.add(entries);
+    this.#order = { sorted, unsorted: new Set() };
+    return sorted.cursor(range);
   }
 }
 

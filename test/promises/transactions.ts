@@ -104,6 +104,7 @@ export const transactions: Topic = {
       iterator.seek(c);
       await tx.put(`${d}+`, 'after the call');
       assert.equal(await iterator.all(), [[d, 'new']]);
+      assert.equal(await tx.keys({ ...range, reverse: true, limit: 2 }).all(), [`${d}+`, d]);
       assert.equal(await db.getMany([b, c]), [undefined, 'old']);
     });
     assert.equal(await db.keys(range).all(), [a, b, d, `${d}+`]);

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
 import { ListCursor } from '../../src/shard/store-cursor.js';
 import { pagesOf, type StoreCursor, type StoreEntry } from '../../src/state/index.js';
-import { MergedCursor, TransactionCursor } from '../../src/transaction/index.js';
+import { MergedCursor, TransactionCursor, WriteSet } from '../../src/transaction/index.js';
 
 const value = Buffer.alloc(limits.mergedPageBytes / 2);
 const listOf = (keys: string): StoreCursor => {
@@ -19,7 +19,7 @@ const cursors: Readonly<Record<string, () => StoreCursor>> = {
   'a transaction': () => {
     const open = async () => listOf('abcde');
     const calls = { checkOpen: ignore, track: ignore, check: ignore, closed: ignore };
-    return new TransactionCursor({ ...calls, open, range: {}, own: [] });
+    return new TransactionCursor({ ...calls, open, range: {}, own: new WriteSet().cursor({}) });
   },
 };
 

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StoreEntry } from '../../src/state/index.js';
-import { nameOf, TransactionCursor } from '../../src/transaction/index.js';
+import { TransactionCursor, WriteSet } from '../../src/transaction/index.js';
 
 test('keys that the transaction has deleted are passed in few reads', async () => {
   const keys = Array.from({ length: 3_000 }, (_, at) => Buffer.from(`${at}`.padStart(4, '0')));
@@ -12,12 +12,14 @@ test('keys that the transaction has deleted are passed in few reads', async () =
     reads++;
     return stored.splice(0, count);
   };
+  const writes = new WriteSet();
+  for (const key of keys.slice(0, 1_000)) writes.add({ type: 'del', key });
   const nothing = () => undefined;
   const cursor = new TransactionCursor({
     ...{ checkOpen: nothing, track: nothing, check: nothing, closed: nothing },
     open: async () => ({ nextv, seek: nothing, close: async () => undefined }),
     range: {},
-    own: keys.slice(0, 1_000).map((key) => ({ name: nameOf(key), value: null })),
+    own: writes.cursor({}),
   });
   assert.equal(
     (await cursor.nextv(1)).map(([key]) => `${key}`),

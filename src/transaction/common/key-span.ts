@@ -71,7 +71,14 @@ function isInSpan(name: string, { low, high }: KeySpan): boolean {
 }
 
 /** Exact, where `spanOf` is not. As in LevelDB, the inclusive bound counts when both are given. */
-export function isInRange(name: string, { gte, gt, lte, lt }: KeyRange): boolean {
-  if (gte !== undefined ? name < nameOf(gte) : gt !== undefined && name <= nameOf(gt)) return false;
-  return lte !== undefined ? name <= nameOf(lte) : lt === undefined || name < nameOf(lt);
+export function isInRange(name: string, range: KeyRange): boolean {
+  return !isBelowRange(name, range) && !isAboveRange(name, range);
+}
+
+export function isBelowRange(name: string, { gte, gt }: KeyRange): boolean {
+  return gte !== undefined ? name < nameOf(gte) : gt !== undefined && name <= nameOf(gt);
+}
+
+export function isAboveRange(name: string, { lte, lt }: KeyRange): boolean {
+  return lte !== undefined ? name > nameOf(lte) : lt !== undefined && name >= nameOf(lt);
 }
