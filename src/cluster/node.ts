@@ -88,7 +88,10 @@ export interface RunningNode {
   /** The advertised `host:port`; with the port that the system chose when 0 was asked for. */
   readonly address: string;
   readonly phase: NodePhase;
-  /** Resolves when the node serves its shards; rejects when it cannot, or is stopped before. */
+  /**
+   * Resolves when the node serves its shards, which may be before all of its `checks` pass. Rejects
+   * when it cannot serve, or is stopped before.
+   */
   whenReady(): Promise<void>;
   /** Resolves when the node has stopped: with null after `stop`, or with the fatal error. */
   whenStopped(): Promise<NodeFailure | null>;

@@ -117,7 +117,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     this.#options = validated;
   }
 
-  /** The folder that holds the data. */
+  /** The folder that holds the data; after `connect`, the endpoints that it was given. */
   get location(): string {
     return this.#location;
   }
@@ -341,12 +341,15 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     return openWatch(ownLevel(this, options.sublevel), database, options);
   }
 
-  /** The devices that hold large values; empty while there are none. */
+  /**
+   * The devices that hold a plain store's large values; empty while there are none. With `replicas`
+   * and `connect` it is always empty: each node keeps its fragments in its own folder.
+   */
   devices(options?: SignalOptions): Promise<readonly DeviceStatus[]> {
     return this[callStore](options, ({ blobs }) => blobs.devices);
   }
 
-  /** Makes an empty folder a device, or a spare for the next one that fails. */
+  /** Plain stores only: makes an empty folder a device, or a spare for the next one that fails. */
   addDevice(path: string, options?: SignalOptions & { spare?: boolean }): Promise<DeviceStatus> {
     const isSpare = options?.spare === true;
     const whole = pinnedIn(this.#location, absolute(path));

@@ -75,7 +75,10 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
     return this[callStore](options, (store) => usageOf(store, optionsOf(options)), names.usage);
   }
 
-  /** Growth, the days until each limit, and the nodes that a stated load needs. */
+  /**
+   * Growth, the days until each limit, and the nodes that a stated load needs. With such a load it
+   * rejects with THEMIS_UNAVAILABLE until enough calls have been measured.
+   */
   capacity(options?: StatedLoad & SignalOptions): Promise<CapacityReport> {
     return this[callStore](
       options,

@@ -46,8 +46,9 @@ export interface Health {
   readonly findings: readonly string[];
   /** One sentence for each guarantee that is weaker here; they do not affect the verdict. */
   readonly caveats: readonly string[];
-  /** The devices and the health of large values; empty while there are none. */
+  /** As from `devices`: empty except in a plain store with large values. */
   readonly devices: readonly DeviceStatus[];
+  /** The health of large values. */
   readonly shards: readonly ShardHealthReport[];
   /** Empty in a store without replicas. */
   readonly nodes: readonly NodeHealth[];
