@@ -7,6 +7,7 @@ import { limits } from '../config/index.js';
 import { LeasedCursor, type PublicStore } from '../shard/index.js';
 import { kinds, unmeasured } from '../slo/index.js';
 import { BlobReference, bytesOfEntry, type StoreCursor, userTargets } from '../state/index.js';
+import { closingTurn } from './closing-turn.js';
 import type { IteratorOptions } from './level-options.js';
 import { onAbort } from './signals.js';
 
@@ -35,6 +36,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
   #cache: StoredEntry[] = [];
   #at = 0;
   #first = true;
+  #hasFetched = false;
   /** The last page ended because of its bytes. `nextv` continues, since its caller set the size. */
   #isPageFull = false;
   /** A read that the signal has left behind; the cursor closes after it. */
@@ -90,6 +92,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
 
   async _close(): Promise<void> {
     this.#cache = [];
+    if (!this.#hasFetched) return this.#cursor.close().then(closingTurn);
     if (this.#abandoned === null) return this.#cursor.close();
     const db = this.db as AbstractLevel<Uint8Array>;
     const closing = this.#abandoned.then(() => this.#cursor.close());
@@ -129,6 +132,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
 
   async #fetch(size: number): Promise<StoredEntry[]> {
     this.#checkAborted();
+    this.#hasFetched = true;
     const calls = this.#store.calls ?? unmeasured;
     const page = calls.end(kinds.scan, calls.begin(kinds.scan), this.#cursor.nextv(size));
     const read = await this.#untilAborted(page);

@@ -60,7 +60,7 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
     return this[callStore](options, (store) => store.status());
   }
 
-  /** All metrics in Prometheus' text format. */
+  /** The metrics in Prometheus' text format; through `connect`, those of this client. */
   metrics(options?: SignalOptions): Promise<string> {
     return this[callStore](options, (store) => store.metrics());
   }

@@ -2,6 +2,7 @@
 import { AbstractSnapshot } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { PublicStore, SnapshotLease } from '../shard/index.js';
+import { closingTurn } from './closing-turn.js';
 
 type SnapshotSource = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 'leases'>;
 
@@ -51,5 +52,6 @@ export class ThemisSnapshot extends Snapshot {
   async _close(): Promise<void> {
     this.#lease.close();
     this.#store.releaseSnapshot(this.version);
+    await closingTurn();
   }
 }

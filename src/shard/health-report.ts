@@ -57,7 +57,7 @@ export interface Health {
 }
 
 export interface NodeHealth extends NodeRecord {
-  /** Null for a silent node, and for one of version 0.1. */
+  /** Null for a silent node, and for one whose build is too old to report it. */
   readonly version: string | null;
   /** The first that applies, from `silent` on. `expired`: its certificate. */
   readonly condition:

@@ -411,6 +411,20 @@ export const reads: Topic = {
     assert.is(bytes, 2 << 20);
   },
 
+  'snapshots and iterators that are closed unread are not used up': async ({ db, keys: [a] }) => {
+    await db.put(a, 'value');
+    const range = { gte: a, lte: a };
+    const unread = [() => db.keys({ ...range, limit: 0 }).all(), () => db.snapshot().close()];
+    for (const openAndClose of unread) {
+      let turns = 0;
+      const timer = setImmediate(() => turns++);
+      await openAndClose();
+      clearImmediate(timer);
+      assert.is(turns, 1, 'the shards get a turn to release what they hold');
+    }
+    assert.equal(await db.keys(range).all(), [a]);
+  },
+
   'the store reports its contents, sizes and health': async ({ db, keys: [a], range }) => {
     await db.put(a, large);
     await db.compactRange(range.gte, range.lt);

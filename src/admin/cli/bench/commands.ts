@@ -39,8 +39,8 @@ export const benchCommand: Command = {
     'kv the store with more workloads, blob large values, erasure their coding, consensus three ' +
     'replicas beside one voter, recovery a restart, cost a store that does little, rpc calls ' +
     'without a store, cluster three nodes beside etcd, txn transactions, micro the arithmetic, ' +
-    'check a short verdict on this machine, manual all rows of docs/BENCHMARKS.md in ten ' +
-    'minutes. Nothing else should run meanwhile.',
+    'check a short verdict on this machine, manual all rows of docs/BENCHMARKS.md in a ' +
+    'quarter of an hour. Nothing else should run meanwhile.',
   arguments: [
     {
       name: 'suite',
