@@ -7,7 +7,6 @@ import { limits } from '../config/index.js';
 import { LeasedCursor, type PublicStore } from '../shard/index.js';
 import { kinds, unmeasured } from '../slo/index.js';
 import { BlobReference, bytesOfEntry, type StoreCursor, userTargets } from '../state/index.js';
-import { closingTurn } from './closing-turn.js';
 import type { IteratorOptions } from './level-options.js';
 import { onAbort } from './signals.js';
 
@@ -92,7 +91,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
 
   async _close(): Promise<void> {
     this.#cache = [];
-    if (!this.#hasFetched) return this.#cursor.close().then(closingTurn);
+    if (!this.#hasFetched) return this.#cursor.close().then(() => this.#store.leases.nextTurn());
     if (this.#abandoned === null) return this.#cursor.close();
     const db = this.db as AbstractLevel<Uint8Array>;
     const closing = this.#abandoned.then(() => this.#cursor.close());

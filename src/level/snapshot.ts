@@ -2,7 +2,6 @@
 import { AbstractSnapshot } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { PublicStore, SnapshotLease } from '../shard/index.js';
-import { closingTurn } from './closing-turn.js';
 
 type SnapshotSource = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 'leases'>;
 
@@ -52,6 +51,6 @@ export class ThemisSnapshot extends Snapshot {
   async _close(): Promise<void> {
     this.#lease.close();
     this.#store.releaseSnapshot(this.version);
-    await closingTurn();
+    await this.#store.leases.nextTurn();
   }
 }

@@ -29,7 +29,7 @@ export interface OldestSnapshot {
 
 export interface SnapshotLeasesDeps {
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  readonly timers: Pick<Timers, 'every'>;
+  readonly timers: Pick<Timers, 'every' | 'defer'>;
   /** Age at which a lease expires; 0 for never. */
   readonly secondsMax: number;
   /** Called for each lease that expires. */
@@ -53,6 +53,14 @@ export class SnapshotLeases {
     this.#held.add(lease);
     if (secondsMax > 0) this.#checks ??= timers.every(limits.leasePollMs, () => this.expireOld());
     return lease;
+  }
+
+  /**
+   * A hold ends only after its shards have confirmed it. A caller that closes snapshots unread in a
+   * circle would leave no turn of the event loop for that, and use them up.
+   */
+  nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#deps.timers.defer(resolve));
   }
 
   get oldest(): OldestSnapshot | null {
