@@ -76,8 +76,8 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
   }
 
   /**
-   * Growth, the days until each limit, and the nodes that a stated load needs. With such a load it
-   * rejects with THEMIS_UNAVAILABLE until enough calls have been measured.
+   * Growth, the days until each limit, and the nodes that a stated load needs. A plan for a rate
+   * of calls rejects with THEMIS_UNAVAILABLE until enough of them have been measured.
    */
   capacity(options?: StatedLoad & SignalOptions): Promise<CapacityReport> {
     return this[callStore](

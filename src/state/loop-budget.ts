@@ -9,6 +9,17 @@ const budget = 10_000;
 /** Rough times, in units of 0.2 us. */
 export const costs = { cachedValue: 10, peekedValue: 15, scan: 100, entry: 3 } as const;
 
+/** For copying and decoding a value: a unit for 128 bytes. JSON takes several times as long. */
+export function costOfValue(value: unknown): number {
+  return value instanceof Uint8Array ? value.length >>> 7 : 0;
+}
+
+export function costOfEntries(entries: readonly (readonly unknown[])[]): number {
+  let cost: number = costs.scan;
+  for (const entry of entries) cost += costs.entry + costOfValue(entry[1]);
+  return cost;
+}
+
 export class LoopBudget {
   readonly #wait: () => Promise<unknown>;
   #spent = 0;

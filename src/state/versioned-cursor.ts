@@ -18,7 +18,7 @@ import type {
   KeyValueStore,
 } from './key-value-store.js';
 import type { LiveSnapshots } from './live-snapshots.js';
-import { costs, type LoopBudget } from './loop-budget.js';
+import { costOfEntries, type LoopBudget } from './loop-budget.js';
 import type { RangeCache } from './range-cache.js';
 import type { VersionedEntry } from './stored-value.js';
 import { type HasExpired, VersionedRecords } from './versioned-records.js';
@@ -118,7 +118,7 @@ export class VersionedCursor {
     if (cache === null || this.#cacheable <= 0 || budget.turn !== null) return null;
     const read = cache.read(interval, this.#isReverse, version, count);
     if (read === null) return null;
-    budget.spend(costs.scan + costs.entry * read.entries.length);
+    budget.spend(costOfEntries(read.entries));
     this.#rest = read.rest;
     this.#cacheable -= Math.max(1, read.entries.length);
     return read.entries.filter(([key, , expiresMs = 0]) => !hasExpired(expiresMs, key));

@@ -23,7 +23,7 @@ import {
 } from './command.js';
 import type { KeyRange, KeyValueStore } from './key-value-store.js';
 import type { LiveSnapshots } from './live-snapshots.js';
-import { costs, LoopBudget } from './loop-budget.js';
+import { costOfValue, costs, LoopBudget } from './loop-budget.js';
 import { PendingCursor } from './pending-cursor.js';
 import { hashBytes, type PendingIndex } from './pending-index.js';
 import type { RangeCache } from './range-cache.js';
@@ -115,8 +115,9 @@ export class VersionedReader {
     hasExpired: HasExpired,
   ): StoredValue | undefined | typeof far {
     if (this.#budget.turn !== null) return far;
-    this.#budget.spend(costs.cachedValue);
-    return this.#nearOrPeeked(key, hashBytes(key, 0, key.length), version, hasExpired);
+    const near = this.#nearOrPeeked(key, hashBytes(key, 0, key.length), version, hasExpired);
+    this.#budget.spend(costs.cachedValue + costOfValue(near));
+    return near;
   }
 
   /** No promise where the value is in memory. */
@@ -126,7 +127,7 @@ export class VersionedReader {
       ? this.#near(key, hash, version, hasExpired)
       : this.#nearOrPeeked(key, hash, version, hasExpired);
     if (near === far) return this.#getFar(key, hash, version, hasExpired);
-    this.#budget.spend(costs.cachedValue);
+    this.#budget.spend(costs.cachedValue + costOfValue(near));
     return this.#budget.turn === null ? near : after(this.#budget.turn, near);
   }
 
@@ -326,7 +327,7 @@ export class VersionedReader {
       }
     }
     if (places.length === 0) {
-      this.#budget.spend(costs.cachedValue * keys.length);
+      for (const value of values) this.#budget.spend(costs.cachedValue + costOfValue(value));
       if (this.#budget.turn !== null) await this.#budget.turn;
       return values;
     }

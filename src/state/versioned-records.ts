@@ -8,7 +8,7 @@ import { compareBytes } from '../base/index.js';
 import type { Kernel } from '../kernel/index.js';
 import type { KeyInterval } from './key-interval.js';
 import type { KeyValueEntry, KeyValueIterator, KeyValueSnapshot } from './key-value-store.js';
-import { costs, type LoopBudget } from './loop-budget.js';
+import { costOfEntries, type LoopBudget } from './loop-budget.js';
 import {
   historyBound,
   historyRange,
@@ -99,7 +99,7 @@ export class VersionedRecords {
     // A read that only waits for the event loop's turn could have been peeked.
     this.#wasPeeked = entries !== null || (budget.turn !== null && iterator.peek !== undefined);
     if (entries === null) return iterator.nextv(count);
-    budget.spend(costs.scan + costs.entry * entries.length);
+    budget.spend(costOfEntries(entries));
     return entries;
   }
 

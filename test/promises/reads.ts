@@ -411,6 +411,20 @@ export const reads: Topic = {
     assert.is(bytes, 2 << 20);
   },
 
+  'reads of a long value in a circle let the event loop turn': async ({ db, keys: [a, b] }) => {
+    await db.batch([a, b].map((key) => ({ type: 'put', key, value: 'x'.repeat(48_000) })));
+    const scan = () => db.values({ gte: a, lte: a }).all();
+    for (const read of [scan, () => db.get(a), () => db.getMany([a, b])]) {
+      await read();
+      let [reads, hasTurned] = [0, false];
+      setImmediate(() => {
+        hasTurned = true;
+      });
+      for (; !hasTurned; reads++) await read();
+      assert.ok(reads <= 64, `${reads} reads in one turn`);
+    }
+  },
+
   'snapshots and iterators that are closed unread are not used up': async ({ db, keys: [a] }) => {
     await db.put(a, 'value');
     const range = { gte: a, lte: a };

@@ -56,7 +56,7 @@ export interface TransactionStatus {
 
 export type TransactionOutcome = 'committed' | 'aborted';
 
-/** The unfinished transactions of the shards that answer, the oldest first. */
+/** An array of `TransactionStatus`: those of the shards that answer, the oldest first. */
 export interface TransactionListing extends Array<TransactionStatus> {
   /** Shards that did not answer; the list is complete if there are none. Not enumerable. */
   readonly missingShards: readonly number[];
