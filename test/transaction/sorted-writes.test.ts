@@ -70,4 +70,13 @@ test('a write and a short scan look at few of the earlier writes', () => {
   assert.ok(looks < 200 * 1_000, `${looks} looks`);
 });
 
+test('a later cursor shares the entries that an earlier one has sorted', () => {
+  const set = new WriteSet();
+  set.add({ type: 'del', key: keyOf('a') });
+  const { current } = set.cursor({});
+  set.add({ type: 'del', key: keyOf('b') });
+  assert.is(current?.name, 'a');
+  assert.is(set.cursor({}).current, current);
+});
+
 test.run();
