@@ -5,9 +5,9 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { MiB, ThemisError } from '../src/base/index.js';
-import { nodeFileSystem } from '../src/io/index.js';
-import { type LoadedKernel, loadKernel } from '../src/kernel/index.js';
+import { MiB, ThemisError } from '../src/runtime/base/index.js';
+import { nodeFileSystem } from '../src/runtime/io/index.js';
+import { type LoadedKernel, loadKernel } from '../src/runtime/kernel/index.js';
 import { runBlobSuite } from './blob/index.js';
 import { runCheckSuite } from './check/index.js';
 import { renderClusterReport, runClusterSuite } from './cluster/index.js';

@@ -3,7 +3,7 @@
  * as command-line flags (`--value-bytes 100,1024`).
  */
 import { parseArgs } from 'node:util';
-import { messageOf, ThemisError } from '../src/base/index.js';
+import { messageOf, ThemisError } from '../src/runtime/base/index.js';
 import type { ClusterOptions } from './cluster/index.js';
 import type { KvSuiteOptions } from './kv/index.js';
 import type { RecoverySuiteOptions } from './recovery/index.js';

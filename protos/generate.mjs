@@ -1,5 +1,5 @@
 /**
- * Makes src/rpc/generated from the protos: types and codecs by ts-proto, and the definitions
+ * Makes src/network/rpc/generated from the protos: types and codecs by ts-proto, and the definitions
  * themselves for the reflection service. Needs no protoc: buf has a compiler of its own.
  */
 import { execFileSync } from 'node:child_process';
@@ -30,7 +30,7 @@ const files = [...built, asV1alpha(reflection)].map((file) => ({
   bytes: Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString('base64'),
 }));
 writeFileSync(
-  'src/rpc/generated/descriptors.ts',
+  'src/network/rpc/generated/descriptors.ts',
   `/** Each proto: its name, imports and symbols, and its FileDescriptorProto in base64. */
 export const descriptors = ${JSON.stringify(files, null, 2)} as const;
 `,

@@ -4,11 +4,8 @@
  */
 // TypeScript 6 and later load no @types by themselves.
 /// <reference types="node" preserve="true" />
-export { type ErrorCode, ThemisError } from './base/index.js';
-export type { RepairJob, ShardHealthReport } from './blob/index.js';
-export { type ConnectOptions, connect } from './client/index.js';
-export type { NodeFailure, NodeOptions, NodeStatus, RunningNode } from './cluster/index.js';
-export type { ThemisOptions } from './config/index.js';
+
+export { type ConnectOptions, connect } from './api/client/index.js';
 export {
   type LeaseOptions,
   open,
@@ -23,25 +20,42 @@ export {
   type TransactionBatch,
   type TransactionOptions,
   type ValueEntry,
-} from './engine/index.js';
-export type { EventLevel, EventQuery, ThemisEvent } from './events/index.js';
-export type { Lease, LeaseStatus } from './fencing/index.js';
+} from './api/database/index.js';
 export type {
   PutStreamOptions,
   SignalOptions,
   StreamOptions,
   ThemisSnapshot,
   WriteConditions,
-} from './level/index.js';
-export type { BackupOptions, BackupProgress, BackupReport } from './recovery/index.js';
+} from './api/level/index.js';
+export { startNode } from './api/server/index.js';
+export type { NodeFailure, NodeOptions, NodeStatus, RunningNode } from './cluster/member/index.js';
+export type { Lease, LeaseStatus } from './protocols/leases/index.js';
 export type {
   CompensationContext,
   SagaContext,
   SagaDefinition,
   SagaStatus,
   SagaStep,
-} from './saga/index.js';
-export { startNode } from './server/index.js';
+} from './protocols/saga/index.js';
+export type {
+  TransactionListing,
+  TransactionListOptions,
+  TransactionOutcome,
+  TransactionStatus,
+} from './protocols/transaction/index.js';
+export { type ErrorCode, ThemisError } from './runtime/base/index.js';
+export type { ThemisOptions } from './runtime/config/index.js';
+export type { EventLevel, EventQuery, ThemisEvent } from './runtime/events/index.js';
+export type {
+  CapacityReport,
+  SloReport,
+  StatedLoad,
+  UsageHistory,
+  UsagePoint,
+} from './runtime/slo/index.js';
+export type { RepairJob, ShardHealthReport } from './storage/blob/index.js';
+export type { BackupOptions, BackupProgress, BackupReport } from './store/backup/index.js';
 export type {
   Activity,
   DeviceStatus,
@@ -53,17 +67,4 @@ export type {
   StoreContents,
   StoreStatus,
   ValueStat,
-} from './shard/index.js';
-export type {
-  CapacityReport,
-  SloReport,
-  StatedLoad,
-  UsageHistory,
-  UsagePoint,
-} from './slo/index.js';
-export type {
-  TransactionListing,
-  TransactionListOptions,
-  TransactionOutcome,
-  TransactionStatus,
-} from './transaction/index.js';
+} from './store/contract/index.js';

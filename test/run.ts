@@ -24,7 +24,7 @@ import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { codeOf } from '../src/base/index.js';
+import { codeOf } from '../src/runtime/base/index.js';
 import { findTestFiles, type TestFile } from './runner/discover.js';
 import { type FileResult, killRunning, type RunLimits, runTestFile } from './runner/execute.js';
 import { isFailing, outputOf, summaryOf, type Totals, totalLine } from './runner/report.js';
@@ -67,7 +67,7 @@ const secondRunsMax = 3;
 
 /** Files that only compute, on clocks of their own, so that no deadline passes while they wait. */
 const virtualTime =
-  /^(simulation\/|consensus\/|kernel\/coder|blob\/blob-crash|crash\/(engine|device|repair|wal)-)/;
+  /^(simulation\/|protocols\/consensus\/|runtime\/kernel\/coder|storage\/blob\/blob-crash|crash\/(engine|device|repair|wal)-)/;
 
 async function runAll(options: Options): Promise<Totals> {
   const times = loadTimes();

@@ -7,7 +7,7 @@
  * the others go on. Exit code 0: none was found. 1: some were. 2: unknown name or option.
  */
 import { parseArgs } from 'node:util';
-import { codeOf, messageOf } from '../src/base/index.js';
+import { codeOf, messageOf } from '../src/runtime/base/index.js';
 import { sweepClusterLives } from './crash/cluster-sweeps.js';
 import {
   sweepBitFlips,

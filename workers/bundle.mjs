@@ -82,7 +82,7 @@ async function writeSplit(entryPoints) {
 
 /** Writes the page of `themis console`, and returns the files that went into it. */
 async function writeConsolePage() {
-  const source = 'src/console/page';
+  const source = 'src/tools/console/page';
   const { metafile } = await build({
     entryPoints: [
       { in: `${source}/main.ts`, out: 'page' },
@@ -126,7 +126,7 @@ async function writeImportEntry(names) {
   await build({
     ...shared,
     format: 'esm',
-    entryPoints: ['dist/src/io/package-folder.js'],
+    entryPoints: ['dist/src/runtime/io/package-folder.js'],
   });
   const lines = [
     "import './package-folder.js';",
@@ -188,7 +188,7 @@ await build({
 });
 const names = await writeSplit({
   index: 'dist/src/index.js',
-  'admin/cli/main': 'dist/src/admin/cli/main.js',
+  'admin/cli/main': 'dist/src/tools/cli/main.js',
   ...Object.fromEntries(benchmarks.map((name) => [`bench/${name}`, `dist/bench/${name}.js`])),
 });
 await writeImportEntry(names);

@@ -1,2 +1,2 @@
 /** A compute thread: one task at a time, by name. */
-export { runComputeTask as run } from '../src/store/backend/compute-tasks.js';
+export { runComputeTask as run } from '../src/store/core/backend/compute-tasks.js';

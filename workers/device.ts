@@ -1,2 +1,2 @@
 /** A device thread: writes, syncs and copies of volumes, one task at a time, by name. */
-export { runDeviceTask as run } from '../src/device/index.js';
+export { runDeviceTask as run } from '../src/storage/device/index.js';

@@ -1,2 +1,2 @@
 /** The thread that preallocates the log's files. */
-export { runPreparation as run } from '../src/wal/preparation.js';
+export { runPreparation as run } from '../src/storage/wal/preparation.js';

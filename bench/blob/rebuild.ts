@@ -7,8 +7,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { MiB } from '../../src/base/index.js';
 import { open, type Themis } from '../../src/index.js';
+import { MiB } from '../../src/runtime/base/index.js';
 import { createRandomSource } from '../harness/index.js';
 import { makeMemoryFolder } from './memory-folder.js';
 

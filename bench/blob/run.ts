@@ -2,7 +2,7 @@
  * One measurement of the suite `blob`, or one filling of a dataset, as a function of plain data:
  * the same whether it is called here or in a process of its own (child.ts).
  */
-import { assert, MiB, must, ThemisError } from '../../src/base/index.js';
+import { assert, MiB, must, ThemisError } from '../../src/runtime/base/index.js';
 import { closedLoop, createRandomSource, type Sample, type Timing } from '../harness/index.js';
 import { Meter } from '../kv/index.js';
 import type { BlobContestant, BlobPeer } from './contestant.js';

@@ -6,8 +6,8 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { KiB, MiB } from '../../src/base/index.js';
-import { limits } from '../../src/config/index.js';
+import { KiB, MiB } from '../../src/runtime/base/index.js';
+import { limits } from '../../src/runtime/config/index.js';
 import {
   chosenOf,
   entryUrl,

@@ -5,10 +5,8 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { must } from '../../src/base/index.js';
-import { type BlobCompute, BlobStore, durableCode } from '../../src/blob/index.js';
-import { limits } from '../../src/config/index.js';
-import { DeviceSet, SharedDeviceThreads } from '../../src/device/index.js';
+import { must } from '../../src/runtime/base/index.js';
+import { limits } from '../../src/runtime/config/index.js';
 import {
   type Clock,
   nodeClock,
@@ -16,10 +14,12 @@ import {
   nodeTimers,
   systemRandom,
   type Timers,
-} from '../../src/io/index.js';
-import { loadCodingKernel, loadFragmentReads, loadKernel } from '../../src/kernel/index.js';
-import { createThreadPool, type ThreadPool, workerUrls } from '../../src/pool/index.js';
-import { acquireFolderLock } from '../../src/store/index.js';
+} from '../../src/runtime/io/index.js';
+import { loadCodingKernel, loadFragmentReads, loadKernel } from '../../src/runtime/kernel/index.js';
+import { createThreadPool, type ThreadPool, workerUrls } from '../../src/runtime/pool/index.js';
+import { type BlobCompute, BlobStore, durableCode } from '../../src/storage/blob/index.js';
+import { DeviceSet, SharedDeviceThreads } from '../../src/storage/device/index.js';
+import { acquireFolderLock } from '../../src/store/core/index.js';
 import { entryUrl } from '../harness/index.js';
 import type { BlobContestant, BlobPeer } from './contestant.js';
 import { rebuildDevice } from './rebuild.js';

@@ -1,6 +1,6 @@
 /** Suite `check`: measures the machine and gives a verdict on each part. */
-import type { FileSystem } from '../../src/io/index.js';
-import type { Kernel } from '../../src/kernel/index.js';
+import type { FileSystem } from '../../src/runtime/io/index.js';
+import type { Kernel } from '../../src/runtime/kernel/index.js';
 import { Span, type Verdict } from '../harness/index.js';
 import { measureChecksum, measureCopy } from './memory.js';
 import { measureSync } from './sync-latency.js';

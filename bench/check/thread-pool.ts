@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { KiB, MiB } from '../../src/base/index.js';
+import { KiB, MiB } from '../../src/runtime/base/index.js';
 import { Histogram } from '../harness/index.js';
 
 export interface PoolLatency {

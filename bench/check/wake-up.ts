@@ -1,7 +1,7 @@
 /** The cost of waking a sleeping thread: ping-pong with Atomics.wait and notify. */
 import { performance } from 'node:perf_hooks';
 import { Worker } from 'node:worker_threads';
-import { ThemisError } from '../../src/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
 import { entryUrl, Histogram } from '../harness/index.js';
 import { wakeUpWords } from './wake-up-words.js';
 

@@ -1,5 +1,5 @@
 /** Transfers and scans over accounts: one process loads both clusters in turns, by the same code. */
-import { must, ThemisError } from '../../src/base/index.js';
+import { must, ThemisError } from '../../src/runtime/base/index.js';
 import { closedLoop, createRandomSource, runInTurns, type Sample } from '../harness/index.js';
 import { Meter } from '../kv/index.js';
 import { type Accounts, connectAccounts, loadEtcdClient } from './accounts.js';

@@ -1,9 +1,9 @@
 /** Keys with balances behind a client, ours or that of etcd. */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { codeOf, inLanes, must } from '../../src/base/index.js';
-import { connect } from '../../src/client/index.js';
-import { packageFolder } from '../../src/io/index.js';
+import { connect } from '../../src/api/client/index.js';
+import { codeOf, inLanes, must } from '../../src/runtime/base/index.js';
+import { packageFolder } from '../../src/runtime/io/index.js';
 import { patient } from '../kv/index.js';
 
 export interface Accounts {

@@ -1,7 +1,8 @@
 /** Puts and gets through Themis' own client, or into a store in this process. */
-import { inLanes } from '../../src/base/index.js';
-import { connect } from '../../src/client/index.js';
-import { open } from '../../src/engine/index.js';
+
+import { connect } from '../../src/api/client/index.js';
+import { open } from '../../src/api/database/index.js';
+import { inLanes } from '../../src/runtime/base/index.js';
 import { closedLoop, type Sample, type Timing } from '../harness/index.js';
 import { keyOf, Meter, Shuffle, ValueSource } from '../kv/index.js';
 import type { Place } from './processes.js';

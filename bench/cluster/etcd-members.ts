@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { must, ThemisError } from '../../src/base/index.js';
+import { must, ThemisError } from '../../src/runtime/base/index.js';
 import type { SuiteResult } from '../harness/index.js';
 import type { ClusterOptions } from './options.js';
 import { endProcesses, freeAddresses, type KillableMembers } from './processes.js';

@@ -5,9 +5,9 @@
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { must } from '../../src/base/index.js';
-import { connect } from '../../src/client/index.js';
-import type { Themis } from '../../src/engine/index.js';
+import { connect } from '../../src/api/client/index.js';
+import type { Themis } from '../../src/api/database/index.js';
+import { must } from '../../src/runtime/base/index.js';
 import { rowsOf, type SuiteResult, sampleOfTimes } from '../harness/index.js';
 import { FreezableDisk } from './freezable-disk.js';
 import { type ClusterOptions, majority } from './options.js';

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '../../src/client/index.js';
+import { connect } from '../../src/api/client/index.js';
 import {
   processorMs,
   rowsOf,

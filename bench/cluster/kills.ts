@@ -4,7 +4,7 @@
  */
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect } from '../../src/client/index.js';
+import { connect } from '../../src/api/client/index.js';
 import { rowsOf, type Sample, type SuiteResult } from '../harness/index.js';
 import { Meter } from '../kv/index.js';
 import { startEtcdPeer } from './etcd-members.js';

@@ -1,5 +1,5 @@
 /** The process of a node: serves until its parent ends it. */
-import { startNode } from '../../src/server/index.js';
+import { startNode } from '../../src/api/server/index.js';
 
 process.once('disconnect', () => process.exit(1));
 process.once('message', async (message) => {

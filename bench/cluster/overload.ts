@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { codeOf } from '../../src/base/index.js';
-import { connect } from '../../src/client/index.js';
+import { connect } from '../../src/api/client/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
 import { startNodes } from './themis-members.js';
 
 const { values } = parseArgs({

@@ -1,7 +1,7 @@
 /** A restore into three new nodes with four shards, beside batched puts of the same entries. */
 import path from 'node:path';
-import { inLanes } from '../../src/base/index.js';
 import { connect, open, restore, type Themis } from '../../src/index.js';
+import { inLanes } from '../../src/runtime/base/index.js';
 import { inFolder, rowsOf, runInTurns, type SuiteResult } from '../harness/index.js';
 import { Meter } from '../kv/index.js';
 import { type ClusterOptions, majority } from './options.js';

@@ -9,8 +9,8 @@ import {
   createSecureContext,
   type TLSSocket,
 } from 'node:tls';
-import { assert, codeOf, hostPortOf, must } from '../../src/base/index.js';
-import { connect } from '../../src/client/index.js';
+import { connect } from '../../src/api/client/index.js';
+import { assert, codeOf, hostPortOf, must } from '../../src/runtime/base/index.js';
 import { openLoop, realPacer, type Sample, type Timing } from '../harness/index.js';
 import { keyOf, Meter, ValueSource } from '../kv/index.js';
 

@@ -2,10 +2,10 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { must, ThemisError } from '../../src/base/index.js';
-import { connect } from '../../src/client/index.js';
-import { nodeTimers } from '../../src/io/index.js';
-import { RpcClient, statusOf } from '../../src/rpc/index.js';
+import { connect } from '../../src/api/client/index.js';
+import { RpcClient, statusOf } from '../../src/network/rpc/index.js';
+import { must, ThemisError } from '../../src/runtime/base/index.js';
+import { nodeTimers } from '../../src/runtime/io/index.js';
 import { entryUrl } from '../harness/index.js';
 import { endProcesses, freeAddresses, type KillableMembers } from './processes.js';
 

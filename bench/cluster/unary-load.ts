@@ -1,6 +1,6 @@
 /** Unary calls from h2load: the same bytes for Themis and etcd, whose messages agree so far. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { ThemisError } from '../../src/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
 import {
   loadUnary as loadCalls,
   processorMs,

@@ -1,6 +1,6 @@
 /** YCSB over one of our stores: behind connections, or in this process. */
-import { connect } from '../../src/client/index.js';
-import { packageVersion } from '../../src/io/index.js';
+import { connect } from '../../src/api/client/index.js';
+import { packageVersion } from '../../src/runtime/io/index.js';
 import type { Sample, Timing } from '../harness/index.js';
 import { type LoadedPeer, loadKv, loadPeer, runKv, themisName, themisPeerOf } from '../kv/index.js';
 import type { Place } from './processes.js';

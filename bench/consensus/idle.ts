@@ -5,18 +5,18 @@
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { ThemisError } from '../../src/base/index.js';
-import { limits, type ValidatedOptions, validateOptions } from '../../src/config/index.js';
-import { clusterBackendsFor } from '../../src/engine/open-any-store.js';
-import type { Network } from '../../src/io/index.js';
-import type { GroupListener } from '../../src/node/replica/group-listener.js';
-import { ReplicaNode } from '../../src/node/replica/replica-node.js';
-import type { Backend } from '../../src/store/backend/backend.js';
-import { firstGroup, firstMembership } from '../../src/store/backend/first-group.js';
-import { openFolder, prepareFolder } from '../../src/store/backend/folder.js';
-import { defineMetrics } from '../../src/store/backend/metric-catalog.js';
-import { MetricsArena } from '../../src/telemetry/index.js';
-import type { Log } from '../../src/wal/index.js';
+import { clusterBackendsFor } from '../../src/api/database/open-any-store.js';
+import type { GroupListener } from '../../src/cluster/replica/shards/group-listener.js';
+import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
+import { limits, type ValidatedOptions, validateOptions } from '../../src/runtime/config/index.js';
+import type { Network } from '../../src/runtime/io/index.js';
+import { MetricsArena } from '../../src/runtime/telemetry/index.js';
+import type { Log } from '../../src/storage/wal/index.js';
+import type { Backend } from '../../src/store/core/backend/backend.js';
+import { firstGroup, firstMembership } from '../../src/store/core/backend/first-group.js';
+import { openFolder, prepareFolder } from '../../src/store/core/backend/folder.js';
+import { defineMetrics } from '../../src/store/core/backend/metric-catalog.js';
 
 export interface IdleRun {
   readonly kind: 'idle';

@@ -1,11 +1,12 @@
 /** The store under measurement: one voter, or three replicas in this process, healthy or not. */
-import { must } from '../../src/base/index.js';
-import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
-import { openClusterOn } from '../../src/cluster/embedded/open-cluster.js';
-import { type ThemisOptions, validateOptions } from '../../src/config/index.js';
-import { clusterBackendsFor } from '../../src/engine/open-any-store.js';
-import { nodeTimers } from '../../src/io/index.js';
-import { openStore } from '../../src/store/open-store.js';
+
+import { clusterBackendsFor } from '../../src/api/database/open-any-store.js';
+import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
+import { openClusterOn } from '../../src/cluster/member/embedded/open-cluster.js';
+import { must } from '../../src/runtime/base/index.js';
+import { type ThemisOptions, validateOptions } from '../../src/runtime/config/index.js';
+import { nodeTimers } from '../../src/runtime/io/index.js';
+import { openStore } from '../../src/store/core/open-store.js';
 import { SlowNetwork } from './slow-network.js';
 
 export const settings = ['three replicas', 'one dead', 'one slow', 'one voter'] as const;

@@ -1,5 +1,5 @@
 /** The unavoidable steps of a durable write on this machine: one sync, and thread wake-ups. */
-import { nodeFileSystem } from '../../src/io/index.js';
+import { nodeFileSystem } from '../../src/runtime/io/index.js';
 import { measureSync, measureWakeUp } from '../check/index.js';
 
 export interface Steps {

@@ -4,11 +4,11 @@
  */
 import { join } from 'node:path';
 import { open, startNode } from '../../src/index.js';
-import { holdProcess, nodeClock, nodeHostMeter, nodeTimers } from '../../src/io/index.js';
-import { HistoryFile, historyName } from '../../src/slo/history-file.js';
-import { CallMeter, type CallTimer, kinds, unmeasured } from '../../src/slo/index.js';
-import { shardAt, Tally } from '../../src/slo/tally.js';
-import { Windows } from '../../src/slo/windows.js';
+import { holdProcess, nodeClock, nodeHostMeter, nodeTimers } from '../../src/runtime/io/index.js';
+import { HistoryFile, historyName } from '../../src/runtime/slo/history-file.js';
+import { CallMeter, type CallTimer, kinds, unmeasured } from '../../src/runtime/slo/index.js';
+import { shardAt, Tally } from '../../src/runtime/slo/tally.js';
+import { Windows } from '../../src/runtime/slo/windows.js';
 import { median } from '../harness/index.js';
 
 const clock = nodeClock();

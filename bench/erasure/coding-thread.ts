@@ -4,7 +4,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import { parentPort, workerData } from 'node:worker_threads';
-import { Coder, loadCodingKernel, Slab, type SlabMemory } from '../../src/kernel/index.js';
+import { Coder, loadCodingKernel, Slab, type SlabMemory } from '../../src/runtime/kernel/index.js';
 import { codingWords } from './coding-words.js';
 
 export interface CodingThreadData extends SlabMemory {

@@ -1,8 +1,8 @@
 /** Several threads that encode stripes of one slab at the same time. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { ThemisError } from '../../src/base/index.js';
-import type { Slab } from '../../src/kernel/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
+import type { Slab } from '../../src/runtime/kernel/index.js';
 import { entryUrl } from '../harness/index.js';
 import type { CodingThreadData } from './coding-thread.js';
 import { codingWords } from './coding-words.js';

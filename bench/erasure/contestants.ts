@@ -1,8 +1,8 @@
 /**
  * Coding contestants in Node: our Coder over stripes in a slab, or a package over the first stripe.
  */
-import { ThemisError } from '../../src/base/index.js';
-import { Coder, type CodingKernel, loadKernel, type Slab } from '../../src/kernel/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
+import { Coder, type CodingKernel, loadKernel, type Slab } from '../../src/runtime/kernel/index.js';
 import type { TimedContestant } from '../harness/index.js';
 import type { CodecModule } from './peer.js';
 

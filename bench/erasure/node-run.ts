@@ -9,8 +9,8 @@
  *   calls     what a call costs: shards of no bytes and of one vector
  *   workers   two threads on one slab against one, in cache
  */
-import { KiB, MiB } from '../../src/base/index.js';
-import { type CodingKernel, loadCodingKernel, Slab } from '../../src/kernel/index.js';
+import { KiB, MiB } from '../../src/runtime/base/index.js';
+import { type CodingKernel, loadCodingKernel, Slab } from '../../src/runtime/kernel/index.js';
 import {
   createRandomSource,
   inTurn,

@@ -3,7 +3,7 @@
  * of either run's rounds and a tenth, by which runs of one program on one machine differ.
  */
 import fs from 'node:fs';
-import { decodeFileText, messageOf, ThemisError } from '../../src/base/index.js';
+import { decodeFileText, messageOf, ThemisError } from '../../src/runtime/base/index.js';
 import type { BenchReport, Change, Row } from './report.js';
 import { median } from './rounds.js';
 

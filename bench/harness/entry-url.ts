@@ -1,7 +1,7 @@
 /** Finds modules that run in a process or a thread of their own. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { packageFolder } from '../../src/io/index.js';
+import { packageFolder } from '../../src/runtime/io/index.js';
 
 const bundled = pathToFileURL(join(packageFolder, 'dist', 'bundle', 'bench', 'harness', '/'));
 

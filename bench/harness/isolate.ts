@@ -6,7 +6,7 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { inspect } from 'node:util';
-import { ThemisError } from '../../src/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
 
 type FromChild =
   | { readonly kind: 'progress'; readonly line: string }

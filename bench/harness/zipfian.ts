@@ -3,7 +3,7 @@
  * billion-record synthetic databases" (SIGMOD 1994), with constant 0.99, and its scrambled and
  * latest forms. Item 0 is the most popular.
  */
-import { assert } from '../../src/base/index.js';
+import { assert } from '../../src/runtime/base/index.js';
 import type { RandomSource } from './random.js';
 
 export const zipfianConstant = 0.99;

@@ -12,8 +12,8 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { limits } from '../../src/config/index.js';
 import { open } from '../../src/index.js';
+import { limits } from '../../src/runtime/config/index.js';
 import { figure, renderTable } from '../harness/index.js';
 import { keyOf, Shuffle, ValueSource } from './data.js';
 

@@ -7,7 +7,7 @@
  *
  * The half that repeats is what db_bench writes (compression ratio 0.5): LevelDB compresses.
  */
-import { assert } from '../../src/base/index.js';
+import { assert } from '../../src/runtime/base/index.js';
 import { createRandomSource } from '../harness/index.js';
 
 export const keyBytes = 16;

@@ -5,8 +5,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { codeOf, messageOf, ThemisError } from '../../src/base/index.js';
-import { packageFolder } from '../../src/io/index.js';
+import { codeOf, messageOf, ThemisError } from '../../src/runtime/base/index.js';
+import { packageFolder } from '../../src/runtime/io/index.js';
 import type { LoadedPeer, PeerModule } from './peer.js';
 import { archivingName, loadThemis, themisName } from './themis.js';
 

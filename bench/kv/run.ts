@@ -2,7 +2,7 @@
  * One measurement, or one loading of a dataset, as a function of plain data: the same whether it
  * is called here or in a process of its own (child.ts).
  */
-import { ThemisError } from '../../src/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
 import { createRandomSource, type Sample, type Timing } from '../harness/index.js';
 import { keyOf, Shuffle, ValueSource } from './data.js';
 import type { LoadedPeer, PeerEntry, PeerModule } from './peer.js';

@@ -1,8 +1,8 @@
 /** Themis as a contestant, through its public API. */
 import { join } from 'node:path';
-import { must } from '../../src/base/index.js';
 import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
-import { packageVersion } from '../../src/io/index.js';
+import { must } from '../../src/runtime/base/index.js';
+import { packageVersion } from '../../src/runtime/io/index.js';
 import type { LoadedPeer, Peer } from './peer.js';
 
 export const themisName = 'themis';

@@ -1,5 +1,5 @@
 /** The interface of workloads, and the measuring that they share. */
-import { ThemisError } from '../../src/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
 import {
   Digest,
   type EventLoopResult,

@@ -1,5 +1,5 @@
 /** The registry of workloads, and the groups that options may name. */
-import { ThemisError } from '../../src/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
 import { fill } from './fill.js';
 import { pacingWorkloads } from './pacing.js';
 import { readWorkloads } from './reads.js';

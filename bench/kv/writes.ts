@@ -1,5 +1,5 @@
 /** db_bench's writing workloads, and transfers. */
-import { assert, must } from '../../src/base/index.js';
+import { assert, must } from '../../src/runtime/base/index.js';
 import { closedLoop } from '../harness/index.js';
 import { keyOf, Shuffle } from './data.js';
 import { Meter, type Workload, type WorkloadContext } from './workload.js';

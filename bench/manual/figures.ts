@@ -1,5 +1,5 @@
 /** The rows of the manual's tables, and the measurement that each one shows. */
-import { ThemisError } from '../../src/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
 import type { Row, Sample } from '../harness/index.js';
 import type { SectionName } from './sections.js';
 

@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { must } from '../../src/base/index.js';
+import { must } from '../../src/runtime/base/index.js';
 import { chartOf } from './chart.js';
 import { byMerit, embedded, isRate, nodes, type Table, tables } from './figures.js';
 import { lineOf, type Results, ratioText, standingOf, valueText } from './results.js';

@@ -2,7 +2,7 @@
  * Suite `manual`: the runs behind the tables of docs/BENCHMARKS.md. A section is a list of plans
  * for other suites, and can be repeated by itself.
  */
-import { messageOf } from '../../src/base/index.js';
+import { messageOf } from '../../src/runtime/base/index.js';
 import { chosenOf, emptyResult, type SuiteResult } from '../harness/index.js';
 import type { BenchPlan } from '../options.js';
 

@@ -2,8 +2,8 @@
  * `npm run bench:manual`: runs the sections of the suite `manual`, and writes the results, the
  * tables and the chart after each one. A section that fails keeps its earlier figures.
  */
-import { messageOf, ThemisError } from '../../src/base/index.js';
-import { packageFolder } from '../../src/io/index.js';
+import { messageOf, ThemisError } from '../../src/runtime/base/index.js';
+import { packageFolder } from '../../src/runtime/io/index.js';
 import { chosenOf } from '../harness/index.js';
 import { parseBenchArguments, renderReport, runBench } from '../main.js';
 import { planOf } from '../options.js';

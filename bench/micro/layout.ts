@@ -1,5 +1,5 @@
 /** Encoding and decoding of the bytes that records, keys and index entries consist of. */
-import { compareBytes, readU64, viewOf, writeU64 } from '../../src/base/index.js';
+import { compareBytes, readU64, viewOf, writeU64 } from '../../src/runtime/base/index.js';
 import { keyOf } from '../kv/index.js';
 import { consume, type MicroSuite } from './micro-suite.js';
 

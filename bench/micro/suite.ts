@@ -1,6 +1,6 @@
 /** Suite `micro`: runs the registry through benchmark.js. */
 import type Benchmark from 'benchmark';
-import { codeOf } from '../../src/base/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
 import { type Row, type SuiteResult, sampleOfTimes } from '../harness/index.js';
 import { loadAwsCrt, measureChecksums } from './checksums.js';
 import type { MicroSuite } from './micro-suite.js';

@@ -1,14 +1,14 @@
 /** Restarts of a cluster that holds a full directory, or transactions that are half done. */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { assert, inLanes, must } from '../../src/base/index.js';
-import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
-import { limits, validateOptions } from '../../src/config/index.js';
-import { openAnyStore } from '../../src/engine/open-any-store.js';
-import { loadKernel } from '../../src/kernel/index.js';
-import { ClusterDirectory, SlotMap, slotOf } from '../../src/metadata/index.js';
-import { metadataStoreOn } from '../../src/node/metadata-port.js';
-import { encodeRecord, recordKey } from '../../src/transaction/common/record.js';
+import { openAnyStore } from '../../src/api/database/open-any-store.js';
+import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
+import { metadataStoreOn } from '../../src/cluster/replica/metadata-port.js';
+import { ClusterDirectory, SlotMap, slotOf } from '../../src/protocols/metadata/index.js';
+import { encodeRecord, recordKey } from '../../src/protocols/transaction/common/record.js';
+import { assert, inLanes, must } from '../../src/runtime/base/index.js';
+import { limits, validateOptions } from '../../src/runtime/config/index.js';
+import { loadKernel } from '../../src/runtime/kernel/index.js';
 
 export interface ClusterRun {
   readonly kind: 'fill' | 'restart';

@@ -3,10 +3,10 @@
  * functions of plain data: the same whether called here or in a process of its own (child.ts).
  */
 import { performance } from 'node:perf_hooks';
-import { ThemisError } from '../../src/base/index.js';
-import { validateOptions } from '../../src/config/index.js';
-import { openAnyStore } from '../../src/engine/open-any-store.js';
-import type { PublicStore } from '../../src/shard/public-store.js';
+import { openAnyStore } from '../../src/api/database/open-any-store.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
+import { validateOptions } from '../../src/runtime/config/index.js';
+import type { PublicStore } from '../../src/store/contract/public-store.js';
 
 export type RecoveryKind = 'log' | 'cluster';
 

@@ -11,7 +11,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { MiB } from '../../src/base/index.js';
+import { MiB } from '../../src/runtime/base/index.js';
 import {
   type Contestant,
   chosenOf,

@@ -4,14 +4,14 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { ServiceDefinition } from '@grpc/grpc-js';
-import { ThemisError } from '../../src/base/index.js';
-import { nodeClock, nodeTimers } from '../../src/io/index.js';
 import {
   RpcClient,
   RpcServer,
   type ShardingHandlers,
   shardingService,
-} from '../../src/rpc/index.js';
+} from '../../src/network/rpc/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
+import { nodeClock, nodeTimers } from '../../src/runtime/io/index.js';
 import { loadUnary, type Sample, sampleOfTimes } from '../harness/index.js';
 
 export const servers = ['themis', 'grpc-js'] as const;

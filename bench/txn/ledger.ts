@@ -1,8 +1,9 @@
 /** Stores of numbers that every contestant keeps durably, changed by transactions. */
-import { ThemisError } from '../../src/base/index.js';
-import { connect } from '../../src/client/index.js';
-import { open } from '../../src/engine/index.js';
-import type { ProtocolName } from '../../src/transaction/index.js';
+
+import { connect } from '../../src/api/client/index.js';
+import { open } from '../../src/api/database/index.js';
+import type { ProtocolName } from '../../src/protocols/transaction/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
 import { loadPeer, type Peer, themisPeerOf } from '../kv/index.js';
 
 /** Where the records are. */

@@ -1,5 +1,5 @@
 /** One measurement as a function of plain data. */
-import { assert, must } from '../../src/base/index.js';
+import { assert, must } from '../../src/runtime/base/index.js';
 import { closedLoop, createRandomSource, type Sample, type Timing } from '../harness/index.js';
 import { keyOf, Meter, type Peer } from '../kv/index.js';
 import { type LedgerPlace, openLedger } from './ledger.js';

@@ -9,7 +9,7 @@ import {
   commitProtocols,
   defaultProtocol,
   type ProtocolName,
-} from '../../src/transaction/index.js';
+} from '../../src/protocols/transaction/index.js';
 import { pidsOf, startThemis, type ThemisMembers } from '../cluster/index.js';
 import {
   type Contestant,

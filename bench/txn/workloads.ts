@@ -1,5 +1,5 @@
 /** The reads and writes of each workload's transactions. Every record begins with a number. */
-import { must } from '../../src/base/index.js';
+import { must } from '../../src/runtime/base/index.js';
 import { type RandomSource, ScrambledZipfian } from '../harness/index.js';
 
 export interface TxnWorkload {

@@ -4,7 +4,7 @@
  * time stamp for all records that are appended together.
  */
 import { performance } from 'node:perf_hooks';
-import { assert } from '../../src/base/index.js';
+import { assert } from '../../src/runtime/base/index.js';
 import { Histogram, type Sample, Span } from '../harness/index.js';
 import type { LogUnderTest } from './contestant.js';
 

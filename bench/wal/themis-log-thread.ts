@@ -1,10 +1,15 @@
 /** The thread of themis-log.ts: an empty log, opened and served as the engine's log thread does. */
 import type { MessagePort } from 'node:worker_threads';
-import { limits } from '../../src/config/index.js';
-import { alignedBytes, nodeClock, nodeFileSystem } from '../../src/io/index.js';
-import { loadKernel } from '../../src/kernel/index.js';
-import { createThreadPort, failure, type Outcome, outcomeOf } from '../../src/pool/index.js';
-import { LogLoop, LogThread, LogWriter, recoverLog } from '../../src/wal/index.js';
+import { limits } from '../../src/runtime/config/index.js';
+import { alignedBytes, nodeClock, nodeFileSystem } from '../../src/runtime/io/index.js';
+import { loadKernel } from '../../src/runtime/kernel/index.js';
+import {
+  createThreadPort,
+  failure,
+  type Outcome,
+  outcomeOf,
+} from '../../src/runtime/pool/index.js';
+import { LogLoop, LogThread, LogWriter, recoverLog } from '../../src/storage/wal/index.js';
 import type { LogSync } from './contestant.js';
 
 export interface ThemisLogArgument {

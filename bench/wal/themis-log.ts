@@ -3,16 +3,16 @@
  * segments, without consensus and state. The ring is released, and the log at times truncated, as
  * soon as a record is durable rather than applied.
  */
-import { MiB, ThemisError } from '../../src/base/index.js';
-import { limits } from '../../src/config/index.js';
-import { ResidentThread } from '../../src/pool/index.js';
+import { MiB, ThemisError } from '../../src/runtime/base/index.js';
+import { limits } from '../../src/runtime/config/index.js';
+import { ResidentThread } from '../../src/runtime/pool/index.js';
 import {
   createPreparationPool,
   Log,
   LogThreadDriver,
   logControlWords,
   type PreparationPool,
-} from '../../src/wal/index.js';
+} from '../../src/storage/wal/index.js';
 import { entryUrl } from '../harness/index.js';
 import type { LogContestant, LogSync, LogUnderTest } from './contestant.js';
 import type { ThemisLogArgument } from './themis-log-thread.js';

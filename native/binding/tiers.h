@@ -1,4 +1,4 @@
-// The dispatch tables as JavaScript sees them. Mirrors src/kernel/addon.ts.
+// The dispatch tables as JavaScript sees them. Mirrors src/runtime/kernel/addon.ts.
 #pragma once
 
 #include <napi.h>

@@ -1,4 +1,5 @@
-// Headers of fragments. Offsets as in the table of src/device/fragment.ts; all is little-endian.
+// Headers of fragments. Offsets as in the table of src/storage/device/fragment.ts; all is
+// little-endian.
 #include "fragment.h"
 
 #include <cstring>

@@ -1,5 +1,6 @@
-// Verifies that bytes are the requested fragment. The format is that of src/device/fragment.ts, and
-// test/kernel/fragment-reads compares the two. No Node header, no system call.
+// Verifies that bytes are the requested fragment. The format is that of
+// src/storage/device/fragment.ts, and test/runtime/kernel/fragment-reads compares the two. No Node
+// header, no system call.
 #pragma once
 
 #include "kernel.h"

@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ChecksumPeer, measureChecksums } from '../../bench/micro/index.js';
-import { isThemisError } from '../../src/base/index.js';
-import { loadKernel, naiveKernel } from '../../src/kernel/index.js';
+import { isThemisError } from '../../src/runtime/base/index.js';
+import { loadKernel, naiveKernel } from '../../src/runtime/kernel/index.js';
 
 const quick = { durationMs: 1, rounds: 1 };
 

@@ -10,7 +10,7 @@ import {
   runErasureSuite,
   wasmPeers,
 } from '../../bench/erasure/index.js';
-import { packageFolder } from '../../src/io/index.js';
+import { packageFolder } from '../../src/runtime/io/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 

@@ -4,8 +4,8 @@ import path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { loadPeer, peerNames } from '../../bench/kv/index.js';
-import { isThemisError } from '../../src/base/index.js';
-import { packageFolder } from '../../src/io/index.js';
+import { isThemisError } from '../../src/runtime/base/index.js';
+import { packageFolder } from '../../src/runtime/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const folder = temporaryFolder();

@@ -16,7 +16,7 @@ import {
   rowsOf,
   type Sample,
 } from '../../bench/harness/index.js';
-import { isThemisError } from '../../src/base/index.js';
+import { isThemisError } from '../../src/runtime/base/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 function sampleOf(perSecond: number, p50Us = 10): Sample {

@@ -1,6 +1,6 @@
 /** The contract of BackgroundFiles, as a suite to be called once per implementation. */
 import * as assert from 'uvu/assert';
-import type { BackgroundFiles } from '../../src/io/index.js';
+import type { BackgroundFiles } from '../../src/runtime/io/index.js';
 import type { Register } from './register.js';
 
 export function backgroundFilesContract(

@@ -1,7 +1,7 @@
 /** The contract of Clock, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
-import type { Clock } from '../../src/io/index.js';
+import type { Clock } from '../../src/runtime/io/index.js';
 import type { Register } from './register.js';
 
 export interface ClockHarness {

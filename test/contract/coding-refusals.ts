@@ -1,7 +1,7 @@
 /** Inputs that every coding kernel refuses, with the same codes; a part of the coding contract. */
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../src/base/index.js';
-import { Coder, type CodingKernel, Slab } from '../../src/kernel/index.js';
+import { isThemisError } from '../../src/runtime/base/index.js';
+import { Coder, type CodingKernel, Slab } from '../../src/runtime/kernel/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import { guard, maskOf, opening } from './coding-sample.js';
 import type { Register } from './register.js';

@@ -1,6 +1,6 @@
 /** Stripes for the coding contract: data without a pattern, and the parity that the oracle gives. */
-import { seededRandom } from '../../src/io/index.js';
-import { Coder, type CodingKernel, naiveCoding, Slab } from '../../src/kernel/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
+import { Coder, type CodingKernel, naiveCoding, Slab } from '../../src/runtime/kernel/index.js';
 import type { Register } from './register.js';
 
 export const guard = 0xa5;

@@ -4,14 +4,14 @@
  */
 import { createHash } from 'node:crypto';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../src/io/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
 import {
   Coder,
   type CodingKernel,
   naiveCoding,
   naiveKernel,
   Slab,
-} from '../../src/kernel/index.js';
+} from '../../src/runtime/kernel/index.js';
 import { fillVector, reedSolomonVectors } from '../fixtures/reed-solomon-vectors.js';
 import { testRefusals } from './coding-refusals.js';
 import {

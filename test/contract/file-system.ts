@@ -1,7 +1,7 @@
 /** The contract of FileSystem, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
-import { alignedBytes, type FileHandle, type FileSystem } from '../../src/io/index.js';
+import { alignedBytes, type FileHandle, type FileSystem } from '../../src/runtime/io/index.js';
 import type { Register } from './register.js';
 
 export interface FileSystemHarness {

@@ -2,8 +2,8 @@
 
 import * as fc from 'fast-check';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/base/index.js';
-import { type Kernel, naiveKernel } from '../../src/kernel/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
+import { type Kernel, naiveKernel } from '../../src/runtime/kernel/index.js';
 import type { Register } from './register.js';
 
 const lengthsMax = 600;

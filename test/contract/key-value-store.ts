@@ -1,15 +1,15 @@
 /** The contract of KeyValueStore, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
-import { codeOf, isThemisError } from '../../src/base/index.js';
-import { limits } from '../../src/config/index.js';
-import { type RandomStream, seededRandom } from '../../src/io/index.js';
+import { codeOf, isThemisError } from '../../src/runtime/base/index.js';
+import { limits } from '../../src/runtime/config/index.js';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
 import type {
   KeyRange,
   KeyValueIterator,
   KeyValueStore,
   KeyValueStores,
-} from '../../src/state/index.js';
+} from '../../src/storage/state/index.js';
 import type { Register } from './register.js';
 
 export interface StoresHarness {

@@ -1,7 +1,7 @@
 /** The contract of Random, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
-import type { Random } from '../../src/io/index.js';
+import type { Random } from '../../src/runtime/io/index.js';
 import type { Register } from './register.js';
 
 export function randomContract(test: Register, name: string, create: () => Random): void {

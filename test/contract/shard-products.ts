@@ -1,8 +1,8 @@
 /** Any matrix over any choice of up to twelve shards, and a slab to apply it to. */
 import * as fc from 'fast-check';
 import * as assert from 'uvu/assert';
-import type { ShardProduct } from '../../src/kernel/coding-kernel.js';
-import { type CodingKernel, naiveCoding, Slab } from '../../src/kernel/index.js';
+import type { ShardProduct } from '../../src/runtime/kernel/coding-kernel.js';
+import { type CodingKernel, naiveCoding, Slab } from '../../src/runtime/kernel/index.js';
 
 interface ProductCase {
   readonly product: ShardProduct;

@@ -1,7 +1,7 @@
 /** The contract of Timers, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
-import type { Clock, Timers } from '../../src/io/index.js';
+import type { Clock, Timers } from '../../src/runtime/io/index.js';
 import type { Register } from './register.js';
 
 export interface TimersHarness {

@@ -1,6 +1,6 @@
 /** The contract of transports, as a suite to be called once per implementation. */
 import * as assert from 'uvu/assert';
-import type { Transport } from '../../src/io/index.js';
+import type { Transport } from '../../src/runtime/io/index.js';
 import type { Register } from './register.js';
 
 export interface TransportHarness {

@@ -1,7 +1,7 @@
 /** A plain store is opened while old files of its log are away, and they return. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { messageOf, must } from '../../src/base/index.js';
+import { messageOf, must } from '../../src/runtime/base/index.js';
 import {
   bytesOf,
   contentsOf,

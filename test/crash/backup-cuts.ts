@@ -5,8 +5,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { MiB } from '../../src/base/index.js';
-import { seededRandom } from '../../src/io/index.js';
+import { MiB } from '../../src/runtime/base/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
 import { Disks, type FileSystemKind } from '../drives/disk.js';
 import { cutPower, type DiskJob, runOnImage } from '../drives/disk-process.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';

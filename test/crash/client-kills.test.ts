@@ -7,10 +7,14 @@
 // long: each case starts and kills client processes
 import { join } from 'node:path';
 import { test } from 'uvu';
-import { KiB, MiB } from '../../src/base/index.js';
-import { keyValueModel, mergedOperationsOf, mustBeLinearizable } from '../../src/checker/index.js';
 import type { ThemisOptions } from '../../src/index.js';
-import { seededRandom, systemRandom } from '../../src/io/index.js';
+import { KiB, MiB } from '../../src/runtime/base/index.js';
+import { seededRandom, systemRandom } from '../../src/runtime/io/index.js';
+import {
+  keyValueModel,
+  mergedOperationsOf,
+  mustBeLinearizable,
+} from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import {
   assertTelling,

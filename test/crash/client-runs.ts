@@ -6,6 +6,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
+import { open, type ThemisOptions } from '../../src/index.js';
+import type { RandomStream } from '../../src/runtime/io/index.js';
 import {
   checkLinearizability,
   type History,
@@ -14,11 +16,9 @@ import {
   type KeyValueOutput,
   keyValueModel,
   type RecordedOperation,
-} from '../../src/checker/index.js';
-import { open, type ThemisOptions } from '../../src/index.js';
-import type { RandomStream } from '../../src/io/index.js';
+} from '../../src/tools/checker/index.js';
 import type { ClientJob } from '../fixtures/client-child.js';
-import { historyFromLines, keyValueCodec } from '../linearizability/history-file.js';
+import { historyFromLines, keyValueCodec } from '../tools/checker/linearizability/history-file.js';
 
 export type KeyValueHistory = History<KeyValueInput, KeyValueOutput>;
 export type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;

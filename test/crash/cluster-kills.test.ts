@@ -5,8 +5,8 @@
 // long: two clusters live through several kills
 // real-time: node processes must elect leaders before their clients' deadlines
 import { test } from 'uvu';
-import { keyValueModel, mustBeLinearizable } from '../../src/checker/index.js';
-import { systemRandom } from '../../src/io/index.js';
+import { systemRandom } from '../../src/runtime/io/index.js';
+import { keyValueModel, mustBeLinearizable } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { assertTelling } from './client-runs.js';
 import { type Life, runCluster } from './cluster-lives.js';

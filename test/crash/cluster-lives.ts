@@ -9,10 +9,10 @@
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { codeOf, messageOf } from '../../src/base/index.js';
-import { mergedOperationsOf } from '../../src/checker/index.js';
 import type { ThemisOptions } from '../../src/index.js';
-import { type RandomStream, seededRandom } from '../../src/io/index.js';
+import { codeOf, messageOf } from '../../src/runtime/base/index.js';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
+import { mergedOperationsOf } from '../../src/tools/checker/index.js';
 import {
   clientKeys,
   type KeyValueHistory,

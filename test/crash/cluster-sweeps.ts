@@ -1,8 +1,8 @@
 /** Lives of clusters in real processes, many and at random; see cluster-lives.ts. */
 import { rmSync } from 'node:fs';
-import { MiB, messageOf } from '../../src/base/index.js';
-import { keyValueModel, mustBeLinearizable } from '../../src/checker/index.js';
-import { type RandomStream, seededRandom } from '../../src/io/index.js';
+import { MiB, messageOf } from '../../src/runtime/base/index.js';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
+import { keyValueModel, mustBeLinearizable } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { type Life, type Misfortune, runCluster } from './cluster-lives.js';
 import { type SweepResult, type SweepSize, Tally } from './engine-sweeps.js';

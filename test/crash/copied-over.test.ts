@@ -4,9 +4,9 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { assert as check, isThemisError } from '../../src/base/index.js';
-import { userRange } from '../../src/state/index.js';
-import type { Store } from '../../src/store/store.js';
+import { assert as check, isThemisError } from '../../src/runtime/base/index.js';
+import { userRange } from '../../src/storage/state/index.js';
+import type { Store } from '../../src/store/core/store.js';
 import type { MemoryFileSystem } from '../doubles/index.js';
 import {
   bytesOf,

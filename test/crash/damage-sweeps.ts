@@ -4,8 +4,8 @@
  * was, with what of it was synced, and without it. The outcome is everything that was acknowledged,
  * or a typed error.
  */
-import { assert, must, ThemisError } from '../../src/base/index.js';
-import { type RandomStream, seededRandom } from '../../src/io/index.js';
+import { assert, must, ThemisError } from '../../src/runtime/base/index.js';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
 import {
   closedStore,
   explained,

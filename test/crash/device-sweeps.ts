@@ -3,8 +3,14 @@
  * sector of every file. Each is a function with a size, throws at the first violation with what is
  * needed to repeat it, and returns how much it tried.
  */
-import { assert } from '../../src/base/index.js';
-import { type SystemErrorCode, seededRandom } from '../../src/io/index.js';
+import { assert } from '../../src/runtime/base/index.js';
+import { type SystemErrorCode, seededRandom } from '../../src/runtime/io/index.js';
+import {
+  crashPointOperations,
+  FaultyFileSystem,
+  type FileCall,
+  type MemoryFileSystem,
+} from '../doubles/index.js';
 import {
   append,
   disk,
@@ -12,13 +18,7 @@ import {
   openSet,
   readBack,
   replaceEmptied,
-} from '../device/device-fixture.js';
-import {
-  crashPointOperations,
-  FaultyFileSystem,
-  type FileCall,
-  type MemoryFileSystem,
-} from '../doubles/index.js';
+} from '../storage/device/device-fixture.js';
 import { DeviceWorkload, type PromisedFragment, workloadVolumeBytes } from './device-workload.js';
 import { explained } from './engine-sweeps.js';
 import type { SweepResult } from './wal-sweeps.js';

@@ -3,11 +3,11 @@
  * that follow from them, a device that is emptied and replaced. It records the acknowledged
  * fragments.
  */
-import { must } from '../../src/base/index.js';
-import type { DeviceSession, FragmentName } from '../../src/device/index.js';
-import { type FileSystem, type RandomStream, seededRandom } from '../../src/io/index.js';
-import { append, type Opened, openSet } from '../device/device-fixture.js';
+import { must } from '../../src/runtime/base/index.js';
+import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
+import type { DeviceSession, FragmentName } from '../../src/storage/device/index.js';
 import type { MemoryFileSystem } from '../doubles/index.js';
+import { append, type Opened, openSet } from '../storage/device/device-fixture.js';
 
 /** Small, so that volumes fill and are recycled. */
 export const workloadVolumeBytes = 96 * 1024;

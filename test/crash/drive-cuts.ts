@@ -6,8 +6,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { KiB, MiB, messageOf } from '../../src/base/index.js';
-import { type RandomStream, seededRandom } from '../../src/io/index.js';
+import { KiB, MiB, messageOf } from '../../src/runtime/base/index.js';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
 import { Disks, type FileSystemKind, fileSystemKinds, missingFor } from '../drives/disk.js';
 import { cutPower, type DiskJob, runOnImage } from '../drives/disk-process.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';

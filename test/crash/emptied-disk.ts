@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { assert, codeOf, messageOf } from '../../src/base/index.js';
 import { open, type Themis } from '../../src/index.js';
+import { assert, codeOf, messageOf } from '../../src/runtime/base/index.js';
 import { type SweepResult, Tally } from './engine-sweeps.js';
 import { type DiskKind, withSmallDisk } from './small-disk.js';
 

@@ -6,9 +6,9 @@
 // long: a table of damages, each with several opens
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, must, ThemisError } from '../../src/base/index.js';
-import { floorOf, userRange, versionFloorKey } from '../../src/state/index.js';
-import type { Store } from '../../src/store/store.js';
+import { isThemisError, must, ThemisError } from '../../src/runtime/base/index.js';
+import { floorOf, userRange, versionFloorKey } from '../../src/storage/state/index.js';
+import type { Store } from '../../src/store/core/store.js';
 import { ManualClock } from '../doubles/index.js';
 import {
   bytesOf,

@@ -6,8 +6,8 @@
  *
  * What must hold each time is in store-model.ts; the only other outcome is a typed error.
  */
-import { assert, messageOf } from '../../src/base/index.js';
-import { type SystemErrorCode, seededRandom } from '../../src/io/index.js';
+import { assert, messageOf } from '../../src/runtime/base/index.js';
+import { type SystemErrorCode, seededRandom } from '../../src/runtime/io/index.js';
 import {
   type CrashChoice,
   crashPointOperations,

@@ -1,8 +1,8 @@
 /** The first open after something went wrong, and the plain one after that. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/base/index.js';
-import { floorOf, versionFloorKey } from '../../src/state/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
+import { floorOf, versionFloorKey } from '../../src/storage/state/index.js';
 import {
   bytesOf,
   copyOf,

@@ -13,12 +13,12 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { MiB } from '../../src/base/index.js';
-import { readRecord } from '../../src/consensus/index.js';
-import { nodeFileSystem, type RandomStream } from '../../src/io/index.js';
-import { loadKernel } from '../../src/kernel/index.js';
-import { readSuperblock, recoverLog, superblockPath } from '../../src/wal/index.js';
-import { recordHeaderBytes } from '../../src/wal/record.js';
+import { readRecord } from '../../src/protocols/consensus/index.js';
+import { MiB } from '../../src/runtime/base/index.js';
+import { nodeFileSystem, type RandomStream } from '../../src/runtime/io/index.js';
+import { loadKernel } from '../../src/runtime/kernel/index.js';
+import { readSuperblock, recoverLog, superblockPath } from '../../src/storage/wal/index.js';
+import { recordHeaderBytes } from '../../src/storage/wal/record.js';
 
 export interface Damage {
   /** The folder of the node. */

@@ -8,11 +8,11 @@ import { readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB } from '../../src/base/index.js';
 import { connect, open, type RunningNode, startNode, type Themis } from '../../src/index.js';
-import { folderBytes } from '../../src/io/index.js';
+import { KiB, MiB } from '../../src/runtime/base/index.js';
+import { folderBytes } from '../../src/runtime/io/index.js';
+import { freeAddresses } from '../api/server/free-ports.js';
 import { del, numbered, outcome, protocols, put, refused, until } from '../promises/trial.js';
-import { freeAddresses } from '../server/free-ports.js';
 import { withSmallDisk } from './small-disk.js';
 
 const name = 'full disks refuse puts, serve reads and deletes, restart, and free what is deleted';

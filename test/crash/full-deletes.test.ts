@@ -5,8 +5,8 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/base/index.js';
 import { open } from '../../src/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
 import { withSmallDisk } from './small-disk.js';
 
 const name = 'single deletes outlast the reserve, and a snapshot replaces the log that they shed';

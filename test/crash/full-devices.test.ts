@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/base/index.js';
 import { open, type Themis } from '../../src/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
 
 const name = 'deleting large values makes room on full devices';
 

@@ -2,8 +2,8 @@
  * A disk that fills up under a store: what fits is acknowledged and kept, what does not is refused
  * with THEMIS_DISK_FULL, reads go on, and so does writing once there is space.
  */
-import { assert, codeOf, KiB } from '../../src/base/index.js';
-import { type RandomStream, seededRandom } from '../../src/io/index.js';
+import { assert, codeOf, KiB } from '../../src/runtime/base/index.js';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
 import { explained, type SweepResult, type SweepSize, Tally } from './engine-sweeps.js';
 import {
   bytesOf,

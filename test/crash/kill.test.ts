@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ThemisOptions } from '../../src/index.js';
-import { type RandomStream, seededRandom, systemRandom } from '../../src/io/index.js';
+import { type RandomStream, seededRandom, systemRandom } from '../../src/runtime/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { FolderModel, lanes } from './lane-model.js';
 import { type KillPlan, runWriter, type WriterReport } from './writer-process.js';

@@ -11,8 +11,8 @@
  *   value    n, length, then bytes that depend on lane, slot, n and length; or nothing at all
  *            where the number says that the value is empty
  */
-import { must } from '../../src/base/index.js';
-import { seededRandom } from '../../src/io/index.js';
+import { must } from '../../src/runtime/base/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
 
 export const lanes = 24;
 export const slots = 6;

@@ -8,9 +8,10 @@
  *   <lane>        n
  *   <lane>/<n>    `ledgerValue(n, bytes)`
  */
-import { MiB } from '../../src/base/index.js';
+
 import type { ThemisOptions } from '../../src/index.js';
-import { seededRandom } from '../../src/io/index.js';
+import { MiB } from '../../src/runtime/base/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
 
 export interface LedgerJob {
   readonly folder: string;

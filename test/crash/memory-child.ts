@@ -1,8 +1,8 @@
 /** Uses a store in many ways, in turn; prints how many values were stored whole. */
 import { argv } from 'node:process';
-import { codeOf } from '../../src/base/index.js';
 import type * as engine from '../../src/index.js';
 import type { Themis } from '../../src/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
 
 // The bundle, as users load it: the modules of dist/src take more memory.
 const bundle = '../../bundle/index.js';

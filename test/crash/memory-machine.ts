@@ -2,14 +2,17 @@
  * A machine in memory that a store runs on, and that loses power: files, the state's stores, and a
  * store opened over them with small sizes.
  */
-import { assert, bufferOf, isThemisError, KiB } from '../../src/base/index.js';
-import { type ValidatedOptions, validateOptions } from '../../src/config/index.js';
-import { type FileSystem, seededRandom } from '../../src/io/index.js';
-import { loadKernel } from '../../src/kernel/index.js';
-import { BlobReference, type StoredValue } from '../../src/state/index.js';
-import { createMemoryBackend, type MemoryBackend } from '../../src/store/backend/backend-memory.js';
-import { openStoreOn } from '../../src/store/open-store.js';
-import type { Store } from '../../src/store/store.js';
+import { assert, bufferOf, isThemisError, KiB } from '../../src/runtime/base/index.js';
+import { type ValidatedOptions, validateOptions } from '../../src/runtime/config/index.js';
+import { type FileSystem, seededRandom } from '../../src/runtime/io/index.js';
+import { loadKernel } from '../../src/runtime/kernel/index.js';
+import { BlobReference, type StoredValue } from '../../src/storage/state/index.js';
+import {
+  createMemoryBackend,
+  type MemoryBackend,
+} from '../../src/store/core/backend/backend-memory.js';
+import { openStoreOn } from '../../src/store/core/open-store.js';
+import type { Store } from '../../src/store/core/store.js';
 import {
   type CrashChoice,
   ManualClock,

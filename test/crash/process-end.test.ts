@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, MiB } from '../../src/base/index.js';
 import { open, type Themis } from '../../src/index.js';
+import { codeOf, MiB } from '../../src/runtime/base/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const program = fileURLToPath(new URL('../fixtures/exit-child.js', import.meta.url));

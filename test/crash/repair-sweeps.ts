@@ -3,9 +3,8 @@
  * correctly, and be repaired in the end. Each throws at the first violation, with the parameters to
  * repeat it.
  */
-import { assert, KiB, messageOf } from '../../src/base/index.js';
-import { seededRandom } from '../../src/io/index.js';
-import { replaceEmptied } from '../device/device-fixture.js';
+import { assert, KiB, messageOf } from '../../src/runtime/base/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
 import {
   type CrashChoice,
   crashPointOperations,
@@ -13,6 +12,7 @@ import {
   type FileCall,
   type MemoryFileSystem,
 } from '../doubles/index.js';
+import { replaceEmptied } from '../storage/device/device-fixture.js';
 import {
   assertReadable,
   damages,

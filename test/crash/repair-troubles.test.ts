@@ -4,7 +4,7 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB, must, ThemisError } from '../../src/base/index.js';
+import { KiB, MiB, must, ThemisError } from '../../src/runtime/base/index.js';
 import type { MemoryFileSystem } from '../doubles/index.js';
 import {
   assertReadable,

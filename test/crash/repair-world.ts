@@ -2,7 +2,11 @@
  * Large values on devices in memory that are damaged and must heal: what was named, what became of
  * it, and a judge that believes nothing but the bytes on the devices.
  */
-import { assert, KiB, must } from '../../src/base/index.js';
+import { assert, KiB, must } from '../../src/runtime/base/index.js';
+import { limits } from '../../src/runtime/config/index.js';
+import { type FileSystem, seededRandom } from '../../src/runtime/io/index.js';
+import { loadCodingKernel } from '../../src/runtime/kernel/index.js';
+import { MetricsArena } from '../../src/runtime/telemetry/index.js';
 import {
   BlobStore,
   type Code,
@@ -15,14 +19,11 @@ import {
   type ShardHealthReport,
   stripeCount,
   TaskContext,
-} from '../../src/blob/index.js';
-import { limits } from '../../src/config/index.js';
-import { DeviceSet, FragmentReader } from '../../src/device/index.js';
-import { type FileSystem, seededRandom } from '../../src/io/index.js';
-import { loadCodingKernel } from '../../src/kernel/index.js';
-import type { BlobEntry } from '../../src/state/index.js';
-import { MetricsArena } from '../../src/telemetry/index.js';
-import { randomValue } from '../blob/blob-fixture.js';
+} from '../../src/storage/blob/index.js';
+import { DeviceSet, FragmentReader } from '../../src/storage/device/index.js';
+import type { BlobEntry } from '../../src/storage/state/index.js';
+import { ManualClock, type MemoryFileSystem, memoryTimers } from '../doubles/index.js';
+import { randomValue } from '../storage/blob/blob-fixture.js';
 import {
   clusterId,
   disk,
@@ -31,8 +32,7 @@ import {
   kernel,
   nodeId,
   replaceEmptied,
-} from '../device/device-fixture.js';
-import { ManualClock, type MemoryFileSystem, memoryTimers } from '../doubles/index.js';
+} from '../storage/device/device-fixture.js';
 
 const coding = loadCodingKernel({}).kernel;
 /** Small, so that a device has several. */

@@ -2,13 +2,13 @@
 // real-time: elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, KiB, MiB, ThemisError } from '../../src/base/index.js';
-import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
-import { holdProcess, SystemError } from '../../src/io/index.js';
-import { asidePath } from '../../src/state/state-folder.js';
-import { toStoredKey } from '../../src/state/state-key.js';
+import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
+import { codeOf, KiB, MiB, ThemisError } from '../../src/runtime/base/index.js';
+import { holdProcess, SystemError } from '../../src/runtime/io/index.js';
+import { asidePath } from '../../src/storage/state/state-folder.js';
+import { toStoredKey } from '../../src/storage/state/state-key.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../api/database/cluster-world.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../engine/cluster-world.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import { copyOf, type Machine, newMachine, openOn, powerCut, statePath } from './memory-machine.js';
 

@@ -4,9 +4,9 @@
  * versions, and reopening between them. It checks what it reads, and its model knows at every
  * moment what was acknowledged.
  */
-import { assert, isThemisError, type ThemisError } from '../../src/base/index.js';
-import { type FileSystem, type RandomStream, seededRandom } from '../../src/io/index.js';
-import type { Store } from '../../src/store/store.js';
+import { assert, isThemisError, type ThemisError } from '../../src/runtime/base/index.js';
+import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
+import type { Store } from '../../src/store/core/store.js';
 import {
   bytesOf,
   contentsOf,

@@ -3,10 +3,10 @@
  * with a flipped bit, every failing call. Each is a function with a size, throws at the first
  * violation with what is needed to repeat it, and returns how much it tried.
  */
-import { assert, messageOf } from '../../src/base/index.js';
-import { type SystemErrorCode, seededRandom } from '../../src/io/index.js';
-import type { SyncMode } from '../../src/wal/index.js';
-import { segmentDataOffset, segmentName } from '../../src/wal/segment.js';
+import { assert, messageOf } from '../../src/runtime/base/index.js';
+import { type SystemErrorCode, seededRandom } from '../../src/runtime/io/index.js';
+import type { SyncMode } from '../../src/storage/wal/index.js';
+import { segmentDataOffset, segmentName } from '../../src/storage/wal/segment.js';
 import {
   crashPointOperations,
   FaultyFileSystem,
@@ -24,7 +24,7 @@ import {
   recover,
   run,
   segmentBytes,
-} from '../wal/log-fixture.js';
+} from '../storage/wal/log-fixture.js';
 import { assertKept, isTypedFailure, type Promises, WalWorkload } from './wal-workload.js';
 
 export interface SweepResult {

@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import * as assert from 'uvu/assert';
-import { must } from '../../src/base/index.js';
+import { must } from '../../src/runtime/base/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { eventually } from './eventually.js';
 import { pathOf, textOf } from './files.js';

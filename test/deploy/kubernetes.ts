@@ -5,7 +5,7 @@
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../src/base/index.js';
+import { must } from '../../src/runtime/base/index.js';
 import { ControlPlane } from './control-plane.js';
 import { eventually } from './eventually.js';
 import { Hosts } from './hosts.js';

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { must } from '../../src/base/index.js';
+import { must } from '../../src/runtime/base/index.js';
 import { type ControlPlane, controlHost } from './control-plane.js';
 import type { Hosts } from './hosts.js';
 

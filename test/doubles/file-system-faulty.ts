@@ -6,15 +6,15 @@
  * below `/log/`, once; with `sticky`, every one from the third on. A test that must survive a
  * fault anywhere runs its workload with nth = 1, 2, 3, ... until `fired()` stays 0.
  */
-import { assert } from '../../src/base/index.js';
+import { assert } from '../../src/runtime/base/index.js';
 import type {
   FileHandle,
   FileStat,
   FileSystem,
   OpenOptions,
   Space,
-} from '../../src/io/file-system.js';
-import { SystemError, type SystemErrorCode } from '../../src/io/system-error.js';
+} from '../../src/runtime/io/file-system.js';
+import { SystemError, type SystemErrorCode } from '../../src/runtime/io/system-error.js';
 import { MemoryFileHandle } from './memory-file-handle.js';
 
 /** Distinguishes an injected fault from a refusal of the file system below. */

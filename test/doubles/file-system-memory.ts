@@ -9,16 +9,16 @@
  * - A file takes the space of its whole length, rounded up to pages.
  */
 import { posix } from 'node:path';
-import { alignUp, assert, must } from '../../src/base/index.js';
+import { alignUp, assert, must } from '../../src/runtime/base/index.js';
 import type {
   FileHandle,
   FileStat,
   FileSystem,
   OpenOptions,
   Space,
-} from '../../src/io/file-system.js';
-import type { RandomStream } from '../../src/io/random.js';
-import { SystemError, type SystemErrorCode } from '../../src/io/system-error.js';
+} from '../../src/runtime/io/file-system.js';
+import type { RandomStream } from '../../src/runtime/io/random.js';
+import { SystemError, type SystemErrorCode } from '../../src/runtime/io/system-error.js';
 import { MemoryDirectory, type MemoryNode, NameJournal } from './memory-directory.js';
 import { type CrashChoice, MemoryFile, type SettledChoice } from './memory-file.js';
 import { MemoryFileHandle, type SpaceAccount } from './memory-file-handle.js';

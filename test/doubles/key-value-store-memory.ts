@@ -9,7 +9,7 @@
  * Contents are two parallel sorted arrays that are immutable once an iterator or a durable copy
  * refers to them: the next write copies them first.
  */
-import { assert, compareBytes, ThemisError } from '../../src/base/index.js';
+import { assert, compareBytes, ThemisError } from '../../src/runtime/base/index.js';
 import type {
   KeyCount,
   KeyRange,
@@ -19,8 +19,8 @@ import type {
   KeyValueSnapshot,
   KeyValueStore,
   KeyValueStores,
-} from '../../src/state/key-value-store.js';
-import type { AuditResult } from '../../src/state/leveldb-audit.js';
+} from '../../src/storage/state/key-value-store.js';
+import type { AuditResult } from '../../src/storage/state/leveldb-audit.js';
 
 interface Contents {
   readonly keys: Uint8Array[];

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { codeOf } from '../../src/base/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
 import type { Disks } from './disk.js';
 
 /** Longer than any answer takes on a busy machine. */

@@ -9,7 +9,7 @@ import { filesOf, readResults } from '../../bench/manual/pages.js';
 import { lineOf } from '../../bench/manual/results.js';
 import { runManualSuite } from '../../bench/manual/sections.js';
 import { planOf } from '../../bench/options.js';
-import { must } from '../../src/base/index.js';
+import { must } from '../../src/runtime/base/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import { pages, root } from './pages.js';
 

@@ -6,25 +6,25 @@ import type { PlantedBug } from './run-planted.js';
 const powerCuts = 'test/crash/engine-power-cuts.test.js';
 const faults = 'test/crash/engine-faults.test.js';
 const damage = 'test/crash/engine-damage.test.js';
-const memory = 'test/store/backend/backend-memory.test.js';
+const memory = 'test/store/core/backend/backend-memory.test.js';
 
 const clientKills = 'test/crash/client-kills.test.js';
 const deviceCrashes = 'test/crash/device-crashes.test.js';
-const compaction = 'test/device/compaction.test.js';
+const compaction = 'test/storage/device/compaction.test.js';
 
 export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a leader goes on below a higher promise',
-    file: 'src/consensus/paxos-group.js',
+    file: 'src/protocols/consensus/paxos-group.js',
     find: `if (message.ballot > state.promised)
             this.#stepDown(message.ballot);`,
     replace: '',
-    test: 'test/consensus/restart-everywhere.test.js',
+    test: 'test/protocols/consensus/restart-everywhere.test.js',
     expects: 'disks are quick: 1 killed at every step, nothing lost, all back at once',
   },
   {
     name: 'the sync of a batch is skipped',
-    file: 'src/wal/log-writer.js',
+    file: 'src/storage/wal/log-writer.js',
     find: `if (this.#mode === 'fdatasync')\n            this.#handle.sync();`,
     replace: '',
     test: powerCuts,
@@ -32,7 +32,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a put is acknowledged before it is written',
-    file: 'src/store/committer.js',
+    file: 'src/store/core/committer.js',
     find: `this.#pending.add(at, index);
         return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));`,
     replace: `this.#pending.add(at, index);
@@ -42,7 +42,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a batch is proposed in pieces',
-    file: 'src/store/committer.js',
+    file: 'src/store/core/committer.js',
     find: `return this.#waitWith(operations, bytes, number);
         const index = this.#propose(operations, bytes, offset, number);`,
     replace: `return this.#waitWith(operations, bytes, number);
@@ -57,23 +57,23 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'damage at the end of the log counts as a torn write',
-    file: 'src/wal/recovery-table.js',
+    file: 'src/storage/wal/recovery-table.js',
     find: `[last, no, no, nonzero, no, data, 'unknown']`,
     replace: `[last, no, no, nonzero, no, data, 'torn']`,
-    test: 'test/wal/recovery-table.test.js',
+    test: 'test/storage/wal/recovery-table.test.js',
     expects: 'nothing that may have been acknowledged is ever torn or the end',
   },
   {
     name: 'a log that was cut counts as one that ended',
-    file: 'src/wal/recovery-table.js',
+    file: 'src/storage/wal/recovery-table.js',
     find: `[last, no, yes, anyRest, either, anything, 'unknown']`,
     replace: `[last, no, yes, anyRest, either, anything, 'torn']`,
-    test: 'test/wal/recovery.test.js',
+    test: 'test/storage/wal/recovery.test.js',
     expects: 'a file cut short is damage',
   },
   {
     name: 'the folder is not synced after a segment got its name',
-    file: 'src/wal/log-writer.js',
+    file: 'src/storage/wal/log-writer.js',
     find: `this.#store.syncNames();`,
     replace: '',
     test: powerCuts,
@@ -81,7 +81,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'names left by a killed process are not synced',
-    file: 'src/wal/recovery.js',
+    file: 'src/storage/wal/recovery.js',
     find: `deps.fileSystem.syncDirectory(logDirectory(deps.directory));`,
     replace: '',
     test: powerCuts,
@@ -89,7 +89,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the applied index is written in a batch of its own',
-    file: 'src/state/applier.js',
+    file: 'src/storage/state/applier.js',
     find: `gathering.batch.put(metaKey, meta);`,
     replace: `const own = this.#store.batch();
             own.put(metaKey, meta);
@@ -100,15 +100,15 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a command that finds the batch of the state full is skipped',
-    file: 'src/state/applier.js',
+    file: 'src/storage/state/applier.js',
     find: `if (!this.#hasRoom(memory, count, length))`,
     replace: `if (!this.#hasRoom(memory, count, length) && (this.#appendedIndex = index))`,
-    test: 'test/state/applier.test.js',
+    test: 'test/storage/state/applier.test.js',
     expects: 'a command that finds the batch full is applied when it comes again',
   },
   {
     name: 'the log is truncated beyond the older snapshot',
-    file: 'src/store/checkpoint.js',
+    file: 'src/store/core/checkpoint.js',
     find: `this.#snapshots[kept - 1]?.index`,
     replace: `this.#snapshots[0]?.index`,
     test: damage,
@@ -116,16 +116,16 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a retired segment is used again without zeros',
-    file: 'src/wal/spare-maker.js',
+    file: 'src/storage/wal/spare-maker.js',
     find: `writeWhole(filling.handle, zeros, length, filling.offset);`,
     replace: `if (filling.handle.size() < filling.offset + length)
             writeWhole(filling.handle, zeros, length, filling.offset);`,
-    test: 'test/wal/segment-store.test.js',
+    test: 'test/storage/wal/segment-store.test.js',
     expects: 'a recycled segment is zero again before it is used',
   },
   {
     name: 'room of the ring is used before the state has applied it',
-    file: 'src/wal/ring.js',
+    file: 'src/storage/wal/ring.js',
     find: `if (unitsBetween(this.#tail, this.#head) + skipped + needed > this.#units)`,
     replace: `if (needed > this.#units)`,
     test: memory,
@@ -133,7 +133,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read sees writes that are not acknowledged',
-    file: 'src/store/store.js',
+    file: 'src/store/core/store.js',
     find: `getSync(key, version = this.#deps.log.committedIndex)`,
     replace: `getSync(key, version = this.#deps.log.proposedIndex)`,
     test: memory,
@@ -141,17 +141,17 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the chain between records is not looked at',
-    file: 'src/wal/batch-checker.js',
+    file: 'src/storage/wal/batch-checker.js',
     find: `if (words[word + (recordOffsets.chain >>> 2)] !== chain)`,
     replace: `if (chain === null)`,
-    test: 'test/wal/batch-checker.test.js',
+    test: 'test/storage/wal/batch-checker.test.js',
     expects: 'records in another order break the chain',
   },
   ...placeBugs,
   ...readBugs,
   {
     name: 'a batch whose write failed is published as durable',
-    file: 'src/wal/log-loop.js',
+    file: 'src/storage/wal/log-loop.js',
     find: `this.fail();
             throw error;`,
     replace: `this.#publish(this.#published);
@@ -162,32 +162,32 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a snapshot is named before it is synced',
-    file: 'src/wal/snapshot-writer.js',
+    file: 'src/storage/wal/snapshot-writer.js',
     find: `file.sync();`,
     replace: '',
-    test: 'test/wal/snapshot-writer.test.js',
+    test: 'test/storage/wal/snapshot-writer.test.js',
     expects: 'a crash at any call leaves the old snapshot',
   },
   {
     name: 'all copies of the superblock are written at once',
-    file: 'src/wal/superblock.js',
+    file: 'src/storage/wal/superblock.js',
     find: `if (!create)
             file.sync();`,
     replace: '',
-    test: 'test/wal/superblock.test.js',
+    test: 'test/storage/wal/superblock.test.js',
     expects: 'a crash at any step of a write',
   },
   {
     name: 'history is dropped while a snapshot reads it',
-    file: 'src/state/applier-history.js',
+    file: 'src/storage/state/applier-history.js',
     find: `const isKept = someVersionIn(live, version, until);`,
     replace: `const isKept = until < 0;`,
-    test: 'test/state/applier-history.test.js',
+    test: 'test/storage/state/applier-history.test.js',
     expects: 'history is kept only for the versions that snapshots read',
   },
   {
     name: 'the folder is not locked',
-    file: 'src/store/open-store.js',
+    file: 'src/store/core/open-store.js',
     find: `undo.add(await backend.lock(directory));`,
     replace: '',
     test: memory,
@@ -195,79 +195,79 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a large value is acknowledged when it could just be read',
-    file: 'src/blob/stripe-write.js',
+    file: 'src/storage/blob/stripe-write.js',
     find: `const least = code.data + code.spare;
         if (this.#durable >= least)`,
     replace: `const least = code.data;
         if (this.#durable >= least)`,
-    test: 'test/blob/stripe-write.test.js',
+    test: 'test/storage/blob/stripe-write.test.js',
     expects: 'as many as there are data fragments are not enough',
   },
   {
     name: 'a fragment is believed by its own digest',
-    file: 'src/device/judge-fragment.js',
+    file: 'src/storage/device/judge-fragment.js',
     find: `if (header.digest !== expected.digest)`,
     replace: `if (header.digest === null)`,
-    test: 'test/blob/blob-store.test.js',
+    test: 'test/storage/blob/blob-store.test.js',
     expects: 'the digest of the manifest decides',
   },
   {
     name: 'the zeros behind a value are left out',
-    file: 'src/blob/encode-stripes.js',
+    file: 'src/storage/blob/encode-stripes.js',
     find: `padStripe(slab.bytes, stripe, bytes, stride);`,
     replace: '',
-    test: 'test/blob/encode-stripes.test.js',
+    test: 'test/storage/blob/encode-stripes.test.js',
     expects: 'what the memory held before does not show',
   },
   {
     name: 'memory is used again before the last device has read it',
-    file: 'src/blob/stripe-write.js',
+    file: 'src/storage/blob/stripe-write.js',
     find: `if (this.#pending === 0)
             this.#listener.answered(this);`,
     replace: `const least = this.shape.code.data + this.shape.code.spare;
         if (this.#durable === least || (this.#pending === 0 && this.#durable < least))
             this.#listener.answered(this);`,
-    test: 'test/blob/blob-writer.test.js',
+    test: 'test/storage/blob/blob-writer.test.js',
     expects: 'memory is not used again while a device still reads it',
   },
   {
     name: 'the collector takes what is being written for garbage',
-    file: 'src/blob/blob-store.js',
+    file: 'src/storage/blob/blob-store.js',
     find: `if (!this.#session.isOlder(blob) || isNamed(blob))`,
     replace: `if (isNamed(blob))`,
-    test: 'test/blob/blob-store.test.js',
+    test: 'test/storage/blob/blob-store.test.js',
     expects: 'garbage is collected by proof',
   },
   {
     name: 'what a slow device writes for an abandoned value stays',
-    file: 'src/blob/blob-writer.js',
+    file: 'src/storage/blob/blob-writer.js',
     find: `if (this.#state === 'failed' || this.#state === 'abandoned')
             this.#deleteFragments();
         this.#hasEnded`,
     replace: 'this.#hasEnded',
-    test: 'test/blob/blob-writer.test.js',
+    test: 'test/storage/blob/blob-writer.test.js',
     expects: 'what a slow device writes after the value failed',
   },
   {
     name: 'two fragments of a stripe share a device',
-    file: 'src/blob/fragment-placement.js',
+    file: 'src/storage/blob/fragment-placement.js',
     find: `zone[(start + round) % zone.length]`,
     replace: `zone[(start + (round >> 1)) % zone.length]`,
-    test: 'test/blob/fragment-placement.test.js',
+    test: 'test/storage/blob/fragment-placement.test.js',
     expects: 'fragments lie on distinct usable devices',
   },
   {
     name: 'a group of fragments is acknowledged before it is synced',
-    file: 'src/device/volume-writer.js',
+    file: 'src/storage/device/volume-writer.js',
     find: `if (!isDirect)
                 handle.sync();`,
     replace: '',
-    test: 'test/device/volume-writer.test.js',
+    test: 'test/storage/device/volume-writer.test.js',
     expects: 'a group is one write, durable when it returns',
   },
   {
     name: 'a fragment is acknowledged while its group is written',
-    file: 'src/device/append-queue.js',
+    file: 'src/storage/device/append-queue.js',
     find: `const written = await this.#deps.call.run('append', {`,
     replace: `for (const { done } of group.splice(0))
             done(null);
@@ -277,7 +277,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'copies are not read back before the volume is freed',
-    file: 'src/device/volume-writer.js',
+    file: 'src/storage/device/volume-writer.js',
     find: `this.#verifyCopies(memory, position, copies);`,
     replace: '',
     test: compaction,
@@ -285,7 +285,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'compaction frees a volume although a fragment in it was not copied',
-    file: 'src/device/compaction.js',
+    file: 'src/storage/device/compaction.js',
     find: `if (volume.isSealed && volume.fragments === 0)`,
     replace: `const { device, index, book } = this.#deps;
             const left = index.rowsOf(device, volume.number);
@@ -300,7 +300,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'compaction leaves out the newest fragment of a volume',
-    file: 'src/device/compaction.js',
+    file: 'src/storage/device/compaction.js',
     find: `const rows = index.rowsOf(device, volume.number);`,
     replace: `const all = index.rowsOf(device, volume.number);
         const rows = all.slice(0, -listRowWords);
@@ -312,72 +312,72 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the volume that a fragment was written to is not compared',
-    file: 'src/device/volume-scan.js',
+    file: 'src/storage/device/volume-scan.js',
     find: `|| decoded.header.volume !== deps.number`,
     replace: '',
-    test: 'test/device/volume-scan.test.js',
+    test: 'test/storage/device/volume-scan.test.js',
     expects: 'fragments of another volume or cluster do not count',
   },
   {
     name: 'an index is kept while its volume is written again',
-    file: 'src/device/append-queue.js',
+    file: 'src/storage/device/append-queue.js',
     find: `this.#isIndexed = true;`,
     replace: `this.#isIndexed = false;`,
-    test: 'test/device/append-queue.test.js',
+    test: 'test/storage/device/append-queue.test.js',
     expects: 'the index of a volume goes before the volume is written again',
   },
   {
     name: 'a volume is written again after a write to it failed',
-    file: 'src/device/append-queue.js',
+    file: 'src/storage/device/append-queue.js',
     find: `const volume = book.seal();`,
     replace: `const volume = book.current;`,
-    test: 'test/device/append-queue.test.js',
+    test: 'test/storage/device/append-queue.test.js',
     expects: 'a failed write is told to its group, seals the volume',
   },
   {
     name: 'a write to a file that lost its name counts',
-    file: 'src/device/volume-writer.js',
+    file: 'src/storage/device/volume-writer.js',
     find: `if (!handle.isNamed())`,
     replace: `if (handle === null)`,
-    test: 'test/device/volume-writer.test.js',
+    test: 'test/storage/device/volume-writer.test.js',
     expects: 'a write to a file whose name was removed meanwhile is no write',
   },
   {
     name: 'a fragment is believed for its name, whatever its digest',
-    file: 'src/device/judge-fragment.js',
+    file: 'src/storage/device/judge-fragment.js',
     find: `if (header.digest !== expected.digest) {`,
     replace: `if (header.digest !== expected.digest && header.stripe < 0) {`,
-    test: 'test/device/fragment-reader.test.js',
+    test: 'test/storage/device/fragment-reader.test.js',
     expects: 'something else that is sound is absence, not damage',
   },
   {
     name: 'repair lets go of the old copy before the new one was read back',
-    file: 'src/blob/blob-repair.js',
+    file: 'src/storage/blob/blob-repair.js',
     find: `const defect = await value.verify(name, staying);`,
     replace: `await Promise.all(surplus.map((copy) => value.drop(name, copy)));
         const defect = await value.verify(name, staying);`,
-    test: 'test/blob/blob-repair.test.js',
+    test: 'test/storage/blob/blob-repair.test.js',
     expects: 'the old copy stays when the new one does not read back',
   },
   {
     name: 'what was rebuilt is not compared with the manifest',
-    file: 'src/blob/rebuild-stripes.js',
+    file: 'src/storage/blob/rebuild-stripes.js',
     find: `if (digest !== digests[number])`,
     replace: `if (digest === undefined)`,
-    test: 'test/blob/rebuild-stripes.test.js',
+    test: 'test/storage/blob/rebuild-stripes.test.js',
     expects: 'what does not come out as the manifest names it is refused',
   },
   {
     name: 'fragments on a failed device count as being there',
-    file: 'src/blob/device-places.js',
+    file: 'src/storage/blob/device-places.js',
     find: `device === undefined || device.state === 'failed'`,
     replace: `device === undefined`,
-    test: 'test/blob/blob-repair.test.js',
+    test: 'test/storage/blob/blob-repair.test.js',
     expects: 'a device that is rebuilding comes first, then the emptiest; a failed one never',
   },
   {
     name: 'a missing device counts as healthy',
-    file: 'src/blob/shard-health-report.js',
+    file: 'src/storage/blob/shard-health-report.js',
     find: `facts.spares.length === 0 && !facts.isDeviceUnhealthy`,
     replace: `facts.spares.length === 0`,
     test: 'test/crash/repair-troubles.test.js',
@@ -385,15 +385,15 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'those with the most redundancy are repaired first',
-    file: 'src/blob/repair-queue.js',
+    file: 'src/storage/blob/repair-queue.js',
     find: `return a.rank - b.rank;`,
     replace: `return b.rank - a.rank;`,
-    test: 'test/blob/repair-queue.test.js',
+    test: 'test/storage/blob/repair-queue.test.js',
     expects: 'what can lose the least is first',
   },
   {
     name: 'a failed device is let go when a spare takes its place',
-    file: 'src/blob/hot-spare.js',
+    file: 'src/storage/blob/hot-spare.js',
     find: `devices.setRole(spare.number, 'active');`,
     replace: `void devices.removeDevice(number);
         devices.setRole(spare.number, 'active');`,
@@ -402,7 +402,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a survey that failed leaves what was known before',
-    file: 'src/blob/shard-repair.js',
+    file: 'src/storage/blob/shard-repair.js',
     find: `            this.#counts = null;`,
     replace: '',
     test: 'test/crash/repair-troubles.test.js',
@@ -410,23 +410,23 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a copy too many goes before the one that stays was read',
-    file: 'src/blob/blob-repair.js',
+    file: 'src/storage/blob/blob-repair.js',
     find: `if (defect !== null) {`,
     replace: `if (defect !== null && kept === null) {`,
-    test: 'test/blob/blob-repair.test.js',
+    test: 'test/storage/blob/blob-repair.test.js',
     expects: 'when the copy that stays does not read, none is deleted',
   },
   {
     name: 'a fragment that was moved while it was read counts as damaged',
-    file: 'src/blob/device-places.js',
+    file: 'src/storage/blob/device-places.js',
     find: `return path === read?.path && offset === read.offset;`,
     replace: `return path !== null && offset >= 0;`,
-    test: 'test/blob/blob-repair.test.js',
+    test: 'test/storage/blob/blob-repair.test.js',
     expects: 'a fragment that was moved or deleted while it was read is no damage',
   },
   {
     name: 'a read sees what is not committed yet',
-    file: 'src/store/store.js',
+    file: 'src/store/core/store.js',
     find: `at ?? this.committedIndex;
         this.#count.get.inc();`,
     replace: `at ?? this.committedIndex + 1000;
@@ -436,7 +436,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a synchronous read lags behind what is committed',
-    file: 'src/store/store.js',
+    file: 'src/store/core/store.js',
     find: `getSync(key, version = this.#deps.log.committedIndex) {`,
     replace: `getSync(key, version = Math.max(0, this.#deps.log.committedIndex - 3)) {`,
     test: clientKills,
@@ -444,7 +444,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write is acknowledged before the log has it',
-    file: 'src/store/committer.js',
+    file: 'src/store/core/committer.js',
     find: `return this.#waitWith(operations, bytes, number);
         const index = this.#propose(operations, bytes, offset, number);`,
     replace: `return this.#waitWith(operations, bytes, number);
@@ -455,41 +455,41 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write that is in the log is written again',
-    file: 'src/node/replica/write-sessions.js',
+    file: 'src/cluster/replica/shards/write-sessions.js',
     find: `if (sequence <= attached.sequence)
             return attached.written;
         if (after !== attached.sequence)`,
     replace: `if (after > attached.sequence)`,
-    test: 'test/node/replica/write-sessions.test.js',
+    test: 'test/cluster/replica/shards/write-sessions.test.js',
     expects: 'a number that is in the log is answered with it',
   },
   {
     name: 'a write is applied twice after a change of leaders',
-    file: 'src/node/replica/write-sessions.js',
+    file: 'src/cluster/replica/shards/write-sessions.js',
     find: `const session = this.#table.get(client);
         if`,
     replace: `const known = this.#table.get(client);
         const session = known && { sequence: 0 };
         if`,
-    test: 'test/node/replica/replica-service.test.js',
+    test: 'test/cluster/replica/shards/replica-service.test.js',
     expects: 'a session goes on at the next leader, which knows what was written',
   },
   {
     name: 'a replica serves a state that a quorum does not have',
-    file: 'src/node/replica/replica-host.js',
+    file: 'src/cluster/replica/shards/replica-host.js',
     find: `this.#failure.diverged(index);
         this.#stopServing();`,
     replace: '',
-    test: 'test/node/replica/replica-snapshots.test.js',
+    test: 'test/cluster/replica/shards/replica-snapshots.test.js',
     expects: 'a record that LevelDB lost is back',
   },
   {
     name: 'reads do not ask whether the leader leads still',
-    file: 'src/node/replica/replica-service.js',
+    file: 'src/cluster/replica/shards/replica-service.js',
     find: `await replica.confirm();
             if (!replica.barriers.isCommitting(`,
     replace: 'if (!replica.barriers.isCommitting(',
-    test: 'test/node/replica/replica-service.test.js',
+    test: 'test/cluster/replica/shards/replica-service.test.js',
     expects: 'a read asks the leader whether it leads still',
   },
 ];

@@ -1,5 +1,5 @@
 /** Bugs that `themis chaos` must find in a cluster of processes, each by a scenario of its own. */
-import type { ChaosReport } from '../../src/chaos/index.js';
+import type { ChaosReport } from '../../src/tools/chaos/index.js';
 import type { Edit, Plantation } from './run-planted.js';
 
 export interface ChaosBug extends Edit {
@@ -13,7 +13,7 @@ export interface ChaosBug extends Edit {
 export const chaosBugs: readonly ChaosBug[] = [
   {
     name: 'chaos: a leader commits alone',
-    file: 'src/consensus/leadership.js',
+    file: 'src/protocols/consensus/leadership.js',
     find: 'reachedBy(quorumsOf(membership).phaseTwo,',
     replace: 'reachedBy(quorumsOf(membership).phaseTwo - 1,',
     words: 'leader-partitioned --workloads registers',
@@ -21,7 +21,7 @@ export const chaosBugs: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a client takes a write for done that the next leader lacks',
-    file: 'src/router/session-writer.js',
+    file: 'src/cluster/router/session-writer.js',
     find: 'if (write.sequence !== 0 && write.sequence <= newest)',
     replace: 'if (write.sequence !== 0 && write.sequence <= newest + 1)',
     words: 'leader-isolated --workloads registers',
@@ -29,7 +29,7 @@ export const chaosBugs: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a split leaves the last writes behind',
-    file: 'src/cluster/slot-mover.js',
+    file: 'src/cluster/member/directory/slot-mover.js',
     find: 'await this.#copyRest(from, to, slots, { upTo, last });',
     replace: '',
     words: 'shard-split --workloads registers',
@@ -37,7 +37,7 @@ export const chaosBugs: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a compensation has no effect',
-    file: 'src/saga/coordinator.js',
+    file: 'src/protocols/saga/coordinator.js',
     find: `if (kind === 'undone' && before === undefined)`,
     replace: `if (kind === 'undone')`,
     words: 'leader-stop --workloads sagas',
@@ -45,7 +45,7 @@ export const chaosBugs: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a holder counts on its lease for too long',
-    file: 'src/fencing/acquire.js',
+    file: 'src/protocols/leases/acquire.js',
     find: 'ttlMs * (1 - limits.leaseMarginPercent / 100)',
     replace: 'ttlMs * 10',
     words: 'lease-holder-stop --workloads leases',
@@ -53,7 +53,7 @@ export const chaosBugs: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a delete is acknowledged and never sent',
-    file: 'src/level/store-level.js',
+    file: 'src/api/level/store-level.js',
     find: 'store.delete(key)',
     replace: 'Promise.resolve()',
     words: 'no-faults --workloads registers',
@@ -61,7 +61,7 @@ export const chaosBugs: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a commit validates nothing that it read',
-    file: 'src/transaction/common/recent-writes.js',
+    file: 'src/protocols/transaction/common/recent-writes.js',
     find: 'isUnchanged(version, { keys, spans }) {',
     replace: 'isUnchanged(version, { keys, spans }) { return true;',
     words: 'delay --workloads lists --protocol two-phase',
@@ -69,7 +69,7 @@ export const chaosBugs: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a commit validates only the ranges that it read',
-    file: 'src/transaction/common/recent-writes.js',
+    file: 'src/protocols/transaction/common/recent-writes.js',
     find: '(this.#newest.get(name) ?? 0) > version',
     replace: 'false',
     words: 'delay --workloads bank --protocol two-phase',
@@ -77,7 +77,7 @@ export const chaosBugs: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a watch gets a change twice',
-    file: 'src/shard/subscription.js',
+    file: 'src/store/contract/subscription.js',
     find: 'changes: [change]',
     replace: 'changes: [change, change]',
     words: 'no-faults --seconds 5 --workloads watch',
@@ -96,7 +96,7 @@ export async function findByChaos(
   let text = '';
   for (const seed of seeds) {
     const words = ['chaos', 'run', ...bug.words.split(' '), '--seed', `${seed}`, '--json'];
-    const run = await plantation.runWith([bug], 'src/admin/cli/main.js', words);
+    const run = await plantation.runWith([bug], 'src/tools/cli/main.js', words);
     if (typeof run === 'string') return { isCaught: false, text: run };
     const { checks = [] }: Partial<ChaosReport> = JSON.parse(run.output);
     const failed = checks.filter(({ verdict }) => verdict === 'failed');

@@ -16,13 +16,13 @@ function bug(name: string, file: string, ...changes: Change[]): SimulatedBug {
 }
 
 const acceptor: readonly SimulatedBug[] = [
-  bug('an accept below the promise replaces entries', 'consensus/acceptor.js', [
+  bug('an accept below the promise replaces entries', 'protocols/consensus/acceptor.js', [
     `if (ballot < state.promised) {`,
     `if (ballot < state.promised && message.type === 'prepare') {`,
   ]),
   bug(
     'an acceptor votes below its promise',
-    'consensus/acceptor.js',
+    'protocols/consensus/acceptor.js',
     [
       `if (ballot < state.promised) {`,
       `if (ballot < state.promised && message.type === 'prepare') {`,
@@ -36,13 +36,13 @@ const acceptor: readonly SimulatedBug[] = [
     ],
     [`get #leaderNode() {`, `get #leaderNode() {\n        return this.#ballot % 256;`],
   ),
-  bug('a promise is sent before it is durable', 'consensus/acceptor.js', [
+  bug('a promise is sent before it is durable', 'protocols/consensus/acceptor.js', [
     `state.sendWhenDurable(from.node, { group, ballot, type: 'promise'`,
     `state.send(from.node, { group, ballot, type: 'promise'`,
   ]),
   bug(
     'a repeated prepare is answered before the promise is durable',
-    'consensus/acceptor.js',
+    'protocols/consensus/acceptor.js',
     [
       `if (message.type === 'prepare') {`,
       `if (message.type === 'prepare') {
@@ -53,43 +53,43 @@ const acceptor: readonly SimulatedBug[] = [
       `state[send](from.node, { group, ballot, type: 'promise'`,
     ],
   ),
-  bug('an entry is acknowledged before it is durable', 'consensus/acceptor.js', [
+  bug('an entry is acknowledged before it is durable', 'protocols/consensus/acceptor.js', [
     `const durableIndex = Math.min(this.#matched, state.durableIndex);`,
     `const durableIndex = this.#matched;`,
   ]),
-  bug('an accept is taken without the entry before it', 'consensus/acceptor.js', [
+  bug('an accept is taken without the entry before it', 'protocols/consensus/acceptor.js', [
     `if (name === null || name.ballot !== ballot || name.chain !== chain)
             return false;`,
     `if (name === null)
             return false;`,
   ]),
-  bug('a follower commits what it has not compared', 'consensus/acceptor.js', [
+  bug('a follower commits what it has not compared', 'protocols/consensus/acceptor.js', [
     `state.commit(Math.min(message.commitIndex, this.#matched));`,
     `state.commit(Math.min(message.commitIndex, state.log.lastIndex));`,
   ]),
 ];
 
 const leader: readonly SimulatedBug[] = [
-  bug('a leader counts itself before its own sync', 'consensus/leadership.js', [
+  bug('a leader counts itself before its own sync', 'protocols/consensus/leadership.js', [
     `return node === self.node ? durableIndex :`,
     `return node === self.node ? durableIndex + this.#state.log.lastIndex - durableIndex :`,
   ]),
-  bug('a quorum has one member too few', 'consensus/leadership.js', [
+  bug('a quorum has one member too few', 'protocols/consensus/leadership.js', [
     `reachedBy(quorumsOf(membership).phaseTwo,`,
     `reachedBy(quorumsOf(membership).phaseTwo - 1,`,
   ]),
-  bug('a learner is counted', 'consensus/membership.js', [
+  bug('a learner is counted', 'protocols/consensus/membership.js', [
     `if (other.role === 'voter' && reached(other.node) >= candidate)`,
     `if (reached(other.node) >= candidate)`,
   ]),
-  bug('what was not answered is never sent again', 'consensus/leadership.js', [
+  bug('what was not answered is never sent again', 'protocols/consensus/leadership.js', [
     `if (!isLate || !view.hears(progress.name.node))`,
     `if (!isLate || progress.boot >= 0)`,
   ]),
 ];
 
 const reads: readonly SimulatedBug[] = [
-  bug('a leader serves reads without asking', 'consensus/leadership.js', [
+  bug('a leader serves reads without asking', 'protocols/consensus/leadership.js', [
     `this.#reads.add(id, Math.max(commitIndex, this.#noopIndex));`,
     `if (this.isReady) {
        this.#state.effects.push({ type: 'readReady', id, index: commitIndex });
@@ -99,80 +99,84 @@ const reads: readonly SimulatedBug[] = [
   ]),
   bug(
     'a leader serves reads before its no-op is committed',
-    'consensus/leadership.js',
+    'protocols/consensus/leadership.js',
     [`return this.#state.commitIndex >= this.#noopIndex;`, `return true;`],
     [`Math.max(commitIndex, this.#noopIndex)`, `commitIndex`],
   ),
 ];
 
 const elections: readonly SimulatedBug[] = [
-  bug('one promise too few elects', 'consensus/log-choice.js', [
+  bug('one promise too few elects', 'protocols/consensus/log-choice.js', [
     `if (promises.size < quorums.phaseOne || known < neverNeeded(quorums))`,
     `if (promises.size < quorums.phaseOne - 1)`,
   ]),
-  bug('the longest log is the best', 'consensus/log-choice.js', [
+  bug('the longest log is the best', 'protocols/consensus/log-choice.js', [
     `return (a.lastBallot > b.lastBallot || (a.lastBallot === b.lastBallot && a.lastIndex > b.lastIndex));`,
     `return a.lastIndex > b.lastIndex;`,
   ]),
-  bug('a candidate takes nothing over', 'consensus/phase-one.js', [
+  bug('a candidate takes nothing over', 'protocols/consensus/phase-one.js', [
     `if (this.#takenTo >= end.lastIndex)`,
     `if (this.#takenTo >= 0)`,
   ]),
-  bug('a learner counts when a hole is given up', 'consensus/phase-one.js', [
+  bug('a learner counts when a hole is given up', 'protocols/consensus/phase-one.js', [
     `if (isNever && this.#voters.has(node))`,
     `if (isNever)`,
   ]),
-  bug('two candidates share a ballot', 'consensus/ballot.js', [
+  bug('two candidates share a ballot', 'protocols/consensus/ballot.js', [
     `return ballotOf(epochOf(ballot) + 1, priority, node);`,
     `return ballotOf(epochOf(ballot) + 1, priority, node > 1 ? 2 : 1);`,
   ]),
 ];
 
 const journal: readonly SimulatedBug[] = [
-  bug('a promise is not journalled', 'consensus/group-state.js', [
+  bug('a promise is not journalled', 'protocols/consensus/group-state.js', [
     `this.journal.append({ type: 'promise', promised: ballot }, this.effects);`,
     '',
   ]),
-  bug('messages do not wait for the journal', 'consensus/group-journal.js', [
+  bug('messages do not wait for the journal', 'protocols/consensus/group-journal.js', [
     `if (this.#durable === this.#sequence)
             effects.push`,
     `if (this.#durable <= this.#sequence)
             effects.push`,
   ]),
-  bug('one answer of the log counts for all that was given to it', 'consensus/group-journal.js', [
-    `if (sequence <= this.#durable)
+  bug(
+    'one answer of the log counts for all that was given to it',
+    'protocols/consensus/group-journal.js',
+    [
+      `if (sequence <= this.#durable)
             return;
         this.#durable = sequence;`,
-    `if (sequence <= this.#durable)
+      `if (sequence <= this.#durable)
             return;
         this.#durable = this.#sequence;`,
-  ]),
-  bug('entries that are under way count as durable', 'consensus/group-journal.js', [
+    ],
+  ),
+  bug('entries that are under way count as durable', 'protocols/consensus/group-journal.js', [
     `index = Math.min(index, firstIndex - 1);`,
     `index = Math.max(index, firstIndex - 1);`,
   ]),
-  bug('replay keeps entries that were replaced', 'consensus/journal-replay.js', [
+  bug('replay keeps entries that were replaced', 'protocols/consensus/journal-replay.js', [
     `this.#blocks.removeFrom(previous.index + 1);`,
     `if (previous.index < this.#blocks.lastIndex) return;`,
   ]),
-  bug('entries are let go that are not committed', 'consensus/group-state.js', [
+  bug('entries are let go that are not committed', 'protocols/consensus/group-state.js', [
     `this.log.evict(Math.min(this.#takenCommit, this.#commitIndex), this.#keptBytesMax);`,
     `this.log.evict(this.log.lastIndex, this.#keptBytesMax);`,
   ]),
 ];
 
 const state: readonly SimulatedBug[] = [
-  bug('a repeated command is applied again', 'consensus/session-table.js', [
+  bug('a repeated command is applied again', 'protocols/consensus/session-table.js', [
     `const isNew = clientSequence > session.sequence;`,
     `const isNew = clientSequence > session.sequence + 1;`,
   ]),
-  bug('a snapshot comes without its sessions', 'consensus/session-table.js', [
+  bug('a snapshot comes without its sessions', 'protocols/consensus/session-table.js', [
     `if (bytes.length > 0)
             table.#read(bytes, kernel);`,
     `if (bytes.length < 0)
             table.#read(bytes, kernel);`,
   ]),
-  bug('entries of another log stay behind a snapshot', 'consensus/group-state.js', [
+  bug('entries of another log stay behind a snapshot', 'protocols/consensus/group-state.js', [
     `const stays = base.index <= log.lastIndex && !log.excludes(base);`,
     `const stays = base.index <= log.lastIndex;`,
   ]),
@@ -180,17 +184,17 @@ const state: readonly SimulatedBug[] = [
 
 /** Of the driver and of the log below it. */
 const driver: readonly SimulatedBug[] = [
-  bug('what the log writes stays in the cache', 'wal/sync-mode.js', [
+  bug('what the log writes stays in the cache', 'storage/wal/sync-mode.js', [
     `{ access: 'read-write', sync: mode }`,
     `{ access: 'read-write' }`,
   ]),
-  bug('time is what the wall clock says', 'node/replica/replica-node.js', [
+  bug('time is what the wall clock says', 'cluster/replica/shards/replica-node.js', [
     `this.#node.step(event, this.#options.clock.monotonicMs(), effects);`,
     `this.#node.step(event, this.#options.clock.wallMs(), effects);`,
   ]),
   bug(
     'the driver asks for entries that a snapshot has taken over',
-    'node/replica/replica-node.js',
+    'cluster/replica/shards/replica-node.js',
     [`hosted.skipTo(event.index);`, ``],
   ),
 ];

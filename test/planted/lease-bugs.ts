@@ -7,7 +7,7 @@ const filter = '^leases: (the storage|waiters)';
 export const leaseBugs: readonly PlantedBug[] = [
   {
     name: 'a lease is checked before the write, and not inside it',
-    file: 'src/fencing/fenced-write.js',
+    file: 'src/protocols/leases/fenced-write.js',
     find: 'const stored = await attempt.get(fenceKeyOf(fence.name));',
     replace: 'const stored = fenceValueOf(fence.token);',
     test,
@@ -16,7 +16,7 @@ export const leaseBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the last waiter gets a lease first',
-    file: 'src/fencing/lease-queue.js',
+    file: 'src/protocols/leases/lease-queue.js',
     find: 'const [first = id] = this.#waiters.keys();',
     replace: 'const first = [...this.#waiters.keys()].at(-1) ?? id;',
     test,

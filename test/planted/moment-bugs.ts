@@ -1,12 +1,12 @@
 /** Bugs in how scans and snapshots of clients show one moment of several shards. */
 import type { PlantedBug } from './run-planted.js';
 
-const test = 'test/client/moments.test.js';
+const test = 'test/api/client/moments.test.js';
 
 export const momentBugs: readonly PlantedBug[] = [
   {
     name: 'shards do not pause for a snapshot',
-    file: 'src/router/cut-taker.js',
+    file: 'src/cluster/router/cut-taker.js',
     find: `this.#form === 'embedded'`,
     replace: `true`,
     test,
@@ -14,7 +14,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a shard acknowledges writes while it pauses',
-    file: 'src/node/replica/shard-log.js',
+    file: 'src/cluster/replica/shards/shard-log.js',
     find: `pause === undefined ? end : Math.min(end, pause.index)`,
     replace: `end`,
     test,
@@ -22,7 +22,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a snapshot lacks what a transaction has not written in each shard',
-    file: 'src/router/paused-shards.js',
+    file: 'src/cluster/router/paused-shards.js',
     find: `all.some(({ hasTransactions }) => hasTransactions)`,
     replace: `false`,
     test,
@@ -30,7 +30,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader reads a range that was written after the version of its caller',
-    file: 'src/node/replica/open-range.js',
+    file: 'src/cluster/replica/shards/open-range.js',
     find: `recentWrites.isUnchanged(version, reads)`,
     replace: `true`,
     test,
@@ -38,7 +38,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader reads a range that a transaction has locked',
-    file: 'src/node/replica/open-range.js',
+    file: 'src/cluster/replica/shards/open-range.js',
     find: `barriers.isCommittingIn(request.range)`,
     replace: `false`,
     test,
@@ -46,7 +46,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a get does not wait for the writes that a cut has',
-    file: 'src/node/replica/read-barriers.js',
+    file: 'src/cluster/replica/shards/read-barriers.js',
     find: `this.#pausedVersion = pause.index;`,
     replace: ``,
     test,

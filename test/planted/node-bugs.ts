@@ -7,13 +7,13 @@ export const nodeBugs: readonly SimulatedBug[] = [
     profile: 'nodes',
     edits: [
       {
-        file: 'src/client/client-store.js',
+        file: 'src/api/client/client-store.js',
         find: `source,
             leaderMissing: () => view.refresh(),`,
         replace: `source,`,
       },
       {
-        file: 'src/client/cluster-tracker.js',
+        file: 'src/api/client/cluster-tracker.js',
         find: `limits.clientDescribeEveryMs, () => this.refresh()`,
         replace: `limits.clientDescribeEveryMs, () => undefined`,
       },
@@ -24,7 +24,7 @@ export const nodeBugs: readonly SimulatedBug[] = [
     profile: 'nodes',
     edits: [
       {
-        file: 'src/cluster/handshake.js',
+        file: 'src/cluster/member/directory/handshake.js',
         find: `if (twin !== null)
         return twin;`,
         replace: '',

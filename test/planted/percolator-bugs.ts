@@ -7,8 +7,8 @@ function bug(
   [find, replace]: readonly [string, string],
   expects: string,
 ): PlantedBug {
-  const test = 'test/transaction/two-phase/losses.test.js';
-  return { name, file: `src/transaction/${file}`, find, replace, test, expects };
+  const test = 'test/protocols/transaction/two-phase/losses.test.js';
+  return { name, file: `src/protocols/transaction/${file}`, find, replace, test, expects };
 }
 
 export const percolatorBugs: readonly PlantedBug[] = [

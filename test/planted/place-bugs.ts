@@ -4,10 +4,10 @@ import type { PlantedBug } from './run-planted.js';
 export const placeBugs: readonly PlantedBug[] = [
   {
     name: 'a copy of a running node takes its place',
-    file: 'src/cluster/find-place.js',
+    file: 'src/cluster/member/start/find-place.js',
     find: 'this.#damage = this.#whyCopy(engine);',
     replace: '',
-    test: 'test/cluster/node-copies.test.js',
+    test: 'test/cluster/member/node-copies.test.js',
     expects: 'a copy of a running node is not used in its place, and a crash is no copy',
   },
 ];

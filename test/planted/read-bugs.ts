@@ -1,13 +1,13 @@
 /** Bugs in reads and in what is kept of them. */
 import type { PlantedBug } from './run-planted.js';
 
-const memory = 'test/store/backend/backend-memory.test.js';
-const scans = 'test/engine/scan-model.test.js';
+const memory = 'test/store/core/backend/backend-memory.test.js';
+const scans = 'test/api/database/scan-model.test.js';
 
 export const readBugs: readonly PlantedBug[] = [
   {
     name: 'the checksum of a record in the state is not looked at',
-    file: 'src/state/state-record.js',
+    file: 'src/storage/state/state-record.js',
     find: `if (!isValid(kernel, key, record, headerBytes))`,
     replace: `if (kernel === null)`,
     test: memory,
@@ -15,7 +15,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write does not change the ranges that are cached',
-    file: 'src/state/range-cache.js',
+    file: 'src/storage/state/range-cache.js',
     find: `page.write(key, kind < 0 ? null : { kind, bytes: operations, from, to });`,
     replace: '',
     test: scans,
@@ -23,7 +23,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a range is cached although it was written while it was read',
-    file: 'src/state/range-cache.js',
+    file: 'src/storage/state/range-cache.js',
     find: `this.#isPaused || mark !== this.#mark`,
     replace: `this.#isPaused`,
     test: scans,
@@ -31,7 +31,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a snapshot reads ranges that were written since',
-    file: 'src/state/range-cache.js',
+    file: 'src/storage/state/range-cache.js',
     find: `page === undefined || page.version > version`,
     replace: `page === undefined`,
     test: scans,
@@ -39,7 +39,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a state that is rebuilt lacks the old values that open snapshots read',
-    file: 'src/store/backend/state-rebuild.js',
+    file: 'src/store/core/backend/state-rebuild.js',
     find: `live.acquire(version);`,
     replace: `void version;`,
     test: 'test/crash/state-damage.test.js',

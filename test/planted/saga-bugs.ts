@@ -9,10 +9,10 @@ function bug(
 ): PlantedBug {
   return {
     name,
-    file: `src/saga/${file}`,
+    file: `src/protocols/saga/${file}`,
     find,
     replace,
-    test: `test/saga/${test}.test.js`,
+    test: `test/protocols/saga/${test}.test.js`,
     expects,
   };
 }

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, rmdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { codeOf, ThemisError } from '../../src/base/index.js';
 import { type BackupProgress, open, restore, type Themis } from '../../src/index.js';
+import { codeOf, ThemisError } from '../../src/runtime/base/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { steady } from './forms.js';
 import { engine } from './nodes.js';

@@ -1,7 +1,7 @@
 /** docs/DURABILITY.md, as far as a process can show it; README.md names the tests of the rest. */
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/base/index.js';
 import type { Transaction } from '../../src/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
 import { steady } from './forms.js';
 import { spreadKeys } from './keys.js';
 import { runChild } from './run-child.js';

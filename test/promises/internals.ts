@@ -1,5 +1,5 @@
 /** The suite's only import from below the public API: it moves the leader of a group. */
-import { ReplicaNode } from '../../src/node/replica/replica-node.js';
+import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
 
 /** No public call moves a leader, so every node of this process is recorded as it starts. */
 const nodes = new Set<ReplicaNode>();

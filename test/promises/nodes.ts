@@ -4,8 +4,8 @@ import { rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { connect, type RunningNode, startNode, type Themis } from '../../src/index.js';
+import { freeAddresses } from '../api/server/free-ports.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { freeAddresses } from '../server/free-ports.js';
 
 import { shardOf, shards, spreadKeys } from './keys.js';
 

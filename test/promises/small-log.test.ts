@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB } from '../../src/base/index.js';
 import { connect, open, restore, startNode, type Themis } from '../../src/index.js';
+import { KiB } from '../../src/runtime/base/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const small = { computeThreads: 1, segmentBytes: 64 * KiB };

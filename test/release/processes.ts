@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freeAddresses } from '../api/server/free-ports.js';
 import { childEnvironment } from '../runner/execute.js';
-import { freeAddresses } from '../server/free-ports.js';
 import type { StepReply, Steps } from './application-child.js';
 import type { Build } from './builds.js';
 

@@ -16,7 +16,7 @@ import {
 } from 'node:fs';
 import { constants, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { codeOf } from '../../src/base/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
 import { type Counts, readCounts } from './counts.js';
 import type { TestFile } from './discover.js';
 

@@ -11,7 +11,7 @@ export function isFailing(result: FileResult): boolean {
   return result.counts.failed > 0;
 }
 
-/** `ok    12 passed           1.2 s  base/errors.test.js` */
+/** `ok    12 passed           1.2 s  runtime/base/errors.test.js` */
 export function summaryOf(result: FileResult): string {
   const { counts, durationMs, fault, file } = result;
   const seconds = `${(durationMs / 1000).toFixed(1)} s`;

@@ -10,7 +10,8 @@ import type { TestFile } from './discover.js';
 const cachePath = join(tmpdir(), `themis-test-times-${userInfo().uid}.json`);
 
 /** Files known to be long, for the first run on a machine. */
-const longByName = /promises|seeds|crash|sweep|scenario|abstract|demo|recovery|suites|^cluster\//;
+const longByName =
+  /promises|seeds|crash|sweep|scenario|abstract|demo|recovery|suites|^store\/backup\/|^cluster\/member\//;
 
 export function loadTimes(path: string = cachePath): Map<string, number> {
   const times = new Map<string, number>();

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { engineFlags } from '../../src/admin/cli/common/engine-flags.js';
-import { flagDescription } from '../../src/admin/cli/common/flag.js';
-import { nodeEngineFlags, nodeFlags } from '../../src/admin/cli/node/flags.js';
-import { errorCodes } from '../../src/base/errors.js';
-import { type Option, optionTable, rangeText } from '../../src/config/index.js';
+import { errorCodes } from '../../src/runtime/base/errors.js';
+import { type Option, optionTable, rangeText } from '../../src/runtime/config/index.js';
+import { engineFlags } from '../../src/tools/cli/common/engine-flags.js';
+import { flagDescription } from '../../src/tools/cli/common/flag.js';
+import { nodeEngineFlags, nodeFlags } from '../../src/tools/cli/node/flags.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const page = readFileSync(join(root, 'docs/REFERENCE.md'), 'utf8');
@@ -30,7 +30,7 @@ function assertListed(rows: readonly string[]): void {
 
 /** The meaning of a code is the comment beside it. */
 function errorRows(): string[] {
-  const registry = readFileSync(join(root, 'src/base/errors.ts'), 'utf8');
+  const registry = readFileSync(join(root, 'src/runtime/base/errors.ts'), 'utf8');
   const lines = registry.matchAll(/^ {2}(\w+): \{ retryable: (\w+),.* \}, \/\/ (.*)$/gm);
   return [...lines].map(([, code, retryable, meaning]) => {
     return `| \`${code}\` | ${retryable === 'true' ? 'yes' : ''} | ${meaning} |`;

@@ -6,7 +6,7 @@ import {
   type KeyValueOutput,
   keyValueModel,
   operationsOf,
-} from '../../src/checker/index.js';
+} from '../../src/tools/checker/index.js';
 
 const checkSteps = 300_000;
 

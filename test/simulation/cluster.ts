@@ -2,11 +2,12 @@
  * The nodes of a simulation: places with disks that outlive the processes on them. Says who runs,
  * starts and crashes them, and tells the oracles what they do.
  */
-import { codeOf, messageOf } from '../../src/base/index.js';
-import type { Membership } from '../../src/consensus/index.js';
-import type { Random, RandomStream } from '../../src/io/index.js';
-import type { Kernel } from '../../src/kernel/index.js';
-import { firstMembership } from '../../src/store/backend/first-group.js';
+
+import type { Membership } from '../../src/protocols/consensus/index.js';
+import { codeOf, messageOf } from '../../src/runtime/base/index.js';
+import type { Random, RandomStream } from '../../src/runtime/io/index.js';
+import type { Kernel } from '../../src/runtime/kernel/index.js';
+import { firstMembership } from '../../src/store/core/backend/first-group.js';
 import { MemoryFileSystem } from '../doubles/index.js';
 import type { Oracles } from './oracles.js';
 import type { Scheduler } from './scheduler.js';

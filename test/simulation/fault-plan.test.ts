@@ -1,7 +1,7 @@
 /** Faults are numbered, and one that is left out changes nothing about the others. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../src/io/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
 import { FaultPlan } from './fault-plan.js';
 import { Scheduler } from './scheduler.js';
 

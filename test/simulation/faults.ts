@@ -2,7 +2,7 @@
  * The faults of a simulation: what happens to nodes, disks, clocks and links, and what an operator
  * does meanwhile. Half of them look for a leader: there most can go wrong.
  */
-import type { RandomStream } from '../../src/io/index.js';
+import type { RandomStream } from '../../src/runtime/io/index.js';
 import type { Cluster, Place } from './cluster.js';
 import { damage, damageRecent } from './disk-damage.js';
 import type { FaultPlan } from './fault-plan.js';

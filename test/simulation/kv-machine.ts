@@ -2,7 +2,9 @@
  * The state of one replica: keys and values, sessions, and what the newest command of each session
  * answered. Its snapshots are files of the node's disk, and travel to members in parts.
  */
-import { bufferOf, codeOf } from '../../src/base/index.js';
+
+import type { GroupListener } from '../../src/cluster/replica/shards/group-listener.js';
+import type { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
 import {
   type BaseRecord,
   decodeMembership,
@@ -15,11 +17,10 @@ import {
   SessionTable,
   type SnapshotPart,
   type SnapshotProgress,
-} from '../../src/consensus/index.js';
-import { type FileSystem, readWhole, type Timers, writeWhole } from '../../src/io/index.js';
-import type { Kernel } from '../../src/kernel/index.js';
-import type { GroupListener } from '../../src/node/replica/group-listener.js';
-import type { ReplicaNode } from '../../src/node/replica/replica-node.js';
+} from '../../src/protocols/consensus/index.js';
+import { bufferOf, codeOf } from '../../src/runtime/base/index.js';
+import { type FileSystem, readWhole, type Timers, writeWhole } from '../../src/runtime/io/index.js';
+import type { Kernel } from '../../src/runtime/kernel/index.js';
 
 export type Command =
   | { readonly f: 'put'; readonly key: string; readonly value: string }

@@ -1,7 +1,7 @@
 /** Reads the promises in a packet that a node sends: what it told others must survive its crash. */
-import { typeNumbers } from '../../src/consensus/message-body.js';
+import { typeNumbers } from '../../src/protocols/consensus/message-body.js';
 
-/** Offsets in a message: src/consensus/message-codec.ts. */
+/** Offsets in a message: src/protocols/consensus/message-codec.ts. */
 const lengthAt = 4;
 const typeAt = 10;
 const groupAt = 48;

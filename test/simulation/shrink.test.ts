@@ -1,7 +1,7 @@
 /** Shrinking keeps only the faults that a failure needs, and takes few runs. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../src/io/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
 import { shrink } from './shrink.js';
 
 const all = Array.from({ length: 40 }, (_, i) => i);

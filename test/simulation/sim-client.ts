@@ -4,9 +4,13 @@
  * answered in time may have taken effect, and its client goes on as another one.
  */
 
-import type { HistoryRecorder, KeyValueInput, KeyValueOutput } from '../../src/checker/index.js';
-import { entryKinds } from '../../src/consensus/index.js';
-import type { RandomStream } from '../../src/io/index.js';
+import { entryKinds } from '../../src/protocols/consensus/index.js';
+import type { RandomStream } from '../../src/runtime/io/index.js';
+import type {
+  HistoryRecorder,
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../src/tools/checker/index.js';
 import type { Command } from './kv-machine.js';
 import type { Oracles } from './oracles.js';
 import type { Happening, Scheduler } from './scheduler.js';

@@ -1,5 +1,5 @@
 /** Time as a node sees it: a rate of its own, and pauses in which nothing rings. */
-import type { Clock, TimerHandle, Timers } from '../../src/io/index.js';
+import type { Clock, TimerHandle, Timers } from '../../src/runtime/io/index.js';
 import type { Scheduler } from './scheduler.js';
 
 export class SimClock implements Clock {

@@ -2,7 +2,7 @@
  * The network: packets of encoded bytes are lost, doubled, delayed, overtaken and garbled; links
  * are cut one way or both, clogged for a while, and whole parts of the cluster parted.
  */
-import type { RandomStream, Transport } from '../../src/io/index.js';
+import type { RandomStream, Transport } from '../../src/runtime/io/index.js';
 import type { Scheduler } from './scheduler.js';
 
 export interface NetworkFaults {

@@ -2,7 +2,9 @@
  * A node in one of its lives: production code from the driver down to the log's bytes, over the
  * memory file system, a clock and a network of the simulation.
  */
-import { ThemisError } from '../../src/base/index.js';
+
+import { type FitnessBounds, fitnessBounds } from '../../src/cluster/replica/shards/fitness.js';
+import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
 import {
   type ConnectivityTiming,
   type ConsensusTiming,
@@ -12,15 +14,14 @@ import {
   type GroupRole,
   type MemberName,
   type Membership,
-} from '../../src/consensus/index.js';
-import { type FileSystem, type RandomStream, seededRandom } from '../../src/io/index.js';
-import type { Kernel } from '../../src/kernel/index.js';
-import { type FitnessBounds, fitnessBounds } from '../../src/node/replica/fitness.js';
-import { ReplicaNode } from '../../src/node/replica/replica-node.js';
-import { firstGroup } from '../../src/store/backend/first-group.js';
-import { reviveGroup } from '../../src/store/backend/journal-recovery.js';
-import { type StartedLog, startLog } from '../../src/store/backend/log-service.js';
-import { Log, LogInlineDriver, logControlWords } from '../../src/wal/index.js';
+} from '../../src/protocols/consensus/index.js';
+import { ThemisError } from '../../src/runtime/base/index.js';
+import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
+import type { Kernel } from '../../src/runtime/kernel/index.js';
+import { Log, LogInlineDriver, logControlWords } from '../../src/storage/wal/index.js';
+import { firstGroup } from '../../src/store/core/backend/first-group.js';
+import { reviveGroup } from '../../src/store/core/backend/journal-recovery.js';
+import { type StartedLog, startLog } from '../../src/store/core/backend/log-service.js';
 import { FaultyFileSystem } from '../doubles/index.js';
 import { DiscardWatch } from './discard-watch.js';
 import { KvMachine } from './kv-machine.js';

@@ -1,5 +1,5 @@
 /** The common parts of simulations: a scheduler, a trace, a plan of faults, the first failure. */
-import { type Random, seededRandom } from '../../src/io/index.js';
+import { type Random, seededRandom } from '../../src/runtime/io/index.js';
 import { FaultPlan } from './fault-plan.js';
 import { Scheduler } from './scheduler.js';
 import type { SimulationOptions, SimulationResult } from './simulation-result.js';

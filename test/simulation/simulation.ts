@@ -4,13 +4,13 @@
  * (TigerBeetle's VOPR: safety, then liveness). docs/SIMULATION.md says what is and is not real.
  */
 
+import type { RandomStream } from '../../src/runtime/io/index.js';
+import { type Kernel, type LoadedKernel, loadKernel } from '../../src/runtime/kernel/index.js';
 import {
   HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../src/checker/index.js';
-import type { RandomStream } from '../../src/io/index.js';
-import { type Kernel, type LoadedKernel, loadKernel } from '../../src/kernel/index.js';
+} from '../../src/tools/checker/index.js';
 import { checkHistory } from './check-history.js';
 import { Cluster } from './cluster.js';
 import { withoutMachine } from './determinism-guard.js';

@@ -1,7 +1,7 @@
 /** Checks on the papers around the code: layer map, links, formats, the package's file list. */
 import { dirname, join } from 'node:path/posix';
-import { layers, printLayerMap } from './layers.js';
-import type { Tree } from './tree.js';
+import { groups, printLayerMap, rankOf } from './layers.js';
+import { folderOf, type Tree } from './tree.js';
 
 const mapBlock = /<!-- layers -->\n```text\n([\s\S]*?)\n```/;
 
@@ -11,12 +11,15 @@ export function checkLayerMap(tree: Tree): string[] {
   const written = mapBlock.exec(tree.get('docs/DEVELOPMENT.md')?.text ?? '')?.[1];
   const problems =
     written === expected ? [] : [`docs/DEVELOPMENT.md: the layer map must be\n${expected}`];
-  const known = new Set(layers.flat().map((layer) => layer.folder));
-  for (const path of tree.keys()) {
-    const folder = /^src\/([\w-]+)\//.exec(path)?.[1];
-    if (folder === undefined || known.has(folder)) continue;
-    known.add(folder);
-    problems.push(`src/${folder}: has no line in test/tidy/layers.ts`);
+  const sources = [...tree.keys()].filter((path) => path.startsWith('src/'));
+  const folders = new Set(sources.filter((path) => !path.endsWith('.md')).map(folderOf));
+  for (const folder of folders) {
+    if (rankOf(folder) < 0) problems.push(`src/${folder}: has no line in test/tidy/layers.ts`);
+  }
+  for (const { name } of groups) {
+    if (exists(name) && !tree.has(`src/${name}/README.md`)) {
+      problems.push(`src/${name}: has no README.md`);
+    }
   }
   return problems;
 }

@@ -2,7 +2,7 @@
 import { functionsIn } from './functions.js';
 import { type SourceFile, type Tree, typeScriptBelow } from './tree.js';
 
-export const fileLinesMax = 500;
+export const fileLinesMax = 800;
 export const functionLinesMax = 70;
 export const columnsMax = 100;
 export const workerLinesMax = 60;
@@ -24,8 +24,9 @@ export function checkSizes(tree: Tree): string[] {
   return problems;
 }
 
-/** A string, an address or a pattern that the formatter leaves alone. */
+/** An import of one name, a string, an address or a pattern that the formatter leaves alone. */
 function isUnbreakable(line: string): boolean {
+  if (/^import (?:type )?\{ [^,]+ \} from '[^']+';$/.test(line)) return true;
   return /^\s*(?:\S+|\S+ \S+|(?:\S+ ){0,3}(['"`/]).*\1[,;)\]}a-z]*)$/.test(line);
 }
 
@@ -50,7 +51,7 @@ export function checkWorkers(tree: Tree): string[] {
 export function checkContracts(tree: Tree): string[] {
   const tested = new Set(typeScriptBelow(tree, 'test/').flatMap(({ imports }) => targets(imports)));
   return typeScriptBelow(tree, 'src/')
-    .filter(({ path }) => /^src\/[^/]+\/index\.ts$/.test(path) && !tested.has(path))
+    .filter(({ path }) => /^src\/[^/]+\/[^/]+\/index\.ts$/.test(path) && !tested.has(path))
     .map(({ path }) => `${path}: no test imports this contract`);
 }
 

@@ -29,7 +29,7 @@ function layerProblem(path: string, target: string): string | null {
   if (rankOf(from) < 0) return `but ${from} has no line in test/tidy/layers.ts`;
   if (rankOf(to) < 0) return `but ${to} has no line in test/tidy/layers.ts`;
   if (rankOf(to) === rankOf(from)) return `but ${from} and ${to} are on one line`;
-  if (rankOf(to) > rankOf(from)) return `but ${to} is below ${from}`;
+  if (rankOf(to) > rankOf(from)) return `but ${to} comes after ${from}`;
   const banned = forbidden.some((pair) => pair.from === from && pair.to === to);
   return banned ? `which the design keeps apart from ${from}` : null;
 }
@@ -70,7 +70,7 @@ export function checkInnerOrder(tree: Tree): string[] {
   for (const [folder, targets] of edges) {
     const reached = new Set(targets);
     for (const next of reached) for (const target of edges.get(next) ?? []) reached.add(target);
-    const floor = folder.split('/').slice(0, 2).join('/');
+    const floor = folder.split('/').slice(0, 3).join('/');
     if (reached.has(folder)) problems.push(`${floor}: ${folder} is in a loop of folders`);
   }
   return problems;
@@ -101,7 +101,7 @@ export function checkThroughIndex(tree: Tree): string[] {
  */
 export function checkDeadFiles(tree: Tree): string[] {
   const paths = typeScriptBelow(tree, 'src/', 'workers/', 'bench/', 'test/').map((f) => f.path);
-  const entries = ['src/index.ts', 'src/admin/cli/main.ts', 'src/console/page/main.ts'];
+  const entries = ['src/index.ts', 'src/tools/cli/main.ts', 'src/tools/console/page/main.ts'];
   const product = reach(tree, [...entries, ...below('workers/')]);
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const commands = [
@@ -113,12 +113,12 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/bench/long-suites.ts',
     'test/promises/replicas-changing.ts',
     'test/promises/connect-changing.ts',
-    'test/console/browser.ts',
+    'test/tools/console/browser.ts',
     'test/sweep.ts',
     'test/planted.ts',
     'test/crash/full-cluster.ts',
     'test/histories.ts',
-    'test/recovery/archive/on-nodes.ts',
+    'test/store/backup/archive/on-nodes.ts',
     'test/release/main.ts',
     'test/simulation/main.ts',
     'test/simulation/nodes/scale.ts',
@@ -161,7 +161,7 @@ export function checkUnusedExports(tree: Tree): string[] {
   }
   const problems: string[] = [];
   for (const file of typeScriptBelow(tree, 'src/')) {
-    if (!/^src\/[\w-]+\/index\.ts$/.test(file.path)) continue;
+    if (!/^src\/[\w-]+\/[\w-]+\/index\.ts$/.test(file.path)) continue;
     const names = used.get(file.path);
     if (names?.has('*')) continue;
     for (const name of exportedValues(file.code)) {

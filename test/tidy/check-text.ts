@@ -12,10 +12,10 @@ interface Ban {
 }
 
 const inProduct = (path: string): boolean => /^(src|workers)\//.test(path);
-const inCommandLine = (path: string): boolean => path.startsWith('src/admin/cli/');
+const inCommandLine = (path: string): boolean => path.startsWith('src/tools/cli/');
 /** The console's page runs in a browser, without io. */
 const outsideIo = (path: string): boolean =>
-  inProduct(path) && !/^src\/(io|console\/page)\//.test(path);
+  inProduct(path) && !/^src\/(runtime\/io|tools\/console\/page)\//.test(path);
 
 const bans: readonly Ban[] = [
   { pattern: /(?<![.\w$])any\b(?!\s*[(:])/g, say: '`any`; use `unknown` and narrow it' },
@@ -41,7 +41,7 @@ const bans: readonly Ban[] = [
   {
     pattern: /\bnew Error\(/g,
     say: '`new Error(`; raise a ThemisError with a code',
-    holds: (path) => inProduct(path) && path !== 'src/base/errors.ts',
+    holds: (path) => inProduct(path) && path !== 'src/runtime/base/errors.ts',
   },
   { pattern: /\bDate\.now\(|\bnew Date\(\)/g, say: 'wall time; use io’s Clock', holds: outsideIo },
   { pattern: /\bMath\.random\(/g, say: '`Math.random(`; use io’s Random', holds: outsideIo },
@@ -63,7 +63,8 @@ const bans: readonly Ban[] = [
   {
     pattern: /\bprocess\.env\b/g,
     say: '`process.env`; read it in config',
-    holds: (path) => inProduct(path) && !inCommandLine(path) && !path.startsWith('src/config/'),
+    holds: (path) =>
+      inProduct(path) && !inCommandLine(path) && !path.startsWith('src/runtime/config/'),
   },
 ];
 
@@ -134,7 +135,7 @@ function withoutImports(masked: string): string {
 export function checkIndexes(tree: Tree): string[] {
   const problems: string[] = [];
   for (const file of typeScriptBelow(tree, 'src/')) {
-    if (!/^src\/(?:[\w-]+\/)?index\.ts$/.test(file.path)) continue;
+    if (!/^src\/(?:[\w-]+\/[\w-]+\/)?index\.ts$/.test(file.path)) continue;
     if (/\bexport\s+\*/.test(file.code)) problems.push(`${file.path}: \`export *\`; name each`);
     const rest = file.code
       .replace(/\bexport\s+(?:type\s+)?(?:\{[^}]*\}|\*\s+as\s+\w+|\*)\s+from\s*'\s*';/g, '')

@@ -43,116 +43,129 @@ function accepts(run: Check['run'], name: string, files: Files): void {
 
 rejects(
   checkLayers,
-  'an import from a lower line, types included',
-  { 'src/base/a.ts': "import type { X } from '../wal/index.js';" },
-  'src/base/a.ts: imports ../wal/index.js, but wal is below base',
+  'an import from a later group, types included',
+  { 'src/runtime/base/a.ts': "import type { X } from '../../storage/wal/index.js';" },
+  'src/runtime/base/a.ts: imports ../../storage/wal/index.js, but storage/wal comes after runtime/base',
+);
+rejects(
+  checkLayers,
+  'an import from a later line of the group, and of tools by the public API',
+  {
+    'src/storage/wal/a.ts': "import '../state/index.js';",
+    'src/index.ts': "import './tools/chaos/index.js';",
+  },
+  'src/storage/wal/a.ts: imports ../state/index.js, but storage/state comes after storage/wal',
+  'src/index.ts: imports ./tools/chaos/index.js, but tools/chaos comes after index.ts',
 );
 rejects(
   checkLayers,
   'an import from the same line',
-  { 'src/pool/a.ts': "export { x } from '../kernel/index.js';" },
-  'src/pool/a.ts: imports ../kernel/index.js, but pool and kernel are on one line',
+  { 'src/runtime/pool/a.ts': "export { x } from '../kernel/index.js';" },
+  'src/runtime/pool/a.ts: imports ../kernel/index.js, but runtime/pool and runtime/kernel are on one line',
 );
 rejects(
   checkLayers,
   'an import that the order allows and the design does not',
-  { 'src/consensus/a.ts': "const wal = await import('../wal/index.js');" },
-  'src/consensus/a.ts: imports ../wal/index.js, which the design keeps apart from consensus',
+  { 'src/protocols/consensus/a.ts': "const wal = await import('../../storage/wal/index.js');" },
+  'src/protocols/consensus/a.ts: imports ../../storage/wal/index.js, which the design keeps apart from protocols/consensus',
 );
 rejects(
   checkLayers,
   'an import of tests, and a folder without a line',
   {
-    'src/wal/a.ts': "import '../../test/x.js';",
-    'src/misc/b.ts': "import '../base/index.js';",
-    'workers/c.ts': "import { x } from '../src/admin/index.js';",
+    'src/storage/wal/a.ts': "import '../../../test/x.js';",
+    'src/storage/misc/b.ts': "import '../../runtime/base/index.js';",
+    'workers/c.ts': "import { x } from '../src/tools/cli/index.js';",
   },
-  'src/wal/a.ts: imports ../../test/x.js, which is outside src',
-  'src/misc/b.ts: imports ../base/index.js, but misc has no line in test/tidy/layers.ts',
-  'workers/c.ts: imports ../src/admin/index.js, which a thread entry may not',
+  'src/storage/wal/a.ts: imports ../../../test/x.js, which is outside src',
+  'src/storage/misc/b.ts: imports ../../runtime/base/index.js, but storage/misc has no line in test/tidy/layers.ts',
+  'workers/c.ts: imports ../src/tools/cli/index.js, which a thread entry may not',
 );
 accepts(checkLayers, 'an import from above, or in a comment or a string', {
-  'src/wal/a.ts': "import { x } from '../base/index.js';\n// import '../engine/index.js'\n",
-  'src/base/b.ts': 'const text = "import x from \'../wal/index.js\'";',
+  'src/storage/wal/a.ts':
+    "import { x } from '../../runtime/base/index.js';\n// import '../../api/database/index.js'\n",
+  'src/runtime/base/b.ts': 'const text = "import x from \'../../storage/wal/index.js\'";',
 });
 
 rejects(
   checkCycles,
   'a cycle, closed by a type',
   {
-    'src/wal/a.ts': "import { b } from './b.js';",
-    'src/wal/b.ts': "import { c } from './c.js';",
-    'src/wal/c.ts': "import type { A } from './a.js';",
+    'src/storage/wal/a.ts': "import { b } from './b.js';",
+    'src/storage/wal/b.ts': "import { c } from './c.js';",
+    'src/storage/wal/c.ts': "import type { A } from './a.js';",
   },
-  'import cycle: src/wal/a.ts -> src/wal/b.ts -> src/wal/c.ts -> src/wal/a.ts',
+  'import cycle: src/storage/wal/a.ts -> src/storage/wal/b.ts -> src/storage/wal/c.ts -> src/storage/wal/a.ts',
 );
 rejects(
   checkInnerOrder,
   'a loop of folders whose files have none',
   {
-    'src/wal/a.ts': "import './inner/b.js';",
-    'src/wal/inner/b.ts': "import type { C } from '../c.js';",
-    'src/wal/c.ts': '',
+    'src/storage/wal/a.ts': "import './inner/b.js';",
+    'src/storage/wal/inner/b.ts': "import type { C } from '../c.js';",
+    'src/storage/wal/c.ts': '',
   },
-  'src/wal: src/wal is in a loop of folders',
-  'src/wal: src/wal/inner is in a loop of folders',
+  'src/storage/wal: src/storage/wal is in a loop of folders',
+  'src/storage/wal: src/storage/wal/inner is in a loop of folders',
 );
 accepts(checkCycles, 'a diamond', {
-  'src/wal/a.ts': "import './b.js'; import './c.js';",
-  'src/wal/b.ts': "import './d.js';",
-  'src/wal/c.ts': "import './d.js';",
-  'src/wal/d.ts': '',
+  'src/storage/wal/a.ts': "import './b.js'; import './c.js';",
+  'src/storage/wal/b.ts': "import './d.js';",
+  'src/storage/wal/c.ts': "import './d.js';",
+  'src/storage/wal/d.ts': '',
 });
 
 rejects(
   checkThroughIndex,
   'an import past an index, and of the own index',
   {
-    'src/wal/a.ts': "import { x } from '../base/errors.js';\nimport { y } from './index.js';",
+    'src/storage/wal/a.ts':
+      "import { x } from '../../runtime/base/errors.js';\nimport { y } from './index.js';",
   },
-  'src/wal/a.ts: imports ../base/errors.js; go through src/base/index.ts',
-  'src/wal/a.ts: imports its own index; import the sibling instead',
+  'src/storage/wal/a.ts: imports ../../runtime/base/errors.js; go through src/runtime/base/index.ts',
+  'src/storage/wal/a.ts: imports its own index; import the sibling instead',
 );
 
 accepts(checkThroughIndex, 'a thread entry that names the file it starts', {
-  'workers/log.ts': "import { run } from '../src/wal/loop.js';",
+  'workers/log.ts': "import { run } from '../src/storage/wal/loop.js';",
 });
 
 rejects(
   checkIndexes,
   'an index that hides names, computes, or says nothing',
   {
-    'src/wal/index.ts': "/** wal. */\nexport * from './a.js';\nconst x = 1;",
-    'src/io/index.ts': "export { y } from './b.js';",
+    'src/storage/wal/index.ts': "/** wal. */\nexport * from './a.js';\nconst x = 1;",
+    'src/runtime/io/index.ts': "export { y } from './b.js';",
   },
-  'src/wal/index.ts: `export *`; name each',
-  'src/wal/index.ts: holds more than re-exports: const x = 1;',
-  'src/io/index.ts: opens without the contract of the layer',
+  'src/storage/wal/index.ts: `export *`; name each',
+  'src/storage/wal/index.ts: holds more than re-exports: const x = 1;',
+  'src/runtime/io/index.ts: opens without the contract of the layer',
 );
 
 rejects(
   checkUnusedExports,
   'an export that nobody imports',
   {
-    'src/wal/index.ts': "export { a, b as c, type T } from './a.js';\nexport * as d from './d.js';",
-    'src/engine/x.ts': "import { a } from '../wal/index.js';",
+    'src/storage/wal/index.ts':
+      "export { a, b as c, type T } from './a.js';\nexport * as d from './d.js';",
+    'src/api/database/x.ts': "import { a } from '../../storage/wal/index.js';",
   },
-  'src/wal/index.ts#c: exported and used by nobody',
-  'src/wal/index.ts#d: exported and used by nobody',
+  'src/storage/wal/index.ts#c: exported and used by nobody',
+  'src/storage/wal/index.ts#d: exported and used by nobody',
 );
 
 rejects(
   checkDeadFiles,
   'a source file that only its test reaches, and a lonely test file',
   {
-    'src/index.ts': "export { a } from './engine/index.js';",
-    'src/engine/index.ts': "export { a } from './a.js';",
-    'src/engine/a.ts': "const url = new URL('../../workers/log.js', import.meta.url);",
-    'src/engine/b.ts': 'export const b = 1;',
-    'test/engine/b.test.ts': "import { b } from '../../src/engine/b.js';",
+    'src/index.ts': "export { a } from './api/database/index.js';",
+    'src/api/database/index.ts': "export { a } from './a.js';",
+    'src/api/database/a.ts': "const url = new URL('../../../workers/log.js', import.meta.url);",
+    'src/api/database/b.ts': 'export const b = 1;',
+    'test/api/database/b.test.ts': "import { b } from '../../../src/api/database/b.js';",
     'test/lonely.ts': '',
   },
-  'src/engine/b.ts: nothing reaches this file',
+  'src/api/database/b.ts: nothing reaches this file',
   'test/lonely.ts: nothing reaches this file',
 );
 
@@ -160,15 +173,15 @@ rejects(
   checkHeaders,
   'a file that opens with code',
   {
-    'src/wal/a.ts': "import { x } from './b.js';\nexport const y = x;\n/** Too late. */\n",
+    'src/storage/wal/a.ts': "import { x } from './b.js';\nexport const y = x;\n/** Too late. */\n",
     'native/kernel/a.h': '#pragma once\nint a();\n// late',
   },
-  'src/wal/a.ts: opens without a comment that says what it is',
+  'src/storage/wal/a.ts: opens without a comment that says what it is',
   'native/kernel/a.h: opens without a comment that says what it is',
 );
 accepts(checkHeaders, 'a header above or below the imports', {
-  'src/wal/a.ts': '/** What it is. */\nexport const a = 1;',
-  'src/wal/b.ts': "import { x } from './b.js';\n\n/** What it is. */\nexport const y = x;",
+  'src/storage/wal/a.ts': '/** What it is. */\nexport const a = 1;',
+  'src/storage/wal/b.ts': "import { x } from './b.js';\n\n/** What it is. */\nexport const y = x;",
   'native/kernel/a.h': '// What it is.\n#pragma once\nint a();',
 });
 
@@ -177,60 +190,75 @@ rejects(
   checkSizes,
   'a long line, file and function',
   {
-    'src/wal/a.ts': `const sum = ${'a + '.repeat(30)}a;`,
-    'src/wal/b.ts': '\n'.repeat(501),
-    'src/wal/c.ts': `\nfunction f(a: { b: 1 }): Promise<void> {\n${longBody}}`,
-    'src/wal/d.ts': `const f = async (a) => {\n${longBody}};`,
+    'src/storage/wal/a.ts': `const sum = ${'a + '.repeat(30)}a;`,
+    'src/storage/wal/b.ts': '\n'.repeat(801),
+    'src/storage/wal/c.ts': `\nfunction f(a: { b: 1 }): Promise<void> {\n${longBody}}`,
+    'src/storage/wal/d.ts': `const f = async (a) => {\n${longBody}};`,
   },
-  'src/wal/a.ts:1: 134 columns, at most 100',
-  'src/wal/b.ts: 501 lines, at most 500',
-  'src/wal/c.ts:2: a function of 72 lines, at most 70',
-  'src/wal/d.ts:1: a function of 72 lines, at most 70',
+  'src/storage/wal/a.ts:1: 134 columns, at most 100',
+  'src/storage/wal/b.ts: 801 lines, at most 800',
+  'src/storage/wal/c.ts:2: a function of 72 lines, at most 70',
+  'src/storage/wal/d.ts:1: a function of 72 lines, at most 70',
 );
+accepts(checkSizes, 'a long import of one name', {
+  'test/a.ts': `import type { A } from '${'../'.repeat(30)}a.js';`,
+});
 accepts(checkSizes, 'a contract suite that only holds short tests', {
   'test/contract/a.ts': `export function suite(t) {\n${'t(() => {\n  x();\n});\n'.repeat(40)}}`,
 });
 
 const banned: readonly (readonly [string, string, string])[] = [
-  ['src/wal/a.ts', 'let x: any;', '`any`; use `unknown` and narrow it'],
+  ['src/storage/wal/a.ts', 'let x: any;', '`any`; use `unknown` and narrow it'],
   ['test/a.ts', 'f(x as any[]);', '`any`; use `unknown` and narrow it'],
-  ['src/wal/a.ts', 'x!.y();', 'a non-null `!`; use must() from base'],
-  ['src/wal/a.ts', 'const y = x[0]!;', 'a non-null `!`; use must() from base'],
-  ['src/wal/a.ts', 'x as unknown as Y;', '`as unknown as`; check the type instead'],
+  ['src/storage/wal/a.ts', 'x!.y();', 'a non-null `!`; use must() from base'],
+  ['src/storage/wal/a.ts', 'const y = x[0]!;', 'a non-null `!`; use must() from base'],
+  ['src/storage/wal/a.ts', 'x as unknown as Y;', '`as unknown as`; check the type instead'],
   ['test/a.ts', '// @ts-expect-error', 'a suppressed error'],
-  ['src/wal/a.ts', '// FIXME later', 'unfinished work'],
-  ['src/wal/a.ts', 'try { f(); } catch { /* why */ }', 'an empty catch; handle or rethrow'],
+  ['src/storage/wal/a.ts', '// FIXME later', 'unfinished work'],
+  ['src/storage/wal/a.ts', 'try { f(); } catch { /* why */ }', 'an empty catch; handle or rethrow'],
   ['test/a.ts', 'try { f(); } catch (error) {}', 'an empty catch; handle or rethrow'],
-  ['src/wal/a.ts', 'p.catch(() => {});', 'an empty catch; handle or rethrow'],
+  ['src/storage/wal/a.ts', 'p.catch(() => {});', 'an empty catch; handle or rethrow'],
   [
-    'src/wal/a.ts',
+    'src/storage/wal/a.ts',
     'p.catch(() => undefined);',
     'a dropped rejection; say beside it who takes it up',
   ],
-  ['src/wal/a.ts', 'export default 1;', 'a default export; name it'],
-  ['src/wal/a.ts', "throw new Error('x');", '`new Error(`; raise a ThemisError with a code'],
-  ['src/wal/a.ts', 'Date.now();', 'wall time; use io’s Clock'],
-  ['src/wal/a.ts', 'Math.random();', '`Math.random(`; use io’s Random'],
+  ['src/storage/wal/a.ts', 'export default 1;', 'a default export; name it'],
+  [
+    'src/storage/wal/a.ts',
+    "throw new Error('x');",
+    '`new Error(`; raise a ThemisError with a code',
+  ],
+  ['src/storage/wal/a.ts', 'Date.now();', 'wall time; use io’s Clock'],
+  ['src/storage/wal/a.ts', 'Math.random();', '`Math.random(`; use io’s Random'],
   ['workers/a.ts', 'setTimeout(f, 1);', 'a timer; use io’s Timers'],
-  ['src/wal/a.ts', 'setInterval(f, 1);', 'a timer; use io’s Timers'],
-  ['src/wal/a.ts', 'process.hrtime.bigint();', 'a clock; use io’s Clock'],
-  ['src/wal/a.ts', 'performance.now();', 'a clock; use io’s Clock'],
-  ['src/admin/a.ts', 'console.log(1);', '`console`; only the command line prints'],
-  ['src/wal/a.ts', 'process.env.X;', '`process.env`; read it in config'],
-  ['src/wal/a.ts', 'setImmediate(look);', 'the global setImmediate; import io’s'],
-  ['src/wal/a.ts', "import { open } from 'node:fs';", 'the file system; use io’s FileSystem'],
-  ['src/wal/a.ts', "import type { X } from 'fs/promises';", 'the file system; use io’s FileSystem'],
+  ['src/storage/wal/a.ts', 'setInterval(f, 1);', 'a timer; use io’s Timers'],
+  ['src/storage/wal/a.ts', 'process.hrtime.bigint();', 'a clock; use io’s Clock'],
+  ['src/storage/wal/a.ts', 'performance.now();', 'a clock; use io’s Clock'],
+  ['src/tools/console/a.ts', 'console.log(1);', '`console`; only the command line prints'],
+  ['src/storage/wal/a.ts', 'process.env.X;', '`process.env`; read it in config'],
+  ['src/storage/wal/a.ts', 'setImmediate(look);', 'the global setImmediate; import io’s'],
+  [
+    'src/storage/wal/a.ts',
+    "import { open } from 'node:fs';",
+    'the file system; use io’s FileSystem',
+  ],
+  [
+    'src/storage/wal/a.ts',
+    "import type { X } from 'fs/promises';",
+    'the file system; use io’s FileSystem',
+  ],
 ];
 for (const [path, code, say] of banned) {
   rejects(checkBanned, `"${code}" in ${path}`, { [path]: `\n${code}` }, `${path}:2: ${say}`);
 }
 accepts(checkBanned, 'what only looks banned', {
-  'src/wal/a.ts':
+  'src/storage/wal/a.ts':
     "// any of these: new Error( Date.now(\nif (!a && b !== c) AbortSignal.any([x]);\nf('x!', `any ${y} !`, /any!/);",
-  'src/wal/b.ts': '// Taken up by the next await.\np.catch(() => undefined);',
-  'src/io/clock-node.ts': "import { open } from 'node:fs'; Date.now(); setTimeout(f, 1);",
-  'src/base/errors.ts': 'new Error(x);',
-  'src/admin/cli/main.ts': 'console.log(process.env);',
+  'src/storage/wal/b.ts': '// Taken up by the next await.\np.catch(() => undefined);',
+  'src/runtime/io/clock-node.ts': "import { open } from 'node:fs'; Date.now(); setTimeout(f, 1);",
+  'src/runtime/base/errors.ts': 'new Error(x);',
+  'src/tools/cli/main.ts': 'console.log(process.env);',
   'test/a.ts': "import 'node:fs'; setTimeout(f, 1); new Error('x');",
 });
 
@@ -238,12 +266,12 @@ rejects(
   checkContracts,
   'a folder whose contract no test imports',
   {
-    'src/wal/index.ts': "export { a } from './a.js';",
-    'src/io/index.ts': "export { b } from './b.js';",
-    'test/wal/a.test.ts': "import { a } from '../../src/wal/a.js';",
-    'test/io/b.test.ts': "import { b } from '../../src/io/index.js';",
+    'src/storage/wal/index.ts': "export { a } from './a.js';",
+    'src/runtime/io/index.ts': "export { b } from './b.js';",
+    'test/storage/wal/a.test.ts': "import { a } from '../../../src/storage/wal/a.js';",
+    'test/runtime/io/b.test.ts': "import { b } from '../../../src/runtime/io/index.js';",
   },
-  'src/wal/index.ts: no test imports this contract',
+  'src/storage/wal/index.ts: no test imports this contract',
 );
 rejects(
   checkWorkers,
@@ -279,22 +307,25 @@ rejects(
   checkLayerMap,
   'a layer map that drifted',
   {
-    'src/base/a.ts': '',
-    'src/odd/a.ts': '',
+    'src/runtime/base/a.ts': '',
+    'src/runtime/odd/a.ts': '',
+    'src/runtime/loose.ts': '',
     'docs/DEVELOPMENT.md': '<!-- layers -->\n```text\n 0  base\n```',
   },
-  `docs/DEVELOPMENT.md: the layer map must be\n${printLayerMap((folder) => folder === 'base')}`,
-  'src/odd: has no line in test/tidy/layers.ts',
+  `docs/DEVELOPMENT.md: the layer map must be\n${printLayerMap((folder) => /^runtime(\/base)?$/.test(folder))}`,
+  'src/runtime/odd: has no line in test/tidy/layers.ts',
+  'src/runtime/loose.ts: has no line in test/tidy/layers.ts',
+  'src/runtime: has no README.md',
 );
 rejects(
   checkLinks,
   'a dead link and a dead anchor',
   {
     'docs/A.md':
-      '[a](../src/wal/gone.ts) [b](B.md#other) [c](https://example.org) [d](B.md#one-two)',
+      '[a](../src/storage/wal/gone.ts) [b](B.md#other) [c](https://example.org) [d](B.md#one-two)',
     'docs/B.md': '# One: two',
   },
-  'docs/A.md: the link ../src/wal/gone.ts leads nowhere',
+  'docs/A.md: the link ../src/storage/wal/gone.ts leads nowhere',
   'docs/A.md: the link B.md#other names no heading',
 );
 rejects(
@@ -322,11 +353,11 @@ rejects(
   checkFormats,
   'a format that is listed and not drawn',
   {
-    'docs/FORMATS.md': '`src/wal/record.ts` `src/wal/batch.ts`',
-    'src/wal/record.ts': '/** A record. */ const x = a | b | c;',
-    'src/wal/batch.ts': '/**\n *   | crc u32 | length u32 |\n */',
+    'docs/FORMATS.md': '`src/storage/wal/record.ts` `src/storage/wal/batch.ts`',
+    'src/storage/wal/record.ts': '/** A record. */ const x = a | b | c;',
+    'src/storage/wal/batch.ts': '/**\n *   | crc u32 | length u32 |\n */',
   },
-  'src/wal/record.ts: listed as a format, and draws no bytes',
+  'src/storage/wal/record.ts: listed as a format, and draws no bytes',
 );
 rejects(
   checkFormats,
@@ -382,29 +413,32 @@ test('an exception excuses its subject, and one that excuses nothing is found', 
 rejects(
   checkTypeNames,
   'a name of two types, exported or not',
-  { 'src/wal/a.ts': 'export class Entry {}', 'src/state/b.ts': '\ninterface Entry {}' },
-  'src/state/b.ts:2: src/wal/a.ts has a type Entry; rename one',
+  {
+    'src/storage/wal/a.ts': 'export class Entry {}',
+    'src/storage/state/b.ts': '\ninterface Entry {}',
+  },
+  'src/storage/state/b.ts:2: src/storage/wal/a.ts has a type Entry; rename one',
 );
 accepts(checkTypeNames, 'the name of a type in an import, a comment and a test', {
-  'src/wal/a.ts': 'export type Entry = number;',
-  'src/wal/b.ts': "import {\n  type Entry,\n} from './a.js';\n/*\ntype Entry\n*/",
-  'test/wal/a.ts': 'type Entry = string;',
+  'src/storage/wal/a.ts': 'export type Entry = number;',
+  'src/storage/wal/b.ts': "import {\n  type Entry,\n} from './a.js';\n/*\ntype Entry\n*/",
+  'test/storage/wal/a.ts': 'type Entry = string;',
 });
 
 rejects(
   checkCommentOpenings,
   'a comment that begins with a pronoun',
   {
-    'src/wal/a.ts': '/**\n * What waits.\n */\nrun(); // Whoever asks gets it.',
+    'src/storage/wal/a.ts': '/**\n * What waits.\n */\nrun(); // Whoever asks gets it.',
     'native/a.cc': '/* Who leads. */',
   },
-  'src/wal/a.ts:1: a comment begins with What; name the thing or actor',
-  'src/wal/a.ts:4: a comment begins with Whoever; name the thing or actor',
+  'src/storage/wal/a.ts:1: a comment begins with What; name the thing or actor',
+  'src/storage/wal/a.ts:4: a comment begins with Whoever; name the thing or actor',
   'native/a.cc:1: a comment begins with Who; name the thing or actor',
 );
 accepts(checkCommentOpenings, 'such a word in a string, a longer word or a test', {
-  'src/wal/a.ts': "// Whole blocks.\nconst text = '// What';",
-  'test/wal/a.ts': '// What waits.',
+  'src/storage/wal/a.ts': "// Whole blocks.\nconst text = '// What';",
+  'test/storage/wal/a.ts': '// What waits.',
 });
 
 test('the mask keeps code and lines, and blanks comments, strings, templates and patterns', () => {

@@ -14,12 +14,12 @@ export interface Exception {
 export const exceptions: readonly Exception[] = [
   {
     rule: 'export-star',
-    subject: 'src/config/index.ts',
+    subject: 'src/runtime/config/index.ts',
     reason: 'limits are one namespace: `limits.keyBytesMax` reads better than forty names',
   },
   {
     rule: 'size',
-    subject: 'src/base/errors.ts',
+    subject: 'src/runtime/base/errors.ts',
     reason: 'a registry reads as a table: one line for a code, its traits and when it is raised',
   },
 ];

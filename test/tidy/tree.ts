@@ -58,7 +58,7 @@ export function lineAt(text: string, position: number): number {
   return text.slice(0, position).split('\n').length;
 }
 
-/** The first folder below src of a path: `wal`, or `index.ts` for src/index.ts. */
+/** The group and folder of a path below src: `storage/wal`, or `index.ts` for src/index.ts. */
 export function folderOf(path: string): string {
-  return path.split('/')[1] ?? '';
+  return path.split('/').slice(1, 3).join('/');
 }

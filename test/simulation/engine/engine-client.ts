@@ -2,11 +2,16 @@
  * A client of the store: one operation after the other, of all kinds. Its writes and reads are
  * recorded key by key. Two keys, the twins, are only ever written together.
  */
-import { codeOf, messageOf } from '../../../src/base/index.js';
-import type { HistoryRecorder, KeyValueInput, KeyValueOutput } from '../../../src/checker/index.js';
-import type { RandomStream } from '../../../src/io/index.js';
-import type { RoutedStore } from '../../../src/router/index.js';
-import type { Attempt, ProtocolName } from '../../../src/transaction/index.js';
+
+import type { RoutedStore } from '../../../src/cluster/router/index.js';
+import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.js';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
+import type {
+  HistoryRecorder,
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../../src/tools/checker/index.js';
 import type { Scheduler } from '../scheduler.js';
 
 export interface EngineClientAround {

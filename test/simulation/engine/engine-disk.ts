@@ -2,9 +2,9 @@
  * The data that outlives a process: the files of all nodes, and the states, whose files LevelDB
  * would have.
  */
-import type { ThemisError } from '../../../src/base/index.js';
-import { type RandomStream, SystemError } from '../../../src/io/index.js';
-import { toStoredKey } from '../../../src/state/state-key.js';
+import type { ThemisError } from '../../../src/runtime/base/index.js';
+import { type RandomStream, SystemError } from '../../../src/runtime/io/index.js';
+import { toStoredKey } from '../../../src/storage/state/state-key.js';
 import {
   type CrashChoice,
   FaultyFileSystem,

@@ -1,7 +1,7 @@
 /** Faults of a running process and its machine. */
 
-import { nodeFolder } from '../../../src/cluster/index.js';
-import type { RandomStream } from '../../../src/io/index.js';
+import { nodeFolder } from '../../../src/cluster/member/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
 import type { FaultPlan } from '../fault-plan.js';
 import type { Scheduler } from '../scheduler.js';
 import { location } from './engine-disk.js';

@@ -2,10 +2,11 @@
  * The machine that processes run on, one after the other: starts them, kills them, and says what
  * befalls their disk in between.
  */
-import { codeOf, messageOf } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import type { Random, RandomStream } from '../../../src/io/index.js';
-import type { LoadedKernel } from '../../../src/kernel/index.js';
+
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
+import type { Random, RandomStream } from '../../../src/runtime/io/index.js';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
 import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 import { SimNetwork } from '../sim-network.js';

@@ -3,10 +3,10 @@
  * on simulated clocks, disks, network and compute threads.
  */
 
-import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import { openClusterOn } from '../../../src/cluster/embedded/open-cluster.js';
-import { validateOptions } from '../../../src/config/index.js';
-import type { Transport } from '../../../src/io/index.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
+import { openClusterOn } from '../../../src/cluster/member/embedded/open-cluster.js';
+import { validateOptions } from '../../../src/runtime/config/index.js';
+import type { Transport } from '../../../src/runtime/io/index.js';
 import type { FaultyFileSystem } from '../../doubles/index.js';
 import type { SimNetwork } from '../sim-network.js';
 import { type EngineDisk, location } from './engine-disk.js';

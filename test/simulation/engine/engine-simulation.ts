@@ -1,13 +1,13 @@
 /** Clients of all kinds over a process with a whole cluster in it: everything must be there. */
 
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
+import type { ProtocolName } from '../../../src/protocols/transaction/index.js';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
 import {
   HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../../src/checker/index.js';
-import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import type { LoadedKernel } from '../../../src/kernel/index.js';
-import type { ProtocolName } from '../../../src/transaction/index.js';
+} from '../../../src/tools/checker/index.js';
 import { checkHistory } from '../check-history.js';
 import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
 import { EngineClient, twins } from './engine-client.js';

@@ -2,8 +2,8 @@
  * The parameters that a seed chooses for a simulated process with a cluster in it: sizes, how long
  * things take, and which faults there are, each class in or out (swarm.ts).
  */
-import { KiB } from '../../../src/base/index.js';
-import type { RandomStream } from '../../../src/io/index.js';
+import { KiB } from '../../../src/runtime/base/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
 import type { NetworkFaults } from '../sim-network.js';
 
 export interface EngineSwarm extends NetworkFaults {

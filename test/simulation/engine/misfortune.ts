@@ -1,6 +1,6 @@
 /** Faults of a node's folder while no process runs. */
-import { ThemisError } from '../../../src/base/index.js';
-import type { RandomStream } from '../../../src/io/index.js';
+import { ThemisError } from '../../../src/runtime/base/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
 import { damage } from '../disk-damage.js';
 import { type EngineDisk, location } from './engine-disk.js';
 

@@ -1,8 +1,9 @@
 /** The drive of one node, as its files and as LevelDB see it. It fails, fills up and is mended. */
-import { ThemisError } from '../../../src/base/index.js';
-import type { RandomStream } from '../../../src/io/index.js';
-import { shardFolder } from '../../../src/node/index.js';
-import { stateDirectory } from '../../../src/store/backend/state-service.js';
+
+import { shardFolder } from '../../../src/cluster/replica/index.js';
+import { ThemisError } from '../../../src/runtime/base/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
+import { stateDirectory } from '../../../src/store/core/backend/state-service.js';
 import type { EngineDisk } from './engine-disk.js';
 
 const stateErrors = ['THEMIS_IO', 'THEMIS_STATE_CORRUPT', 'THEMIS_DISK_FULL'] as const;

@@ -3,7 +3,7 @@
  * all at one node: every group soon has a leader again, health blames no other node, and it reports
  * a node that lags.
  */
-import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
 import type { Scheduler } from '../scheduler.js';
 
 export interface OneNodeAround {

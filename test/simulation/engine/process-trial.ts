@@ -4,9 +4,9 @@
  * and what the store has must be right. Beside simulation.ts, which has nodes of their own and less
  * below them.
  */
-import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import type { Random } from '../../../src/io/index.js';
-import type { LoadedKernel } from '../../../src/kernel/index.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
+import type { Random } from '../../../src/runtime/io/index.js';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
 import type { Scheduler } from '../scheduler.js';
 import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
 import { SimulationRun } from '../simulation-run.js';

@@ -2,14 +2,14 @@
  * The backends of the engines in one run of a process: logs, states and compute threads, all with
  * delays.
  */
-import { MiB, ThemisError } from '../../../src/base/index.js';
-import { type RandomStream, seededRandom } from '../../../src/io/index.js';
-import type { LoadedKernel } from '../../../src/kernel/index.js';
-import type { Backend } from '../../../src/store/backend/backend.js';
+import { MiB, ThemisError } from '../../../src/runtime/base/index.js';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
+import type { Backend } from '../../../src/store/core/backend/backend.js';
 import {
   createMemoryBackend,
   type MemoryBackend,
-} from '../../../src/store/backend/backend-memory.js';
+} from '../../../src/store/core/backend/backend-memory.js';
 import type { FaultyFileSystem } from '../../doubles/index.js';
 import type { Scheduler } from '../scheduler.js';
 import type { SimClock } from '../sim-clock.js';

@@ -1,12 +1,13 @@
 /** Invariants of a cluster after all faults are healed and it was reopened. */
-import { isThemisError } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import { nodeFolder } from '../../../src/cluster/index.js';
-import { ClusterDirectory } from '../../../src/metadata/index.js';
-import { type ClusterPorts, shardFolder } from '../../../src/node/index.js';
-import { metadataStoreOn } from '../../../src/node/metadata-port.js';
-import type { ReplicaHost } from '../../../src/node/replica/replica-host.js';
-import { listSnapshots } from '../../../src/wal/index.js';
+
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
+import { nodeFolder } from '../../../src/cluster/member/index.js';
+import { type ClusterPorts, shardFolder } from '../../../src/cluster/replica/index.js';
+import { metadataStoreOn } from '../../../src/cluster/replica/metadata-port.js';
+import type { ReplicaHost } from '../../../src/cluster/replica/shards/replica-host.js';
+import { ClusterDirectory } from '../../../src/protocols/metadata/index.js';
+import { isThemisError } from '../../../src/runtime/base/index.js';
+import { listSnapshots } from '../../../src/storage/wal/index.js';
 import { checkTwins, scanned } from './engine-client.js';
 import { location } from './engine-disk.js';
 

@@ -3,10 +3,11 @@
  * client uses the same keys, and so waits for the first one's locks. It also puts keys that nobody
  * else uses: the trouble may add little to those puts.
  */
-import { KiB, must } from '../../../src/base/index.js';
+
 import type { Themis } from '../../../src/index.js';
-import type { LoadedKernel } from '../../../src/kernel/index.js';
-import type { ProtocolName } from '../../../src/transaction/index.js';
+import type { ProtocolName } from '../../../src/protocols/transaction/index.js';
+import { KiB, must } from '../../../src/runtime/base/index.js';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
 import { SimulationRun } from '../simulation-run.js';
 import { IsolationHistory, IsolationUser, publicStoreOf } from './isolation-user.js';
 import { nodesSwarmOf } from './nodes-swarm.js';

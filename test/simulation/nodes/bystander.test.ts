@@ -2,7 +2,7 @@
 // long: a simulated cluster for each protocol
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadKernel } from '../../../src/kernel/index.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { withoutMachine } from '../determinism-guard.js';
 import { atTask } from '../simulation.js';
 import { BystanderSimulation } from './bystander-simulation.js';

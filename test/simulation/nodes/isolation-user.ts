@@ -1,16 +1,16 @@
 /** Clients of the public API in a simulated process (isolation/api-client.ts), and their verdict. */
 
-import { ApiClient } from '../../../src/chaos/workloads/api-client.js';
+import type { ClientStore } from '../../../src/api/client/client-store.js';
+import { RemoteThemis, type Themis } from '../../../src/api/database/index.js';
+import type { ProtocolName } from '../../../src/protocols/transaction/index.js';
+import type { Random } from '../../../src/runtime/io/index.js';
+import { ApiClient } from '../../../src/tools/chaos/workloads/api-client.js';
 import {
   type ClientRecord,
   isolationOf,
   judge,
-} from '../../../src/chaos/workloads/observations.js';
-import { mustBeClean } from '../../../src/checker/index.js';
-import type { ClientStore } from '../../../src/client/client-store.js';
-import { RemoteThemis, type Themis } from '../../../src/engine/index.js';
-import type { Random } from '../../../src/io/index.js';
-import type { ProtocolName } from '../../../src/transaction/index.js';
+} from '../../../src/tools/chaos/workloads/observations.js';
+import { mustBeClean } from '../../../src/tools/checker/index.js';
 import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 

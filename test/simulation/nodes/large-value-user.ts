@@ -2,10 +2,15 @@
  * A user of a value that is too large for the log: its fragments lie on several nodes. Streams that
  * it opens, and never reads to their end, must cost nobody else anything.
  */
-import { codeOf, KiB, MiB, messageOf } from '../../../src/base/index.js';
-import type { HistoryRecorder, KeyValueInput, KeyValueOutput } from '../../../src/checker/index.js';
-import type { RandomStream } from '../../../src/io/index.js';
-import type { RoutedStore } from '../../../src/router/index.js';
+
+import type { RoutedStore } from '../../../src/cluster/router/index.js';
+import { codeOf, KiB, MiB, messageOf } from '../../../src/runtime/base/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
+import type {
+  HistoryRecorder,
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../../src/tools/checker/index.js';
 import { isDoubt, isRefusal } from '../engine/engine-client.js';
 import type { Scheduler } from '../scheduler.js';
 

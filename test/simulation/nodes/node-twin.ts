@@ -3,7 +3,7 @@
  * goes on, and the copy ends, as long as nothing else happens. If the node is away meanwhile, the
  * copy may take its place, until an operator ends it and starts the node again.
  */
-import { codeOf } from '../../../src/base/index.js';
+import { codeOf } from '../../../src/runtime/base/index.js';
 import { type EngineDisk, location } from '../engine/engine-disk.js';
 import type { Scheduler } from '../scheduler.js';
 import type { SimClock } from '../sim-clock.js';

@@ -1,5 +1,5 @@
 /** Faults of machines, of the links between them, and of clients. */
-import type { RandomStream } from '../../../src/io/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
 import { damage } from '../disk-damage.js';
 import { type EngineDisk, location } from '../engine/engine-disk.js';
 import type { FaultPlan } from '../fault-plan.js';

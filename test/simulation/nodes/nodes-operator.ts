@@ -1,9 +1,9 @@
 /** An operator who lets nodes join and leave, moves replicas and splits shards, while clients go on. */
 
-import { isThemisError } from '../../../src/base/index.js';
-import type { RandomStream } from '../../../src/io/index.js';
-import type { ClusterChange } from '../../../src/metadata/index.js';
-import { MetadataClient, RpcClient } from '../../../src/rpc/index.js';
+import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
+import type { ClusterChange } from '../../../src/protocols/metadata/index.js';
+import { isThemisError } from '../../../src/runtime/base/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
 import type { FaultPlan } from '../fault-plan.js';
 import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';

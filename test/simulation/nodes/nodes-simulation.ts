@@ -3,15 +3,15 @@
  * the bytes on disk, clients from `openClientStore` on, and all code of the calls between them.
  * Only sockets, disks, threads and time are simulated. engine/ has a whole cluster in one process.
  */
-import { codeOf } from '../../../src/base/index.js';
+import { codeOf } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { seededRandom } from '../../../src/runtime/io/index.js';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
 import {
   HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../../src/checker/index.js';
-import { limits } from '../../../src/config/index.js';
-import { seededRandom } from '../../../src/io/index.js';
-import type { LoadedKernel } from '../../../src/kernel/index.js';
+} from '../../../src/tools/checker/index.js';
 import { checkHistory } from '../check-history.js';
 import { checkTwins, scanned, twins } from '../engine/engine-client.js';
 import { location } from '../engine/engine-disk.js';

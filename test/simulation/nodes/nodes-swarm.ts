@@ -2,9 +2,10 @@
  * The parameters that a seed chooses for nodes and clients that are processes of their own
  * (swarm.ts).
  */
-import { KiB } from '../../../src/base/index.js';
-import type { RandomStream } from '../../../src/io/index.js';
-import type { ProtocolName } from '../../../src/transaction/index.js';
+
+import type { ProtocolName } from '../../../src/protocols/transaction/index.js';
+import { KiB } from '../../../src/runtime/base/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
 
 export interface NodesSwarm {
   /** That found the cluster. */

@@ -1,8 +1,12 @@
 /** The workloads of client processes, and their final checks. */
 
-import type { HistoryRecorder, KeyValueInput, KeyValueOutput } from '../../../src/checker/index.js';
-import type { ClientStore } from '../../../src/client/client-store.js';
-import type { Random } from '../../../src/io/index.js';
+import type { ClientStore } from '../../../src/api/client/client-store.js';
+import type { Random } from '../../../src/runtime/io/index.js';
+import type {
+  HistoryRecorder,
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../../src/tools/checker/index.js';
 import { EngineClient } from '../engine/engine-client.js';
 import type { Scheduler } from '../scheduler.js';
 import { type IsolationHistory, IsolationUser, type UserProcess } from './isolation-user.js';

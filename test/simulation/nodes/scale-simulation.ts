@@ -1,8 +1,9 @@
 /** Healthy clusters of any size: the cost of a put, and that of an idle second. */
-import { KiB, must } from '../../../src/base/index.js';
-import { NodeProcess } from '../../../src/cluster/node-process.js';
-import { limits } from '../../../src/config/index.js';
-import type { LoadedKernel } from '../../../src/kernel/index.js';
+
+import { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
+import { KiB, must } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
 import { location } from '../engine/engine-disk.js';
 import { SimulationRun } from '../simulation-run.js';
 import { publicStoreOf } from './isolation-user.js';

@@ -1,7 +1,7 @@
 /** Compares clusters of several sizes with one of three nodes. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadKernel } from '../../../src/kernel/index.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { withoutMachine } from '../determinism-guard.js';
 import { atTask } from '../simulation.js';
 import { type ScaleResult, ScaleSimulation } from './scale-simulation.js';

@@ -1,15 +1,16 @@
 /** A process of users: a client of the cluster with a router of its own, which may vanish. */
-import { codeOf } from '../../../src/base/index.js';
-import type { ClientStore } from '../../../src/client/client-store.js';
-import { openClientStore } from '../../../src/client/open-client-store.js';
+
+import type { ClientStore } from '../../../src/api/client/client-store.js';
+import { openClientStore } from '../../../src/api/client/open-client-store.js';
+import { codeOf } from '../../../src/runtime/base/index.js';
 import {
   backgroundFilesOver,
   nodeJsonCalls,
   type RandomStream,
   seededRandom,
   systemNames,
-} from '../../../src/io/index.js';
-import type { Kernel } from '../../../src/kernel/index.js';
+} from '../../../src/runtime/io/index.js';
+import type { Kernel } from '../../../src/runtime/kernel/index.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';

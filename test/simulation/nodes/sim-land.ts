@@ -1,6 +1,7 @@
 /** Machines and the links between them, which may be cut one way or both. */
-import type { ByteServer, RandomStream, ServeBytes } from '../../../src/io/index.js';
-import type { Dial } from '../../../src/rpc/index.js';
+
+import type { Dial } from '../../../src/network/rpc/index.js';
+import type { ByteServer, RandomStream, ServeBytes } from '../../../src/runtime/io/index.js';
 import type { Scheduler } from '../scheduler.js';
 import type { Trace } from '../trace.js';
 import type { SimLife } from './sim-life.js';

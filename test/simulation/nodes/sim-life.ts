@@ -1,5 +1,5 @@
 /** One life of a process on a machine: nothing of it acts any more once it was killed. */
-import type { Timers } from '../../../src/io/index.js';
+import type { Timers } from '../../../src/runtime/io/index.js';
 import type { SimClock } from '../sim-clock.js';
 
 export class SimLife {

@@ -1,12 +1,12 @@
 /** A machine with a node on it: its disk outlives the processes that run on it. */
 
-import type { RunningNode } from '../../../src/cluster/index.js';
-import { startNodeOn } from '../../../src/cluster/start-node-on.js';
-import { validateOptions } from '../../../src/config/index.js';
-import { EventLog } from '../../../src/events/index.js';
-import { backgroundFilesOver, type Random, seededRandom } from '../../../src/io/index.js';
-import type { NodeMachine } from '../../../src/node/index.js';
-import { GrpcLinks } from '../../../src/server/grpc-links.js';
+import { GrpcLinks } from '../../../src/api/server/grpc-links.js';
+import type { RunningNode } from '../../../src/cluster/member/index.js';
+import { startNodeOn } from '../../../src/cluster/member/start/start-node-on.js';
+import type { NodeMachine } from '../../../src/cluster/replica/index.js';
+import { validateOptions } from '../../../src/runtime/config/index.js';
+import { EventLog } from '../../../src/runtime/events/index.js';
+import { backgroundFilesOver, type Random, seededRandom } from '../../../src/runtime/io/index.js';
 import type { FaultRule } from '../../doubles/index.js';
 import { EngineDisk, location } from '../engine/engine-disk.js';
 import { HealingOracle, type Repair } from '../engine/healing-oracle.js';

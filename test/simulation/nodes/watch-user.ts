@@ -2,9 +2,10 @@
  * Counts in one key, and watches it: each number that was acknowledged comes, none comes twice.
  * No fault may end the watch. After a restart of its process it continues at its position.
  */
-import { codeOf, messageOf } from '../../../src/base/index.js';
-import type { RandomStream } from '../../../src/io/index.js';
-import type { RoutedStore } from '../../../src/router/index.js';
+
+import type { RoutedStore } from '../../../src/cluster/router/index.js';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
 import { isDoubt, isRefusal } from '../engine/engine-client.js';
 import type { Scheduler } from '../scheduler.js';
 

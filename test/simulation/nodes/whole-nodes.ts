@@ -1,7 +1,7 @@
 /** Invariants of the nodes after all faults are healed. */
 
-import type { NodeStatus, RunningNode } from '../../../src/cluster/index.js';
-import { nextPlacement } from '../../../src/metadata/index.js';
+import type { NodeStatus, RunningNode } from '../../../src/cluster/member/index.js';
+import { nextPlacement } from '../../../src/protocols/metadata/index.js';
 import type { SimMachine } from './sim-machine.js';
 
 type Group = NodeStatus['groups'][number] & { readonly node: number | null };

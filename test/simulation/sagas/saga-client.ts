@@ -2,9 +2,10 @@
  * A client that starts sagas one after the other, and again with the same id when the process
  * exited before it answered. So each saga ends, and its caller receives the outcome.
  */
-import { codeOf, messageOf } from '../../../src/base/index.js';
-import type { RandomStream } from '../../../src/io/index.js';
-import type { Sagas } from '../../../src/saga/index.js';
+
+import type { Sagas } from '../../../src/protocols/saga/index.js';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
 import type { Scheduler } from '../scheduler.js';
 import { accounts, type LedgerTx, type Transfer } from './saga-ledger.js';
 

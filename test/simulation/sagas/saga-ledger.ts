@@ -3,10 +3,15 @@
  * of them fail at the service or after it. Under any fault of the process, the sum of all accounts
  * is constant, and the service's records match the sagas.
  */
-import { assert, bufferOf } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import type { SagaDatabase, SagaDefinition, SagaRecords } from '../../../src/saga/index.js';
-import type { Attempt } from '../../../src/transaction/index.js';
+
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
+import type {
+  SagaDatabase,
+  SagaDefinition,
+  SagaRecords,
+} from '../../../src/protocols/saga/index.js';
+import type { Attempt } from '../../../src/protocols/transaction/index.js';
+import { assert, bufferOf } from '../../../src/runtime/base/index.js';
 
 export interface LedgerTx {
   get(key: string): Promise<number>;

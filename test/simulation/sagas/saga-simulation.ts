@@ -3,9 +3,9 @@
  * of the profile `engine`. In the end each saga has ended as its caller was told, with every effect
  * once.
  */
-import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import type { LoadedKernel } from '../../../src/kernel/index.js';
-import { Sagas, silentSagaMeter } from '../../../src/saga/index.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
+import { Sagas, silentSagaMeter } from '../../../src/protocols/saga/index.js';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
 import type { EngineProcess } from '../engine/engine-process.js';
 import type { EngineSwarm } from '../engine/engine-swarm.js';
 import { ProcessTrial, type StoreTrial, type StoreUser } from '../engine/process-trial.js';

@@ -1,5 +1,5 @@
 /** Transactions over a process that is killed, damaged and starved like that of `engine`. */
-import type { LoadedKernel } from '../../../src/kernel/index.js';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
 import type { EngineSwarm } from '../engine/engine-swarm.js';
 import { ProcessTrial } from '../engine/process-trial.js';
 import type { SimulationOptions, SimulationResult } from '../simulation-result.js';

@@ -3,13 +3,17 @@
  * and two-phase commit in turn. Their history must be strictly serializable. Each that writes sets
  * marks in three shards, too, which are equal in the end. Then no shard has a lock or record left.
  */
-import { ThemisError } from '../../../src/base/index.js';
-import { type Anomaly, mustBeClean } from '../../../src/checker/index.js';
-import type { Random, RandomStream } from '../../../src/io/index.js';
-import type { RoutedStore } from '../../../src/router/index.js';
-import type { Attempt, ProtocolName } from '../../../src/transaction/index.js';
-import type { WorkloadDatabase, WorkloadTransaction } from '../../isolation/database.js';
-import { listAppend } from '../../isolation/list-workloads.js';
+
+import type { RoutedStore } from '../../../src/cluster/router/index.js';
+import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.js';
+import { ThemisError } from '../../../src/runtime/base/index.js';
+import type { Random, RandomStream } from '../../../src/runtime/io/index.js';
+import { type Anomaly, mustBeClean } from '../../../src/tools/checker/index.js';
+import type {
+  WorkloadDatabase,
+  WorkloadTransaction,
+} from '../../tools/checker/isolation/database.js';
+import { listAppend } from '../../tools/checker/isolation/list-workloads.js';
 import type { Scheduler } from '../scheduler.js';
 
 const protocols: readonly ProtocolName[] = ['three-phase', 'three-phase', 'two-phase'];

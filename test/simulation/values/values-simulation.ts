@@ -4,19 +4,19 @@
  * other devices do, so that this one has fragments of the same names with other contents. Every
  * read gives the right bytes or a typed error, and in the end all is whole.
  */
-import { KiB } from '../../../src/base/index.js';
-import { validateOptions } from '../../../src/config/index.js';
-import { type RandomStream, seededRandom } from '../../../src/io/index.js';
+import { KiB } from '../../../src/runtime/base/index.js';
+import { validateOptions } from '../../../src/runtime/config/index.js';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
 import {
   type LoadedCodingKernel,
   type LoadedKernel,
   loadCodingKernel,
-} from '../../../src/kernel/index.js';
-import { createMemoryBackend } from '../../../src/store/backend/backend-memory.js';
-import { openStoreOn } from '../../../src/store/open-store.js';
-import type { Store } from '../../../src/store/store.js';
-import { copyFolder, rot } from '../../device/device-damage.js';
+} from '../../../src/runtime/kernel/index.js';
+import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
+import { openStoreOn } from '../../../src/store/core/open-store.js';
+import type { Store } from '../../../src/store/core/store.js';
 import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
+import { copyFolder, rot } from '../../storage/device/device-damage.js';
 import { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 import type { SimulationOptions, SimulationResult } from '../simulation-result.js';

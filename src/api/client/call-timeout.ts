@@ -1,0 +1,59 @@
+/** The option `timeoutMs`: a call ends by then, whatever its retries and the nodes do. */
+import { ThemisError } from '../../runtime/base/index.js';
+import type { Timers } from '../../runtime/io/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
+
+const advice = {
+  read: 'Read again, or raise timeoutMs.',
+  write: 'A write may still take effect; read it before you write it again.',
+} as const;
+
+export type BoundedKind = keyof typeof advice;
+
+export class CallTimeout {
+  readonly #timers: Timers;
+  readonly #timeoutMs: number;
+
+  constructor(timers: Timers, timeoutMs: number) {
+    this.#timers = timers;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** The wait for a leader ends a little earlier: its error says that nothing was done. */
+  get leaderWaitMs(): number {
+    return Math.ceil(0.9 * this.#timeoutMs);
+  }
+
+  /** Rejects with THEMIS_DEADLINE_EXCEEDED; the call itself goes on. */
+  of<T>(call: Promise<T>, kind: BoundedKind, late?: (error: ThemisError) => void): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#timers.after(this.#timeoutMs, () => {
+        const message = `No answer came within timeoutMs (${this.#timeoutMs}). ${advice[kind]}`;
+        const error = new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+        late?.(error);
+        reject(error);
+      });
+      call.then(resolve, reject).finally(() => timer.cancel());
+    });
+  }
+
+  /** Bounds each step. A late one ends the cursor, because its entries would be missing. */
+  ofCursor(cursor: StoreCursor): StoreCursor {
+    let failure: ThemisError | null = null;
+    const late = (error: ThemisError): void => {
+      failure = error;
+    };
+    return {
+      nextv: (count) =>
+        failure === null ? this.of(cursor.nextv(count), 'read', late) : Promise.reject(failure),
+      seek: (target) => {
+        if (failure === null) cursor.seek(target);
+      },
+      close: async () => {
+        // The node closes it when it answers again, or with the session.
+        const closed = cursor.close().catch(() => undefined);
+        if (failure === null) await this.of(closed, 'read').catch(() => undefined); // The same.
+      },
+    };
+  }
+}

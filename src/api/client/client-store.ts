@@ -1,0 +1,306 @@
+/** The store of a cluster whose nodes are all behind connections. */
+
+import { DirectorySlots, RoutedStore, ShardLeader } from '../../cluster/router/index.js';
+import type { CallPolicy } from '../../network/resilience/index.js';
+import type { RemoteNode } from '../../network/session/index.js';
+import {
+  askEvents,
+  askNodes,
+  askReport,
+  givenUpSender,
+  notRelayed,
+  type RemoteShard,
+  sendSagaCounts,
+  simultaneous,
+} from '../../network/session/index.js';
+import { defineSagaMetrics, ReportedSagas } from '../../protocols/saga/index.js';
+import { defineConflicts } from '../../protocols/transaction/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
+import { type TimerHandle, within } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { GivenUpCalls, type Measurements, type SloQuestion } from '../../runtime/slo/index.js';
+import type { MetricsArena, Scrape } from '../../runtime/telemetry/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
+import {
+  decodeRestore,
+  type Health,
+  judge,
+  type NodeAnswer,
+  refuseHalfRestored,
+  restoreKey,
+  type StoreStatus,
+  type UnfinishedRestore,
+} from '../../store/contract/index.js';
+import { arenaText, scrapeOf } from '../../store/core/index.js';
+import { type BoundedKind, CallTimeout } from './call-timeout.js';
+import { reportOf, statusOf } from './cluster-report.js';
+import type { ClusterTracker } from './cluster-tracker.js';
+import { firstSlots } from './first-slots.js';
+import { NearReads, type NearReadsDeps } from './near-reads.js';
+import { NodeClock } from './node-clock.js';
+import { RemoteNodes, type RemoteNodesDeps } from './remote-nodes.js';
+import { SessionMetrics } from './session-metrics.js';
+
+export interface ClientStoreDeps extends Omit<RemoteNodesDeps, 'metrics'> {
+  readonly view: ClusterTracker;
+  /** Ends the waits of `open`. */
+  readonly signal?: AbortSignal;
+  readonly kernel: Kernel;
+  readonly policy: CallPolicy;
+  /** Metrics of this client; each node serves its own. */
+  readonly arena: MetricsArena;
+  /** See ConnectOptions. */
+  readonly timeoutMs?: number | undefined;
+  readonly restoring?: boolean;
+  /** Closes the transport of the sessions. */
+  readonly close: () => Promise<void>;
+  /** Null: the leader of a shard answers all reads. */
+  readonly near: NearReadsDeps | null;
+}
+
+type TimedMethod = 'getMany' | 'stat' | 'put' | 'delete' | 'write' | 'afterWrites';
+type ArgumentsOf<Method extends TimedMethod | 'iterate'> = Parameters<RoutedStore[Method]>;
+
+export class ClientStore extends RoutedStore {
+  readonly expiryClock: NodeClock;
+  readonly calls: GivenUpCalls;
+  readonly #deps: ClientStoreDeps;
+  readonly #nodes: RemoteNodes;
+  readonly #metadata: ShardLeader;
+  readonly #timeout: CallTimeout | null;
+  readonly #sagaMeter: ReportedSagas;
+
+  /** Throws THEMIS_UNAVAILABLE when no replica of the metadata shard answers. */
+  static async open(deps: ClientStoreDeps): Promise<ClientStore> {
+    const nodes = new RemoteNodes({ ...deps, metrics: new SessionMetrics(deps.arena) });
+    const { timers, hold, view, policy } = deps;
+    const metadata = new ShardLeader({
+      group: 0,
+      services: () => nodes.servicesOf(0),
+      timers,
+      hold,
+      policy,
+      leaderWaitMs: limits.leaderWaitMs,
+      leaderMissing: () => view.refresh(),
+    });
+    const beganMs = deps.clock.monotonicMs();
+    const close = (): void => {
+      metadata.close();
+      nodes.close();
+    };
+    deps.signal?.addEventListener('abort', close);
+    try {
+      deps.signal?.throwIfAborted();
+      const source = new DirectorySlots(
+        metadata,
+        await firstSlots(metadata, deps.slackMs?.() ?? 0),
+      );
+      const store = new ClientStore(deps, nodes, metadata, source);
+      // Iterators and snapshots are taken at once at known leaders. A shard may have none for long.
+      const leftMs = Math.ceil(limits.clientLeadersMs - (deps.clock.monotonicMs() - beganMs));
+      const waitMs = Math.max(leftMs, limits.clientRefreshMs) + (deps.slackMs?.() ?? 0);
+      const sought = store.leaders.map((leader) => leader.seek(waitMs));
+      await Promise.all([...sought, store.expiryClock.whenSet()]);
+      if (deps.restoring !== true) refuseHalfRestored(await store.#restoreAtOpen());
+      return store;
+    } catch (error) {
+      close();
+      throw error;
+    } finally {
+      deps.signal?.removeEventListener('abort', close);
+    }
+  }
+
+  private constructor(
+    deps: ClientStoreDeps,
+    nodes: RemoteNodes,
+    metadata: ShardLeader,
+    source: DirectorySlots,
+  ) {
+    const { kernel, clock, timers, hold, view, policy, arena, timeoutMs } = deps;
+    const timeout = timeoutMs === undefined ? null : new CallTimeout(timers, timeoutMs);
+    const services = (shard: number): RemoteShard[] => nodes.servicesOf(shard);
+    const replicas = {
+      newest: () => view.newest,
+      replicasOf: (group: number) => nodes.replicasOf(group),
+    };
+    const near = deps.near === null ? null : new NearReads(deps.near, replicas);
+    const readNear = near === null ? null : near.getMany.bind(near);
+    const sagaMeter = new ReportedSagas(defineSagaMetrics(arena), timers, async (events) => {
+      const all = nodes.all();
+      const node = all.find(({ state }) => state !== 'closed') ?? all[0];
+      if (node !== undefined) await sendSagaCounts(node, events);
+    });
+    super({
+      kernel,
+      clock,
+      timers,
+      hold,
+      policy,
+      leaderWaitMs: timeout?.leaderWaitMs ?? limits.leaderWaitMs,
+      clusterId: view.newest.clusterId,
+      services,
+      source,
+      leaderMissing: () => view.refresh(),
+      form: 'client',
+      readNear,
+      sagaMeter,
+      conflicted: defineConflicts(arena),
+    });
+    this.#deps = deps;
+    this.#nodes = nodes;
+    this.#metadata = metadata;
+    this.#timeout = timeout;
+    const ask = () => nodes.all().map((node) => node.wallClock());
+    this.expiryClock = new NodeClock({ clock, timers, ask });
+    this.#sagaMeter = sagaMeter;
+    this.calls = new GivenUpCalls(
+      timers,
+      givenUpSender(() => nodes.all()),
+    );
+  }
+
+  /** `get` and `has` call it. */
+  override getMany(...taken: ArgumentsOf<'getMany'>): ReturnType<RoutedStore['getMany']> {
+    return this.bounded(super.getMany(...taken), 'read');
+  }
+
+  override stat(...taken: ArgumentsOf<'stat'>): ReturnType<RoutedStore['stat']> {
+    return this.bounded(super.stat(...taken), 'read');
+  }
+
+  override put(...taken: ArgumentsOf<'put'>): Promise<void> {
+    return this.bounded(super.put(...taken));
+  }
+
+  override delete(...taken: ArgumentsOf<'delete'>): Promise<void> {
+    return this.bounded(super.delete(...taken));
+  }
+
+  override write(...taken: ArgumentsOf<'write'>): Promise<void> {
+    return this.bounded(super.write(...taken));
+  }
+
+  /** A conditional write. */
+  override afterWrites(...taken: ArgumentsOf<'afterWrites'>): Promise<void> {
+    return this.bounded(super.afterWrites(...taken));
+  }
+
+  override iterate(...taken: ArgumentsOf<'iterate'>): StoreCursor {
+    const cursor = super.iterate(...taken);
+    return this.#timeout?.ofCursor(cursor) ?? cursor;
+  }
+
+  /** Throws THEMIS_CALL_UNKNOWN while a node would ignore the floor. */
+  override async writeFloor(...taken: Parameters<RoutedStore['writeFloor']>): Promise<void> {
+    const old = (await this.#reports()).find(({ report }) => report && !report.hasVersionFloors);
+    if (old === undefined) return super.writeFloor(...taken);
+    const message = `Node ${old.node} runs an earlier Themis, which cannot raise versions. Upgrade it.`;
+    throw new ThemisError('THEMIS_CALL_UNKNOWN', message);
+  }
+
+  async status(): Promise<StoreStatus> {
+    return statusOf(await this.#reports());
+  }
+
+  async health(): Promise<Health> {
+    const answers = await this.#reports();
+    return judge(reportOf(this.#deps.view.newest, answers));
+  }
+
+  async events(query: EventQuery): Promise<ThemisEvent[]> {
+    await this.#deps.view.update();
+    const { timers, slackMs } = this.#deps;
+    const ask = () => askEvents(this.#nodes.all(), { query, timers, slackMs });
+    return (await this.#nodes.round(ask)).events;
+  }
+
+  metrics(): Promise<string> {
+    this.#nodes.countConnections();
+    return arenaText(this.#deps.arena);
+  }
+
+  async scrape(): Promise<Scrape> {
+    this.#nodes.countConnections();
+    return scrapeOf(this.#deps.arena);
+  }
+
+  async observe(question: SloQuestion): Promise<Measurements> {
+    const { timers, view, slackMs } = this.#deps;
+    const flushed = within(timers, limits.sloGivenUpWaitMs, this.calls.flush());
+    // Nodes may have joined since the last look.
+    await Promise.all([
+      flushed,
+      within(timers, limits.leaderChangeMs + (slackMs?.() ?? 0), view.update()),
+    ]);
+    return this.#nodes.round(() => askNodes(this.#nodes.all(), question, this.#deps));
+  }
+
+  /** At the known nodes, and then at those that have joined since the last look. */
+  async takeSnapshot(): Promise<void> {
+    const known = this.#nodes.allDirect();
+    await Promise.all(known.map(takeSnapshotAt));
+    await this.#deps.view.update();
+    const isNew = ({ number }: RemoteNode): boolean => known.every((one) => one.number !== number);
+    await Promise.all(this.#nodes.allDirect().filter(isNew).map(takeSnapshotAt));
+  }
+
+  override async close(): Promise<void> {
+    await Promise.all([super.close(), this.#sagaMeter.flush()]);
+    await within(this.#deps.timers, limits.sloGivenUpWaitMs, this.calls.close());
+    this.#metadata.close();
+    this.#nodes.close();
+    this.#deps.view.close();
+    await this.#deps.close();
+  }
+
+  bounded<T>(call: Promise<T>, kind: BoundedKind = 'write'): Promise<T> {
+    return this.#timeout?.of(call, kind) ?? call;
+  }
+
+  /** Null also where the record cannot be read in time: the other shards can still be used. */
+  async #restoreAtOpen(): Promise<UnfinishedRestore | null> {
+    const service = this.routeTo(this.shardOf(restoreKey)).leader.current;
+    if (service === null) return null;
+    let timer: TimerHandle | undefined;
+    const late = new Promise<[]>((resolve) => {
+      const { timers, slackMs } = this.#deps;
+      timer = timers.after(limits.clientLeadersMs + (slackMs?.() ?? 0), () => resolve([]));
+    });
+    const read = service.getMany([restoreKey], { kind: 'newest' }).catch((error: unknown) => {
+      if (!isThemisError(error)) throw error;
+      return [];
+    });
+    const [record] = await Promise.race([read, late]).finally(() => timer?.cancel());
+    return decodeRestore(record);
+  }
+
+  #reports(): Promise<NodeAnswer[]> {
+    const first = this.#nodes.round(() => this.#firstReports());
+    return simultaneous(first, this.#deps.timers, (number) => {
+      const node = this.#nodes.all().find((one) => one.number === number);
+      return node && askReport(node);
+    });
+  }
+
+  /** Asks the known nodes while the list of nodes is renewed, and then the new ones. */
+  async #firstReports(): Promise<NodeAnswer[]> {
+    const asked = new Map(this.#nodes.all().map((node) => [node, askReport(node)]));
+    const failure = await this.#deps.view.update();
+    const all = this.#nodes.all().map((node) => asked.get(node) ?? askReport(node));
+    const answers = await Promise.all(all);
+    // A client that is refused cannot tell how the cluster is.
+    const isRefused = failure?.code === 'THEMIS_UNAUTHENTICATED';
+    if (isRefused && answers.every(({ report }) => report === null)) throw failure;
+    return answers;
+  }
+}
+
+function takeSnapshotAt(node: RemoteNode): Promise<void> {
+  return node.takeSnapshot().catch((error: unknown) => {
+    const isUnsent = isThemisError(error, 'THEMIS_UNAVAILABLE') && error.hints.wasSent === false;
+    throw isUnsent ? notRelayed(node.number, error) : error;
+  });
+}

@@ -1,0 +1,99 @@
+/** Status and health of a cluster, assembled from the reports of its nodes. */
+
+import type {
+  ClusterReport,
+  GroupStatus,
+  NodeAnswer,
+  OldestSnapshot,
+  StoreStatus,
+} from '../../store/contract/index.js';
+import type { ClusterDescription } from './cluster-tracker.js';
+
+export function reportOf(
+  cluster: ClusterDescription,
+  answers: readonly NodeAnswer[],
+): ClusterReport {
+  const nodes = cluster.nodes.flatMap(({ state = 'ACTIVE', incarnation = 1, ...record }) => {
+    const answer = answers.find(({ node }) => node === record.node);
+    return answer === undefined ? [] : [{ ...record, state, incarnation, ...answer }];
+  });
+  const shards = cluster.shards.map(({ shard, nodes, slots }) => {
+    const count = slots?.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+    return { shard, nodes, slots: count ?? 1 };
+  });
+  return { kind: 'cluster', nodes, shards };
+}
+
+/** Fields of a single log (rings, recovery) are empty: each node reports its own. */
+export function statusOf(answers: readonly NodeAnswer[]): StoreStatus {
+  const groups = groupsOf(answers);
+  const kernel = answers.find(({ report }) => report !== null)?.report?.kernel ?? 'unknown';
+  const committedIndex = groups.reduce((sum, { committed }) => sum + committed, 0);
+  return {
+    location: '',
+    kernel: { name: kernel, reason: 'that of the nodes' },
+    durability: 'sync',
+    syncMode: 'that of each node',
+    redundancy: 'replicas',
+    redundancyByPrefix: {},
+    committedIndex,
+    appliedIndex: committedIndex - groups.reduce((sum, group) => sum + leastLag(group), 0),
+    pendingOperations: 0,
+    openWriters: 0,
+    ringUsedBytes: 0,
+    ringBytes: 0,
+    liveSnapshots: 0,
+    oldestSnapshot: oldestOf(answers),
+    snapshotIndex: 0,
+    stateRebuilds: 0,
+    recovery: {
+      durationMs: 0,
+      logRecords: 0,
+      logBytes: 0,
+      replayedRecords: 0,
+      tornTail: null,
+      damages: [],
+      rebuilt: null,
+      setAside: [],
+    },
+    groups,
+    ...archiveOf(answers),
+  };
+}
+
+/** That of the node which writes the archive, or else of any node that has one. */
+function archiveOf(answers: readonly NodeAnswer[]): Pick<StoreStatus, 'archive'> {
+  const known = answers.flatMap(({ report }) => report?.archive ?? []);
+  const archive = known.find(({ state }) => state !== 'standby') ?? known[0];
+  return archive === undefined ? {} : { archive };
+}
+
+function oldestOf(answers: readonly NodeAnswer[]): OldestSnapshot | null {
+  const known = answers.flatMap(({ report }) => report?.oldestSnapshot ?? []);
+  return known.reduce<OldestSnapshot | null>((oldest, one) => {
+    return oldest === null || one.ageMs > oldest.ageMs ? one : oldest;
+  }, null);
+}
+
+function leastLag({ replicas }: GroupStatus): number {
+  return Math.min(...replicas.map(({ lag }) => lag));
+}
+
+function groupsOf(answers: readonly NodeAnswer[]): GroupStatus[] {
+  const replicas = answers.flatMap(({ node, report }) => {
+    return (report?.groups ?? []).map((replica) => ({ ...replica, node }));
+  });
+  const numbers = [...new Set(replicas.map(({ group }) => group))].sort((a, b) => a - b);
+  return numbers.map((group) => {
+    const own = replicas.filter((replica) => replica.group === group);
+    const committed = Math.max(...own.map(({ commit }) => commit));
+    return {
+      group,
+      leader: own.find(({ role }) => role === 'leader')?.node ?? null,
+      committed,
+      replicas: own.map(({ node, incarnation, role, commit, applied }) => {
+        return { node, incarnation, role, commit, applied, lag: committed - applied };
+      }),
+    };
+  });
+}

@@ -1,0 +1,97 @@
+/** The nodes of a cluster, from the newest description that a node has sent. */
+
+import type { NodeState } from '../../protocols/metadata/index.js';
+import { isThemisError, type ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { TimerHandle, Timers } from '../../runtime/io/index.js';
+
+/** A node's description of its cluster. */
+export interface ClusterDescription {
+  /** Grows with every change. */
+  readonly revision: number;
+  readonly clusterId: string;
+  readonly nodes: readonly {
+    readonly node: number;
+    readonly address: string;
+    readonly zone: string;
+    readonly state?: NodeState;
+    readonly incarnation?: number;
+  }[];
+  readonly shards: readonly {
+    readonly shard: number;
+    readonly nodes: readonly number[];
+    readonly slots?: readonly { readonly first: number; readonly last: number }[];
+  }[];
+}
+
+export interface ClusterTrackerDeps {
+  readonly timers: Timers;
+  /** Asks any node; after the first answer, any node of the same cluster. */
+  readonly describe: () => Promise<ClusterDescription>;
+  readonly changed: (description: ClusterDescription) => void;
+}
+
+export class ClusterTracker {
+  readonly #deps: ClusterTrackerDeps;
+  readonly #regular: TimerHandle;
+  #asking: Promise<ThemisError | null> | null = null;
+  #newest: ClusterDescription;
+  #isRefreshing = false;
+  #isClosed = false;
+
+  /** Rejects when no node answers. */
+  static async open(deps: ClusterTrackerDeps): Promise<ClusterTracker> {
+    return new ClusterTracker(deps, await deps.describe());
+  }
+
+  private constructor(deps: ClusterTrackerDeps, newest: ClusterDescription) {
+    this.#deps = deps;
+    this.#newest = newest;
+    deps.changed(newest);
+    // An idle client must not outlive all the nodes in its list.
+    this.#regular = deps.timers.every(limits.clientDescribeEveryMs, () => this.refresh());
+  }
+
+  get newest(): ClusterDescription {
+    return this.#newest;
+  }
+
+  /** Schedules a refresh after a node was unreachable. Concurrent calls share one. */
+  refresh(): void {
+    if (this.#isRefreshing || this.#isClosed) return;
+    this.#isRefreshing = true;
+    this.#deps.timers.after(limits.clientRefreshMs, () => {
+      this.update().finally(() => {
+        this.#isRefreshing = false;
+      });
+    });
+  }
+
+  /** Resolves when a node has described the cluster, or with the reason why none does. */
+  update(): Promise<ThemisError | null> {
+    this.#asking ??= this.#ask().finally(() => {
+      this.#asking = null;
+    });
+    return this.#asking;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#regular.cancel();
+  }
+
+  async #ask(): Promise<ThemisError | null> {
+    if (this.#isClosed) return null;
+    try {
+      const found = await this.#deps.describe();
+      if (found.revision <= this.#newest.revision) return null;
+      this.#newest = found;
+      this.#deps.changed(found);
+      return null;
+    } catch (error) {
+      // The next call that fails asks again.
+      if (!isThemisError(error)) throw error;
+      return error;
+    }
+  }
+}

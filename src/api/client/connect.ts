@@ -1,0 +1,81 @@
+/** Opens the store of a cluster whose nodes are other processes. */
+import { type EncodingOption, limits } from '../../runtime/config/index.js';
+import { readingFrom, workingFolder } from '../../runtime/io/index.js';
+import type { StoreContents } from '../../store/contract/index.js';
+import {
+  type Decoded,
+  type Encodings,
+  opened,
+  RemoteThemis,
+  type Themis,
+} from '../database/index.js';
+import type { SignalOptions } from '../level/index.js';
+import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
+
+/**
+ * Connects to a cluster: `connect('10.0.0.1:7101,10.0.0.2:7101', { certificates: './certs' })`. Any
+ * of its nodes will do; they name the others. The store is used like one of `open`, except that
+ * `getSync` is refused.
+ *
+ * Errors: THEMIS_CONFIG_INVALID, THEMIS_CERTIFICATE_INVALID, THEMIS_UNAUTHENTICATED, and
+ * THEMIS_UNAVAILABLE when no node answers for 30 seconds.
+ */
+export function connect<KE extends EncodingOption, VE extends EncodingOption, _Inferred>(
+  endpoints: string | readonly string[],
+  options?: Omit<ConnectOptions, keyof Encodings<KE, VE>> & Encodings<KE, VE>,
+): Promise<Themis<Decoded<KE>, Decoded<VE>>>;
+export function connect<K, V>(
+  endpoints: string | readonly string[],
+  options?: ConnectOptions,
+): Promise<Themis<K, V>>;
+export function connect<K, V>(
+  endpoints: string | readonly string[],
+  options: ConnectOptions = {},
+): Promise<Themis<K, V>> {
+  return connectWithin(endpoints, options, limits.clientOpenMs);
+}
+
+/** `waitMs`: how long nodes may be unreachable, because they start. */
+export async function connectWithin<K, V>(
+  endpoints: string | readonly string[],
+  options: ConnectOptions,
+  waitMs: number,
+): Promise<Themis<K, V>> {
+  const addresses = validateConnectOptions(endpoints, options);
+  return opened(clientOf<K, V>([...addresses], { ...options }, waitMs));
+}
+
+const firstKey = new Uint8Array(0);
+const afterAllKeys = new Uint8Array(limits.keyBytesMax).fill(0xff);
+
+/** A class without members of its own: clients are used where stores of `open` are. */
+function clientOf<K, V>(
+  endpoints: readonly string[],
+  options: ConnectOptions,
+  waitMs: number,
+): Themis<K, V> {
+  class ClusterClient extends RemoteThemis<K, V> {
+    /** The nodes that were given to `connect`. */
+    override get location(): string {
+      return endpoints.join(',');
+    }
+
+    /** `diskBytes` is that of the entries at one replica each. */
+    override async contents(options?: SignalOptions): Promise<StoreContents> {
+      const call = { ...options };
+      const totals = await super.contents(call);
+      return { ...totals, diskBytes: await this.approximateSize(firstKey, afterAllKeys, call) };
+    }
+  }
+  const { keyEncoding, valueEncoding, registry, tracing } = options;
+  const own = { keyEncoding, valueEncoding, registry, tracing };
+  // Certificates and the files of a source of nodes are read again and again.
+  const folder = workingFolder();
+  return new ClusterClient(endpoints.join(','), own, async () => {
+    // Loaded only now: embedded stores need none of it.
+    const { openClientStore, thisMachine } = await import('./open-client-store.js');
+    const machine = thisMachine();
+    const files = readingFrom(folder, machine.files);
+    return openClientStore(endpoints, options, waitMs, { ...machine, files });
+  });
+}

@@ -1,0 +1,210 @@
+/**
+ * Asks any node for a description of its cluster.
+ *
+ *   Discovery -> Balancer -> PeerCalls (deadline, retries, hedges, breakers) -> channel
+ */
+
+import {
+  Balancer,
+  Discovery,
+  type Endpoint,
+  type ResolverDeps,
+  resolverOf,
+} from '../../network/discovery/index.js';
+import { CallAttempt, Deadline, type PeerCalls } from '../../network/resilience/index.js';
+import { hostPortOf, isLoopback, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { type BalancerName, limits } from '../../runtime/config/index.js';
+import { type Clock, type Random, type Timers, within } from '../../runtime/io/index.js';
+import type { ClusterDescription } from './cluster-tracker.js';
+
+export interface NodeFinderDeps extends ResolverDeps {
+  /** Addresses of nodes, or one source of them (discovery/resolver-of.ts). */
+  readonly places: readonly string[];
+  readonly balancer: BalancerName;
+  /** Nodes in this zone come first; null for a client without a zone. */
+  readonly zone: string | null;
+  readonly isEncrypted: boolean;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly peers: PeerCalls;
+  readonly ask: (address: string, signal: AbortSignal) => Promise<ClusterDescription>;
+}
+
+/** The last failure of each address; null while it is silent. */
+type AskedAddresses = Map<string, unknown>;
+
+export class NodeFinder {
+  readonly #deps: NodeFinderDeps;
+  readonly #balancer: Balancer;
+  readonly #discovery: Discovery;
+  #given: readonly Endpoint[] = [];
+  /** The given addresses and those that the cluster lists. */
+  #addresses: readonly string[] = [];
+  #cluster: ClusterDescription | null = null;
+  #isClosed = false;
+
+  /** Throws THEMIS_CONFIG_INVALID. */
+  constructor(deps: NodeFinderDeps) {
+    const { balancer: name, clock, places, random, timers, zone } = deps;
+    this.#deps = deps;
+    this.#balancer = new Balancer({ name, zone, clock, random: random.stream('nodes') });
+    this.#discovery = new Discovery({
+      resolver: resolverOf(places, deps),
+      timers,
+      random: random.stream('discovery'),
+      found: (endpoints) => {
+        this.#given = endpoints;
+        this.#choose();
+      },
+    });
+  }
+
+  /** The addresses that the places stand for now. */
+  get given(): string[] {
+    return this.#given.map(({ address }) => address);
+  }
+
+  /** Rejects with the reason why the places list no node. */
+  start(): Promise<void> {
+    return this.#discovery.start();
+  }
+
+  /** From now on the nodes of this cluster are asked, too, and answers of others are refused. */
+  update(cluster: ClusterDescription): void {
+    this.#cluster = cluster;
+    this.#choose();
+  }
+
+  /** Rejects as PeerCalls does. */
+  async describe(): Promise<ClusterDescription> {
+    const { peers, clock } = this.#deps;
+    const asked: AskedAddresses = new Map();
+    const deadline = Deadline.after(clock, limits.clientDescribeMs);
+    const usual = peers.run({
+      deadline,
+      peers: this.#balancer,
+      send: (attempt) => this.#askNoting(attempt, asked),
+    });
+    try {
+      return await this.#orAnyOther(usual, asked, deadline);
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_UNAVAILABLE')) this.#discovery.refresh();
+      throw error;
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#discovery.stop();
+  }
+
+  /**
+   * A new client has no record of the addresses that fail, and its retries reach only a few. When
+   * those fail or are late, all others are asked at once. So they are for any client when a node
+   * refuses its certificate, since each node judges by its own files.
+   */
+  async #orAnyOther(
+    usual: Promise<ClusterDescription>,
+    asked: AskedAddresses,
+    deadline: Deadline,
+  ): Promise<ClusterDescription> {
+    const { timers } = this.#deps;
+    const isNew = this.#cluster === null;
+    const first = isNew ? within(timers, 2 * limits.firstHedgeMs, usual, () => null) : usual;
+    const early = await first.catch((error: unknown) => {
+      if (isRefusal(error) || (isNew && isThemisError(error, 'THEMIS_UNAVAILABLE'))) return null;
+      throw error;
+    });
+    if (early !== null) return early;
+    const attempts = this.#addresses
+      .filter((one) => !asked.has(one))
+      .map((one) => new CallAttempt(one, deadline));
+    const others = attempts.map((one) => one.run(timers, () => this.#askNoting(one, asked)));
+    try {
+      return await Promise.any([usual, ...others]);
+    } catch (error) {
+      const { errors } = error as AggregateError;
+      const other = errors.find((one) => !isThemisError(one, 'THEMIS_UNAVAILABLE'));
+      throw refusalAmong(asked) ?? other ?? errors[0];
+    } finally {
+      for (const attempt of attempts) attempt.abort();
+    }
+  }
+
+  async #askNoting(
+    { peer, signal }: CallAttempt,
+    asked: AskedAddresses,
+  ): Promise<ClusterDescription> {
+    asked.set(peer, null);
+    try {
+      return await this.#ask(peer, signal);
+    } catch (error) {
+      if (!signal.aborted && !isSilence(error)) asked.set(peer, error);
+      throw error;
+    }
+  }
+
+  async #ask(address: string, signal: AbortSignal): Promise<ClusterDescription> {
+    if (this.#isClosed) throw new ThemisError('THEMIS_CLOSED', 'The client was closed.');
+    if (!this.#deps.isEncrypted) checkLoopback(address);
+    const found = await this.#askUntilAccepted(address, signal);
+    if (found.clusterId === (this.#cluster ?? found).clusterId) return found;
+    throw new ThemisError('THEMIS_UNAVAILABLE', `${address} belongs to another cluster.`);
+  }
+
+  /** A given address may be a load balancer, which leads each new connection to another node. */
+  async #askUntilAccepted(address: string, signal: AbortSignal): Promise<ClusterDescription> {
+    const { given } = this;
+    for (let left = given.includes(address) ? limits.refusedTriesMax / given.length : 1; ; left--) {
+      try {
+        return await this.#deps.ask(address, signal);
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+        if (left > 1 && !signal.aborted && !this.#isClosed) continue;
+        throw new ThemisError(error.code, `${address}: ${error.message}`, error, error.hints);
+      }
+    }
+  }
+
+  /** Keeps the given nodes alongside those that the cluster listed, which may all be gone. */
+  #choose(): void {
+    const listed = (this.#cluster?.nodes ?? []).filter(({ address }) => {
+      return this.#deps.isEncrypted || isLocal(address);
+    });
+    const all = [...this.#given, ...listed];
+    const byAddress = new Map(all.map((node) => [node.address, node]));
+    this.#addresses = [...byAddress.keys()];
+    this.#balancer.update([...byAddress.values()]);
+  }
+}
+
+function isRefusal(error: unknown): error is ThemisError {
+  return isThemisError(error, 'THEMIS_UNAUTHENTICATED');
+}
+
+/** Another attempt may succeed: a node is slow, or has no cluster yet. */
+export function isSilence(error: unknown): boolean {
+  if (!isThemisError(error)) return false;
+  return error.code === 'THEMIS_DEADLINE_EXCEEDED' || error.hints.wasSilent === true;
+}
+
+/** A refusal says more than other failures. It is not final while a silent node may accept. */
+function refusalAmong(asked: AskedAddresses): ThemisError | undefined {
+  const refusal = [...asked.values()].find(isRefusal);
+  const silent = [...asked.keys()].filter((address) => asked.get(address) === null);
+  if (refusal === undefined || silent.length === 0) return refusal;
+  const message = `${refusal.message} No answer came from ${silent.join(', ')}.`;
+  return new ThemisError(refusal.code, message, refusal, { wasSilent: true });
+}
+
+function isLocal(address: string): boolean {
+  return isLoopback(hostPortOf(address)?.host ?? '');
+}
+
+/** Throws THEMIS_CONFIG_INVALID for a node on another machine, which needs certificates. */
+export function checkLoopback(address: string): void {
+  if (isLocal(address)) return;
+  const message = `${address} would be called without encryption; give certificates.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

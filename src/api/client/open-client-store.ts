@@ -1,0 +1,188 @@
+/** Builds the router of a client, and all that it needs to reach nodes. */
+
+import type { ResolverDeps } from '../../network/discovery/index.js';
+import { CallPolicy, PeerCalls } from '../../network/resilience/index.js';
+import { clusterOf, type Dial, identityOf, RpcClient } from '../../network/rpc/index.js';
+import { CertificateFolder } from '../../network/security/index.js';
+import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  type Clock,
+  holdProcess,
+  nodeBackgroundFiles,
+  nodeClock,
+  nodeJsonCalls,
+  nodeTimers,
+  pause,
+  type Random,
+  runTimers,
+  systemNames,
+  systemRandom,
+  type Timers,
+  within,
+} from '../../runtime/io/index.js';
+import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
+import { MetricsArena } from '../../runtime/telemetry/index.js';
+import { ClientStore } from './client-store.js';
+import { ClusterTracker } from './cluster-tracker.js';
+import type { ConnectOptions } from './connect-options.js';
+import { checkLoopback, isSilence, NodeFinder } from './node-finder.js';
+
+/** The clock, files and names that a client uses. */
+export interface ClientMachine extends ResolverDeps {
+  readonly kernel: Kernel;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  /** Keeps the process alive until the returned function is called. */
+  readonly hold: () => () => void;
+  /** Default: sockets of this machine. */
+  readonly dial?: Dial;
+}
+
+export function thisMachine(): ClientMachine {
+  return {
+    kernel: loadKernel().kernel,
+    clock: nodeClock(),
+    timers: nodeTimers(),
+    random: systemRandom(),
+    hold: holdProcess,
+    files: nodeBackgroundFiles(),
+    names: systemNames(),
+    calls: nodeJsonCalls(),
+  };
+}
+
+/**
+ * While no node is reached it tries again, for `waitMs`: they may start when their client does.
+ * Nodes that are founding their cluster get more time. One deadline bounds all of it.
+ */
+export async function openClientStore(
+  places: readonly string[],
+  options: ConnectOptions,
+  waitMs: number,
+  machine: ClientMachine = thisMachine(),
+): Promise<ClientStore> {
+  const { timers, hold } = machine;
+  const deadlineMs = Math.max(waitMs, limits.clientOpenMs) + limits.clientLeadersMs;
+  const stop = new AbortController();
+  const release = hold();
+  let advice = 'Check that a majority of its nodes runs and can be reached, and connect again.';
+  let isRefused = false;
+  const failed = (error: unknown): void => {
+    isRefused = isThemisError(error, 'THEMIS_UNAUTHENTICATED');
+    advice = `The last attempt ended with: ${messageOf(error)}`;
+  };
+  const opening = openRetrying(places, options, waitMs, {
+    ...machine,
+    signal: stop.signal,
+    failed,
+  });
+  return within(runTimers(timers), deadlineMs, opening, () => {
+    const message = `The cluster of ${places.join(', ')} did not answer within ${deadlineMs} ms. ${advice}`;
+    stop.abort(
+      new ThemisError(isRefused ? 'THEMIS_UNAUTHENTICATED' : 'THEMIS_UNAVAILABLE', message),
+    );
+    // The caller has its error, and cannot close a store that opens late.
+    opening.then((store) => store.close()).catch(() => undefined);
+    throw stop.signal.reason;
+  }).finally(release);
+}
+
+interface OpeningMachine extends ClientMachine {
+  /** Aborts at the deadline of `openClientStore`. */
+  readonly signal: AbortSignal;
+  /** Called with the error of each attempt that is repeated. */
+  readonly failed: (error: unknown) => void;
+}
+
+async function openRetrying(
+  places: readonly string[],
+  options: ConnectOptions,
+  waitMs: number,
+  machine: OpeningMachine,
+): Promise<ClientStore> {
+  const { clock, timers, signal } = machine;
+  const startMs = clock.monotonicMs();
+  for (;;) {
+    signal.throwIfAborted();
+    try {
+      return await openOnce(places, options, machine);
+    } catch (error) {
+      const isSilent = isSilence(error);
+      if (!isSilent && !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+      const passedMs = clock.monotonicMs() - startMs;
+      if (passedMs >= (isSilent ? Math.max(waitMs, limits.clientOpenMs) : waitMs)) {
+        throw isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED') ? unanswered(places, error) : error;
+      }
+      machine.failed(error);
+    }
+    await pause(timers, limits.clientRefreshMs);
+  }
+}
+
+function unanswered(places: readonly string[], cause: unknown): ThemisError {
+  const message = `No node of ${places.join(', ')} described its cluster in time`;
+  const advice =
+    'the addresses lead to no running node, or the nodes are too busy or have no cluster yet: ' +
+    'founding one takes all nodes of --peers';
+  return new ThemisError('THEMIS_UNAVAILABLE', `${message}; ${advice}.`, cause);
+}
+
+async function openOnce(
+  places: readonly string[],
+  options: ConnectOptions,
+  machine: OpeningMachine,
+): Promise<ClientStore> {
+  const { clock, timers, files, random, hold, kernel, dial, signal } = machine;
+  const { certificates: path, zone = null, balancer = 'power-of-two', timeoutMs } = options;
+  const certificates =
+    path === undefined
+      ? null
+      : await CertificateFolder.open({ path, kind: 'client', files, clock, timers });
+  const arena = new MetricsArena();
+  const policy = new CallPolicy({ clock, timers, random, arena });
+  const peers = new PeerCalls(policy, hold);
+  const client = new RpcClient({ certificates, timers, dial });
+  const closing: { close(): void }[] = certificates === null ? [client] : [client, certificates];
+  const close = async (): Promise<void> => {
+    for (const one of closing) one.close();
+  };
+  signal.addEventListener('abort', close);
+  try {
+    signal.throwIfAborted();
+    const finder = new NodeFinder({
+      ...machine,
+      ...{ places, balancer, zone, peers },
+      isEncrypted: certificates !== null,
+      ask: (address, call) => clusterOf(client.shared(address), call),
+    });
+    closing.push(finder);
+    await finder.start();
+    const view = await ClusterTracker.open({
+      timers,
+      describe: () => finder.describe(),
+      changed: (cluster) => finder.update(cluster),
+    });
+    closing.push(view);
+    const { readPreference, maxStalenessMs = limits.staleReadMs } = options;
+    const near = { maxStalenessMs, balancer, zone, clock, random, calls: peers };
+    return await ClientStore.open({
+      ...{ view, kernel, clock, timers, hold, policy, arena, timeoutMs, close, signal },
+      restoring: options.restoring === true,
+      given: () => finder.given,
+      openSession: (address) => {
+        if (certificates === null) checkLoopback(address);
+        return client.shared(address).openSession();
+      },
+      identify: (address) => identityOf(client.shared(address)),
+      slackMs: () => client.slackMs,
+      near: readPreference === 'nearest' ? near : null,
+    });
+  } catch (error) {
+    await close();
+    throw error;
+  } finally {
+    signal.removeEventListener('abort', close);
+  }
+}

@@ -1,0 +1,147 @@
+/**
+ * Keeps the calls of one transaction on a key in call order. Only an `update` takes effect after
+ * its call, so without a pending one no call waits.
+ *
+ * The `change` of an update may call the transaction, too. Such a call belongs to the update: it
+ * goes before everything that waits for that update, which rules out deadlocks.
+ */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { ThemisError } from '../../runtime/base/index.js';
+
+/** Names of keys, or `all` for an iterator. */
+type CallKeys = readonly string[] | 'all';
+
+export interface PendingCall {
+  readonly order: CallOrder;
+  /** The update whose `change` made this call; it may be one of another transaction. */
+  readonly caller: PendingCall | undefined;
+  /** Calls that cannot end before this one. */
+  readonly dependents: PendingCall[];
+  /** Ends of the calls that its `change` has made. */
+  readonly inner: Promise<void>[];
+  readonly ended: Promise<void>;
+  state: 'waiting' | 'running' | 'ended';
+}
+
+/** Enabled only while a `change` runs: before Node.js 24 it slows every promise of the process. */
+const changing = new AsyncLocalStorage<PendingCall>();
+let changes = 0;
+
+/** Runs the `change` of an update, and attributes its calls to that update. */
+export async function runChange<T>(update: PendingCall, change: () => Promise<T> | T): Promise<T> {
+  changes++;
+  try {
+    return await changing.run(update, change);
+  } finally {
+    if (--changes === 0) changing.disable();
+  }
+}
+
+export class CallOrder {
+  /** Pending calls by the name of their key, in the order in which they take effect. */
+  readonly #queues = new Map<string, PendingCall[]>();
+  /** Iterators that are not open yet; later calls of any key wait for them. */
+  readonly #scans: PendingCall[] = [];
+
+  get isIdle(): boolean {
+    return this.#queues.size === 0 && this.#scans.length === 0;
+  }
+
+  /** True if a call of these keys may have to wait. */
+  holds(names: readonly string[]): boolean {
+    return this.#scans.length > 0 || names.some((name) => this.#queues.has(name));
+  }
+
+  /**
+   * Starts `work` after the earlier calls of its keys, and holds back later ones until it has
+   * ended. Rejects a write with THEMIS_CONFIG_INVALID if a running update would overwrite it.
+   */
+  async run<T>(
+    kind: 'read' | 'write',
+    keys: CallKeys,
+    work: (call: PendingCall) => Promise<T> | T,
+    caller = changing.getStore(),
+  ): Promise<T> {
+    const names = [...(keys === 'all' ? this.#queues.keys() : new Set(keys))];
+    const owners = this.#ownersOf(caller);
+    const blocked = dependentsOf(owners);
+    const queues = names.map((name) => this.#queues.get(name) ?? []);
+    if (kind === 'write') for (const queue of queues) checkNoCycle(queue, blocked, owners);
+    let end = (): void => undefined;
+    const ended = new Promise<void>((resolve) => {
+      end = resolve;
+    });
+    const dependents = owners.slice(0, 1);
+    const call: PendingCall = {
+      order: this,
+      caller,
+      dependents,
+      inner: [],
+      ended,
+      state: 'waiting',
+    };
+    owners[0]?.inner.push(ended);
+    const before = [...queues, this.#scans].flatMap((queue) => {
+      const at = placeIn(queue, blocked);
+      if (queue !== this.#scans || keys === 'all') queue.splice(at, 0, call);
+      return queue[at - 1] ?? [];
+    });
+    for (const [at, name] of names.entries()) this.#queues.set(name, queues[at] ?? []);
+    for (const earlier of before) earlier.dependents.push(call);
+    try {
+      if (before.length > 0) await Promise.all(before.map((earlier) => earlier.ended));
+      call.state = 'running';
+      return await work(call);
+    } finally {
+      while (call.inner.length > 0) await call.inner.pop();
+      this.#remove(call, names);
+      end();
+    }
+  }
+
+  /** The running updates of this transaction around a call, the innermost first. */
+  #ownersOf(caller: PendingCall | undefined): PendingCall[] {
+    const owners: PendingCall[] = [];
+    for (let call = caller; call !== undefined; call = call.caller) {
+      if (call.order === this && call.state === 'running') owners.push(call);
+    }
+    return owners;
+  }
+
+  #remove(call: PendingCall, names: readonly string[]): void {
+    call.state = 'ended';
+    if (this.#scans.includes(call)) this.#scans.splice(this.#scans.indexOf(call), 1);
+    for (const name of names) {
+      const queue = this.#queues.get(name) ?? [];
+      queue.splice(queue.indexOf(call), 1);
+      if (queue.length === 0) this.#queues.delete(name);
+    }
+  }
+}
+
+/** Finds whether a call is one of these, or cannot end before them. */
+function dependentsOf(calls: readonly PendingCall[]): (call: PendingCall) => boolean {
+  let all: Set<PendingCall> | null = null;
+  return (call) => {
+    if (all !== null) return all.has(call);
+    all = new Set(calls);
+    for (const one of all) for (const dependent of one.dependents) all.add(dependent);
+    return all.has(call);
+  };
+}
+
+/** The blocked calls are the tail of a queue, because each call waits for the one before it. */
+function placeIn(queue: readonly PendingCall[], blocked: (call: PendingCall) => boolean): number {
+  return queue.findLastIndex((call) => !blocked(call)) + 1;
+}
+
+function checkNoCycle(
+  queue: readonly PendingCall[],
+  blocked: (call: PendingCall) => boolean,
+  owners: readonly PendingCall[],
+): void {
+  const passed = queue[placeIn(queue, blocked)];
+  if (passed?.state !== 'running' || owners.includes(passed)) return;
+  const message = "Two updates of a transaction use each other's keys; await one, then the other.";
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

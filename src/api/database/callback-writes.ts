@@ -1,0 +1,169 @@
+/**
+ * The writes of one run of a callback. They reach the attempt in call order for each key. The first
+ * one that is refused fails the transaction, whether or not the callback awaits it.
+ */
+
+import { checkUnexpired, type Fence, type LeaseArbitration } from '../../protocols/leases/index.js';
+import {
+  type Attempt,
+  endedError,
+  nameOf,
+  type TransactionOperation,
+  type VersionRead,
+} from '../../protocols/transaction/index.js';
+import { ThemisError, Waiters } from '../../runtime/base/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { copyOf } from '../../store/contract/index.js';
+import {
+  type AnyLevel,
+  checkedWrite,
+  checkHolds,
+  coded,
+  expectedVersion,
+  hookedOperations,
+  noFences,
+  readFences,
+  versionConflict,
+  type WriteConditions,
+  type WriteEvents,
+  withFence,
+} from '../level/index.js';
+import { CallOrder, type PendingCall } from './call-order.js';
+
+const done = Promise.resolve();
+
+export class CallbackWrites {
+  readonly order = new CallOrder();
+  /** Leases that the commit needs. */
+  fences = noFences;
+  #fencesRead = 0;
+  readonly #attempt: Attempt;
+  readonly #clock: Clock;
+  readonly #arbitration: LeaseArbitration;
+  readonly #events: WriteEvents = new Map();
+  /** Writes that still read. */
+  #reading = 0;
+  readonly #onRead = new Waiters();
+  #refusal: { readonly error: unknown } | null = null;
+  #isOver = false;
+  /** The last write of each key, by its name; null until a condition needs it. */
+  #written: Map<string, 'put' | 'del'> | null = null;
+
+  constructor(attempt: Attempt, clock: Clock, arbitration: LeaseArbitration) {
+    this.#attempt = attempt;
+    this.#clock = clock;
+    this.#arbitration = arbitration;
+  }
+
+  /** Resolves when the conditions hold. With `update`, it is the write of that call. */
+  write(
+    level: AnyLevel,
+    given: readonly object[],
+    options: object,
+    update?: PendingCall,
+  ): Promise<void> {
+    try {
+      if (this.#isOver) throw endedError();
+      if (!Array.isArray(given)) {
+        throw new ThemisError('THEMIS_CONFIG_INVALID', 'The operations of a batch are an array.');
+      }
+      // A batch may have no operation to carry its lease.
+      this.requireLease(options);
+      const encoded = hookedOperations(level, given, options, this.#events);
+      const { operations, conditions, fences } = checkedWrite(encoded, this.#clock);
+      for (const fence of fences) this.fences = withFence(this.fences, fence);
+      const { order } = this;
+      const names = order.isIdle ? null : operations.map(({ key }) => nameOf(key));
+      // An update holds its own key already; its hooks may add others.
+      const isHeld = update !== undefined && operations.length === 1;
+      if (names === null || isHeld || !order.holds(names))
+        return this.#apply(operations, conditions);
+      const own = operations.map((one) => copyOf(one));
+      return this.awaited(order.run('write', names, () => this.#apply(own, conditions), update));
+    } catch (error) {
+      this.#refusal ??= { error: coded(error) };
+      return Promise.reject(coded(error));
+    }
+  }
+
+  /** Resolves when the condition of a call that writes nothing holds. */
+  check(key: Uint8Array, options: WriteConditions): Promise<void> {
+    const version = expectedVersion(options);
+    return version === null ? done : this.#apply([], [{ key, version }]);
+  }
+
+  /** Makes the commit depend on the lease of a call, even if the call writes nothing. */
+  requireLease({ lease }: { readonly lease?: unknown }): void {
+    if (lease === undefined) return;
+    if (this.#isOver) throw endedError();
+    this.fences = withFence(this.fences, lease);
+  }
+
+  /** Makes the commit wait for a write that reads first. */
+  async awaited<T>(write: Promise<T>): Promise<T> {
+    this.#reading++;
+    try {
+      return await write;
+    } catch (error) {
+      this.#refusal ??= { error };
+      throw error;
+    } finally {
+      if (--this.#reading === 0) this.#onRead.wake();
+    }
+  }
+
+  /** Passes on the result of the callback when all writes are accepted, or throws a refusal. */
+  readonly finish = <T>(result: T): T | Promise<T> => {
+    if (this.#reading > 0 && this.#refusal === null) {
+      return this.#onRead.wait().then(() => this.finish(result));
+    }
+    this.#isOver = true;
+    if (this.#refusal !== null) throw this.#refusal.error;
+    return this.fences.length === 0 ? result : this.#readFences().then(() => result);
+  };
+
+  /** Makes the whole transaction depend on a lease. Throws THEMIS_FENCED. */
+  fenceAll(fence: Fence): Promise<void> {
+    this.fences = withFence(this.fences, fence);
+    return this.#readFences();
+  }
+
+  async #readFences(): Promise<void> {
+    for (const fence of this.fences) checkUnexpired(fence);
+    const fences = this.fences.slice(this.#fencesRead);
+    this.#fencesRead = this.fences.length;
+    return readFences(this.#attempt, { fences, arbitration: this.#arbitration });
+  }
+
+  /** Emits one event `write` at each level, after the commit. */
+  committed(): void {
+    for (const [level, operations] of this.#events) {
+      if (operations.length > 0) level.emit('write', operations);
+    }
+  }
+
+  #apply(
+    operations: readonly TransactionOperation[],
+    conditions: readonly VersionRead[],
+  ): Promise<void> {
+    const stored = conditions.filter((condition) => this.#isOnStored(condition));
+    this.#attempt.write(operations);
+    for (const { key, type } of operations) this.#written?.set(nameOf(key), type);
+    if (stored.length === 0) return done;
+    const checks = stored.map((condition) => checkHolds(this.#attempt, condition));
+    return this.awaited(Promise.all(checks).then(() => undefined));
+  }
+
+  /**
+   * Checks a condition against the earlier writes of the transaction; true if the stored version
+   * decides. A key that was put keeps that version until the commit, as `getEntry` shows.
+   */
+  #isOnStored(condition: VersionRead): boolean {
+    this.#written ??= new Map(this.#attempt.operations.map(({ key, type }) => [nameOf(key), type]));
+    const type = this.#written.get(nameOf(condition.key));
+    if (type === undefined) return true;
+    if ((type === 'del') === (condition.version === 0)) return type === 'put';
+    const state = `was ${type === 'put' ? 'written' : 'deleted'} in this transaction`;
+    throw versionConflict(condition, state);
+  }
+}

@@ -1,0 +1,40 @@
+/** The stores that commands copy: that of a database, or what the folder of a stopped node has. */
+import { readSurvivors } from '../../cluster/member/index.js';
+import { nodeMachine } from '../../cluster/replica/index.js';
+import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../../runtime/io/index.js';
+import {
+  type BackupOptions,
+  type BackupReport,
+  backUp,
+  type CopiedStore,
+} from '../../store/backup/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import { openedStore } from '../level/index.js';
+import { openAnyStore } from './open-any-store.js';
+import type { Themis } from './themis.js';
+
+/** The database must be open. */
+export function storeOf(db: Themis): PublicStore {
+  return db[openedStore]();
+}
+
+/** Changes nothing in the folder. The node must have a replica of every shard. */
+export function readStoppedNode<T>(
+  folder: string,
+  read: (store: CopiedStore) => Promise<T>,
+): Promise<T> {
+  return readSurvivors(nodeMachine(undefined), [wholePath(folder)], ({ store }) => read(store));
+}
+
+export function backUpStoppedNode(
+  location: string,
+  folder: string,
+  options: BackupOptions,
+): Promise<BackupReport> {
+  const [clock, timers] = [nodeClock(), nodeTimers()];
+  const ports = { openStore: openAnyStore, fileSystem: nodeFileSystem(), clock, timers };
+  const target = { folder: wholePath(folder), options: {} };
+  return readStoppedNode(location, (store) => {
+    return backUp(ports, { store, location: wholePath(location) }, target, options);
+  });
+}

@@ -1,0 +1,33 @@
+/** Counts the calls that Themis adds to those of abstract-level. */
+
+import { kinds, unmeasured } from '../../runtime/slo/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+
+type CountingStore = Pick<PublicStore, 'calls'>;
+
+export function timedRead<T>({ calls = unmeasured }: CountingStore, read: () => Promise<T>) {
+  return calls.end(kinds.read, calls.begin(kinds.read), read());
+}
+
+/** It is not timed, because its source sets the pace. */
+export function streamedWrite({ calls = unmeasured }: CountingStore, write: Promise<void>) {
+  return calls.count(kinds.write, write);
+}
+
+/** Counts at the first chunk, and follows a failure at any. Its reader sets the pace. */
+export async function* streamedRead(
+  { calls = unmeasured }: CountingStore,
+  chunks: AsyncGenerator<Buffer, void, undefined>,
+): AsyncGenerator<Buffer, void, undefined> {
+  let fail = (_error: unknown): void => undefined;
+  const failure = new Promise<never>((_, reject) => {
+    fail = reject;
+  });
+  calls.count(kinds.read, failure).catch(() => undefined); // The reader gets the error.
+  try {
+    yield* chunks;
+  } catch (error) {
+    fail(error);
+    throw error;
+  }
+}

@@ -1,0 +1,17 @@
+/** Derives the types of keys and values from the encodings in the options. */
+import type { Transcoder } from 'abstract-level';
+import type { EncodingOption } from '../../runtime/config/index.js';
+
+export interface Encodings<KE extends EncodingOption, VE extends EncodingOption> {
+  readonly keyEncoding?: KE | undefined;
+  readonly valueEncoding?: VE | undefined;
+}
+
+/** Decoded type of an encoding; text when the options name none. */
+export type Decoded<E extends EncodingOption> = string extends E
+  ? string
+  : E extends Transcoder.KnownEncodingName
+    ? Transcoder.KnownEncodingOutput<E>
+    : E extends Transcoder.PartialEncoding<infer T>
+      ? T
+      : string;

@@ -1,0 +1,94 @@
+/** `db.lease` and `db.leases`. */
+import { hostname } from 'node:os';
+import {
+  type AcquireRequest,
+  checkName,
+  checkRequest,
+  type HeldLeases,
+  type Lease,
+  type LeaseStatus,
+  leaseNameOf,
+  leaseRecordKeys,
+  uniqueId,
+} from '../../protocols/leases/index.js';
+import { inLanes, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { pagesOf } from '../../storage/state/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import { abortable, onAbort, optionNames, type SignalOptions } from '../level/index.js';
+
+export interface LeaseOptions extends SignalOptions {
+  /** How long the lease outlasts its holder, in milliseconds: 100 to 3,600,000. Default 10,000. */
+  readonly ttlMs?: number | undefined;
+  /** How long to wait for it, in milliseconds; 0 tries once. Default: without a limit. */
+  readonly waitMs?: number | undefined;
+  /** Names the holder in listings. Default: host name and process id. */
+  readonly holder?: string | undefined;
+}
+
+export interface LeaseList {
+  /** Leases that have a holder or a waiter, by name; 10,000 at most. */
+  list(options?: SignalOptions): Promise<LeaseStatus[]>;
+  /** Undefined for a lease without holder and waiters. */
+  get(name: string, options?: SignalOptions): Promise<LeaseStatus | undefined>;
+}
+
+/** Records that are read at once, and arbiters that are asked at once. */
+const pageRecords = 256;
+const lanes = 32;
+
+export async function takeLease(
+  opened: () => Promise<HeldLeases>,
+  name: string,
+  options: LeaseOptions,
+): Promise<Lease> {
+  if (typeof options !== 'object' || options === null) {
+    throw new ThemisError('THEMIS_CONFIG_INVALID', 'The options of a lease are an object.');
+  }
+  optionNames.lease.refuse(options);
+  const { ttlMs = limits.leaseTtlMs, waitMs = Number.POSITIVE_INFINITY, signal } = options;
+  const { holder = `${hostname()}:${process.pid}` } = options;
+  const request: AcquireRequest = { kind: 'acquire', name, id: uniqueId(), holder, ttlMs, waitMs };
+  checkRequest(request);
+  const wait = new AbortController();
+  let taken: Promise<Lease> | undefined;
+  try {
+    return await abortable(signal, () => {
+      const stop = signal ? onAbort(signal, () => wait.abort(signal.reason)) : undefined;
+      taken = opened().then((leases) => leases.take(request, wait));
+      return taken.finally(stop);
+    });
+  } catch (error) {
+    // The signal may have fired just after the grant.
+    taken?.then((lease) => lease.release()).catch(() => undefined);
+    throw error;
+  }
+}
+
+export function leaseList(opened: () => Promise<PublicStore>): LeaseList {
+  return {
+    list: (options) => abortable(options?.signal, async () => listLeases(await opened())),
+    get: (name, options) =>
+      abortable(options?.signal, async () => {
+        checkName(name);
+        return (await (await opened()).arbitration.statusOf(name)) ?? undefined;
+      }),
+  };
+}
+
+/** See LeaseList. */
+export async function listLeases(
+  store: Pick<PublicStore, 'iterate' | 'arbitration'>,
+): Promise<LeaseStatus[]> {
+  const names: string[] = [];
+  for await (const entries of pagesOf(store.iterate(leaseRecordKeys), pageRecords)) {
+    names.push(...entries.map(([key]) => leaseNameOf(key)));
+    if (names.length >= limits.leasesListedMax) break;
+  }
+  const listed = names.slice(0, limits.leasesListedMax).sort();
+  const statuses: (LeaseStatus | null)[] = [];
+  await inLanes(listed.length, lanes, async (at) => {
+    statuses[at] = await store.arbitration.statusOf(listed[at] as string);
+  });
+  return statuses.filter((status) => status !== null);
+}

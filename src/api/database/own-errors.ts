@@ -1,0 +1,33 @@
+/** Long work catches errors, to retry or to explain them. Those of the caller stay unchanged. */
+import { ThemisError } from '../../runtime/base/index.js';
+
+interface Listeners {
+  readonly onProgress?: (progress: never) => void;
+  readonly onLost?: (key: never) => void;
+}
+
+/** Rejects with the first error that a listener throws, whatever `work` makes of it. */
+export async function withOwnErrors<Options extends Listeners, T>(
+  options: Options,
+  work: (options: Options) => Promise<T>,
+): Promise<T> {
+  const thrown: unknown[] = [];
+  const guarded = { ...options };
+  for (const name of ['onProgress', 'onLost'] as const) {
+    const listener = options[name];
+    if (typeof listener !== 'function') continue;
+    const guard = (value: never): void => {
+      try {
+        listener(value);
+      } catch (error) {
+        thrown[0] ??= error;
+        // The work must not take it for one of its own, and try again.
+        throw new ThemisError('THEMIS_ABORTED', 'A listener has failed.', error);
+      }
+    };
+    Object.assign(guarded, { [name]: guard });
+  }
+  return work(guarded).finally(() => {
+    if (thrown.length > 0) throw thrown[0];
+  });
+}

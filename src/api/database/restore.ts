@@ -1,0 +1,165 @@
+/** Creates or fills a store from a backup, after verifying the whole backup. */
+
+import { holdsCluster } from '../../cluster/member/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import {
+  archiveOptionNames,
+  type ThemisOptions,
+  validateOptions,
+} from '../../runtime/config/index.js';
+import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../../runtime/io/index.js';
+import type { KeyRange } from '../../storage/state/index.js';
+import {
+  type BackupOptions,
+  type BackupReport,
+  type BeforeFinish,
+  descriptorName,
+  fillStore,
+  Pace,
+  type RestoreSource,
+  refuseUrl,
+  restoreToFolder,
+  sourceOfStore,
+  withoutLost,
+} from '../../store/backup/index.js';
+import { refuseHalfRestored, unfinishedRestore } from '../../store/contract/index.js';
+import { databaseOptions, isEmptyFolder, isNameOfData } from '../../store/core/index.js';
+import { openedStore } from '../level/index.js';
+import { existsIn, look, openAnyStore, refuseClusterOptions } from './open-any-store.js';
+import { withOwnErrors } from './own-errors.js';
+import { Themis } from './themis.js';
+
+export interface RestoreOptions extends BackupOptions {
+  /** Options of a new store: it may have replicas or devices that the old one did not have. */
+  readonly store?: ThemisOptions;
+}
+
+/** Result of a restore. */
+export interface RestoreReport extends BackupReport {
+  /** Those of `entries` that have expired, by this machine's clock; the store does not show them. */
+  readonly expired: number;
+  /** Of the source's health, such as a damaged state that had to be rebuilt. */
+  readonly findings: readonly string[];
+}
+
+/**
+ * Restores a backup, or any closed store, which is only read.
+ * Nothing is written before the source is verified.
+ *
+ * A folder must be new or empty, and gets its name when the store is complete. A database of
+ * `connect` must be empty, or have an unfinished restore, which this call continues.
+ */
+export async function restore<K, V>(
+  backup: string,
+  target: string | Themis<K, V>,
+  given: RestoreOptions = {},
+): Promise<RestoreReport> {
+  checkTarget(target, given);
+  const into = typeof target === 'string' ? wholePath(target) : target;
+  const own = typeof into === 'string' && given.store && ownStoreOptions(into, given.store);
+  const options = own ? { ...given, store: own } : { ...given };
+  refuseArchive(backup);
+  const location = wholePath(backup);
+  const closed = validateOptions(location, { createIfMissing: false, readOnly: true });
+  const store = await openAnyStore(closed, { keepsExpired: true }).catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_FOLDER_INVALID') || !holdsNoStore(location)) throw error;
+    const message = `There is no backup at ${location}. Check the path, and that its drive is mounted.`;
+    throw new ThemisError(error.code, message);
+  });
+  try {
+    refuseHalfRestored(await unfinishedRestore(store));
+    const report = await withOwnErrors(options, (guarded) => {
+      return restoreFrom(sourceOfStore(store, location), into, guarded);
+    });
+    return { ...report, findings: (await store.health()).findings };
+  } finally {
+    await store.close();
+  }
+}
+
+/** The new store is opened long after the call. The options must be valid. */
+function ownStoreOptions(folder: string, store: ThemisOptions): ThemisOptions {
+  const { devices, spares } = databaseOptions(folder, store);
+  const { redundancy, redundancyByPrefix, slo } = store;
+  return { ...store, ...structuredClone({ devices, spares, redundancy, redundancyByPrefix, slo }) };
+}
+
+/** Also true for a folder of which only empty subfolders are left. */
+function holdsNoStore(location: string): boolean {
+  const fileSystem = nodeFileSystem();
+  const isData = (name: string): boolean => {
+    return isNameOfData(name) && !isEmptyFolder(fileSystem, `${location}/${name}`);
+  };
+  return look(() => {
+    if (fileSystem.stat(location)?.kind !== 'directory') return true;
+    return !holdsCluster(fileSystem, location) && !fileSystem.list(location).some(isData);
+  });
+}
+
+function refuseArchive(backup: string): void {
+  refuseUrl(backup);
+  if (!existsIn(wholePath(backup), descriptorName)) return;
+  const message = `${backup} is an archive, not a backup. Restore it with the command themis restore.`;
+  throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+}
+
+export interface SourceRestoreOptions extends RestoreOptions {
+  /** Makes only these keys equal to those of the source, in a database that is in use. */
+  readonly range?: KeyRange;
+  readonly beforeFinish?: BeforeFinish;
+}
+
+export async function restoreFrom<K, V>(
+  whole: RestoreSource,
+  target: string | Themis<K, V>,
+  options: SourceRestoreOptions,
+): Promise<Omit<RestoreReport, 'findings'>> {
+  checkTarget(target, options);
+  const { store = {}, range = null, onLost, beforeFinish } = options;
+  const source = onLost === undefined ? whole : withoutLost(whole, onLost);
+  const [clock, timers] = [nodeClock(), nodeTimers()];
+  const beganMs = clock.monotonicMs();
+  const pace = new Pace({ clock, timers }, options);
+  try {
+    await source.requireWhole?.(range ?? {});
+    if (typeof target === 'string') {
+      const ports = { openStore: openAnyStore, fileSystem: nodeFileSystem(), clock, timers };
+      const folder = wholePath(target);
+      const progress = await restoreToFolder(
+        ports,
+        source,
+        { folder, options: store, beforeFinish },
+        pace,
+      );
+      return { ...progress, folder, durationMs: clock.monotonicMs() - beganMs };
+    }
+    if (target.status === 'opening') await target.open({ passive: true });
+    const { location } = target;
+    const filled = { store: target[openedStore](), location, range, beforeFinish };
+    const progress = await fillStore({ clock, timers, source, pace, ...filled });
+    return { ...progress, folder: location, durationMs: clock.monotonicMs() - beganMs };
+  } finally {
+    pace.end();
+  }
+}
+
+function checkTarget(target: unknown, { store, range }: SourceRestoreOptions): void {
+  const invalid = (message: string) => new ThemisError('THEMIS_CONFIG_INVALID', message);
+  if (typeof target === 'string') {
+    const options = validateOptions(wholePath(target), store ?? {});
+    if (options.replicas === undefined) refuseClusterOptions(options);
+    if (archiveOptionNames.some((name) => store?.[name] !== undefined)) {
+      throw invalid('store names an archive; give that when the restored store is opened.');
+    }
+    if (store?.readOnly === true) {
+      throw invalid('store has readOnly; give that when the restored store is opened.');
+    }
+    if (range !== undefined) throw invalid('A range is restored into a database, not a folder.');
+  } else if (!(target instanceof Themis)) {
+    throw invalid('The target of a restore is a folder, or a database of connect.');
+  } else if (store !== undefined) {
+    throw invalid('store has the options of a new folder; an open database keeps its own.');
+  } else if (range === undefined && target.supports.createIfMissing) {
+    throw invalid('An embedded store is restored into a new folder: give its path as the target.');
+  }
+}

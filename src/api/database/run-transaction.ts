@@ -1,0 +1,191 @@
+/** Runs the callbacks of `db.transaction`, and commits their writes. */
+
+import type { AbstractLevel } from 'abstract-level';
+import { checkFence, fenceWrite } from '../../protocols/leases/index.js';
+import {
+  type Attempt,
+  commitProtocols,
+  defaultProtocol,
+  type ProtocolName,
+  readingWork,
+  type TransactionBudget,
+  type TransactionOperation,
+} from '../../protocols/transaction/index.js';
+import { codeOf, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { kinds, unmeasured } from '../../runtime/slo/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import {
+  abortable,
+  clearGateOf,
+  keptKey,
+  optionNames,
+  ownOptions,
+  refuseSnapshot,
+  runOwnTransaction,
+  sendCommit,
+} from '../level/index.js';
+import { CallbackScope, outerScope } from './callback-scopes.js';
+import { CallbackWrites } from './callback-writes.js';
+import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
+import { soleUpdate, Transaction } from './transaction.js';
+
+type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
+
+type TransactionStore = Pick<PublicStore, 'transactions' | 'arbitration' | 'expiryClock' | 'calls'>;
+
+interface TransactionCall<K, V, T> {
+  readonly db: Database<K, V>;
+  readonly clock: Clock;
+  /** Throws when the store is not open. */
+  readonly store: () => TransactionStore;
+  readonly callback: (tx: Transaction<K, V>) => Promise<T> | T;
+  readonly options: TransactionOptions;
+  readonly records?: TransactionRecords;
+}
+
+/** Reserved keys that belong to a transaction; its hooks and events do not see them. */
+export interface TransactionRecords {
+  /** Called before the callback runs, each time. */
+  begin(scope: CallbackScope): void;
+  /** Operations that are committed with the writes of the callback. */
+  operations(): readonly TransactionOperation[];
+}
+
+/** Longest delay of a Node.js timer, in milliseconds. */
+const timeoutMsMax = 2 ** 31 - 1;
+
+/** The time includes the callback and its repetitions. */
+export function timedTransaction<K, V, T>(
+  store: Pick<PublicStore, 'calls'> | null,
+  call: TransactionCall<K, V, T>,
+): Promise<T> {
+  const calls = store?.calls ?? unmeasured;
+  return calls.end(kinds.transaction, calls.begin(kinds.transaction), runTransaction(call));
+}
+
+async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
+  const { db, clock, callback, records } = call;
+  const { transactions, arbitration, expiryClock, calls = unmeasured } = call.store();
+  const budget = checkedBudget(call.options);
+  const protocol = checkedProtocol(call.options);
+  if (typeof callback !== 'function') {
+    const message = 'The first argument of transaction() is a function that gets the transaction.';
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
+  optionNames.transaction.warnOf(call.options);
+  if (!(soleUpdate in callback)) refuseCallOptions(call.options);
+  const { signal, lease } = call.options;
+  if (lease !== undefined) checkFence(lease);
+  const isSerializable = commitProtocols[protocol].isolation === 'serializable';
+  const outer = outerScope(transactions);
+  const gate = clearGateOf(transactions);
+  let writes: CallbackWrites | undefined;
+  let runs = 0;
+  const run = (attempt: Attempt): Promise<T> => {
+    runs++;
+    try {
+      const scope = new CallbackScope(transactions, attempt, outer);
+      records?.begin(scope);
+      writes = new CallbackWrites(attempt, clock, arbitration);
+      const transaction = new Transaction(db, { scope, writes });
+      const { finish } = writes;
+      const thrown = (error: unknown): never => {
+        if (error instanceof Error && codeOf(error) !== codeOf(scope.failure)) calls.excuse(error);
+        throw error;
+      };
+      const begin = () =>
+        Promise.resolve(scope.run(() => callback(transaction))).then(finish, thrown);
+      const own = writes;
+      return abortable(signal, lease === undefined ? begin : () => own.fenceAll(lease).then(begin));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  };
+  const result = await abortable(signal, (sending) => {
+    const commit = (attempt: Attempt): Promise<void> => {
+      const operations = attempt.operations.concat(records?.operations() ?? []);
+      if (operations.length === 0) return attempt.commit(operations);
+      if (!isSerializable) operations.push(...(writes?.fences ?? []).map(fenceWrite));
+      return gate.commit(operations, () => sendCommit(sending, () => attempt.commit(operations)));
+    };
+    const start = (): Promise<T> => {
+      const left = runs === 0 ? budget : { ...budget, attemptsMax: budget.attemptsMax - runs };
+      return transactions.run({ run, commit, protocol }, left);
+    };
+    const again = (error: unknown, wasRepeated = false): Promise<T> => {
+      if (runs >= budget.attemptsMax) throw error;
+      return gate.repeat(error, start, wasRepeated).catch((next) => again(next, true));
+    };
+    return (expiryClock?.whenSet()?.then(start) ?? start()).catch(again);
+  });
+  writes?.committed();
+  return result;
+}
+
+/** Reads an entry in a transaction that may be called from the callback of another one. */
+export function readEntry<K, V>(
+  { db, clock }: Pick<TransactionCall<K, V, never>, 'db' | 'clock'>,
+  { transactions, arbitration }: TransactionStore,
+  key: K,
+  given: EntryOptions,
+): Promise<ValueEntry<V> | undefined> {
+  const options = ownOptions(given);
+  const kept = keptKey(db, key, options);
+  const run = (attempt: Attempt) => {
+    const scope = new CallbackScope(transactions, attempt, null);
+    const writes = new CallbackWrites(attempt, clock, arbitration);
+    return new Transaction(db, { scope, writes }).getEntry(kept(), options);
+  };
+  return runOwnTransaction(transactions, readingWork(run));
+}
+
+const ofItsCalls = [
+  ...['ttlMs', 'expiresMs', 'ifAbsent', 'ifVersion'],
+  ...['sublevel', 'keyEncoding', 'valueEncoding'],
+];
+
+function refuseCallOptions(options: TransactionOptions): void {
+  refuseSnapshot('A transaction', options);
+  const given = ofItsCalls.find((name) => (Reflect.get(options, name) ?? null) !== null);
+  if (given === undefined) return;
+  const message = `A transaction takes no ${given}; give it to the calls of tx.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+function checkedBudget(options: TransactionOptions): TransactionBudget {
+  if (typeof options !== 'object' || options === null) {
+    throw new ThemisError('THEMIS_CONFIG_INVALID', 'The options of a transaction are an object.');
+  }
+  const { timeoutMs = limits.transactionTimeoutMs, attemptsMax = limits.transactionAttemptsMax } =
+    options;
+  checkCount('timeoutMs', timeoutMs);
+  checkCount('attemptsMax', attemptsMax);
+  return { timeoutMs, attemptsMax };
+}
+
+function checkCount(name: string, value: unknown): void {
+  if (Number.isSafeInteger(value) && (value as number) > 0 && (value as number) <= timeoutMsMax)
+    return;
+  const message = `${name} is ${String(value)}; give a whole number from 1 to ${timeoutMsMax}.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** Throws THEMIS_CONFIG_INVALID. */
+function checkedProtocol({
+  protocol = defaultProtocol,
+  isolation,
+}: TransactionOptions): ProtocolName {
+  if (typeof protocol !== 'string' || !Object.hasOwn(commitProtocols, protocol)) {
+    const names = Object.keys(commitProtocols).join(' or ');
+    const message = `protocol is ${String(protocol)}; give ${names}.`;
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
+  const given = commitProtocols[protocol].isolation;
+  if (isolation === undefined || isolation === given) return protocol;
+  const message =
+    `isolation is ${String(isolation)}, and the protocol ${protocol} gives ${given}. Two-phase ` +
+    'commit gives serializable transactions, percolator those with snapshot isolation.';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

@@ -1,0 +1,132 @@
+/** Stores the records of sagas under reserved keys, also atomically with the user's keys. */
+
+import {
+  openSagas,
+  type SagaDatabase,
+  type SagaMeter,
+  type SagaRecords,
+  type SagaStatus,
+  Sagas,
+} from '../../protocols/saga/index.js';
+import {
+  type Attempt,
+  defaultBudget,
+  type TransactionOperation,
+} from '../../protocols/transaction/index.js';
+import { type Clock, holdProcess, nodeTimers, systemRandom } from '../../runtime/io/index.js';
+import { pagesOf, sagaKeysStart } from '../../storage/state/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import { levelOf, type Sublevel } from '../level/index.js';
+import type { CallbackScope } from './callback-scopes.js';
+import { timedTransaction } from './run-transaction.js';
+import type { Transaction } from './transaction.js';
+
+/** Records that are read at once. */
+const pageRecords = 256;
+
+const keyOf = (name: string): Buffer => Buffer.concat([sagaKeysStart, Buffer.from(name)]);
+
+type ListedStore = Pick<PublicStore, 'iterate' | 'whole'>;
+
+export interface SagaHome {
+  readonly clock: Clock;
+  readonly opened: () => Promise<PublicStore>;
+  readonly meter: () => SagaMeter | null;
+  /** No other process runs sagas of this database. */
+  readonly isAlone: boolean;
+}
+
+export function sagasOf<K, V>(
+  db: Sublevel<K, V>,
+  { opened, ...home }: SagaHome,
+): Sagas<Transaction<K, V>> {
+  return new Sagas({
+    ...home,
+    database: sagaDatabase(db, home.clock, opened),
+    timers: nodeTimers(),
+    runner: `${systemRandom().stream('saga').u32()}`,
+    hold: holdProcess,
+  });
+}
+
+export function sagaDatabase<K, V>(
+  db: Sublevel<K, V>,
+  clock: Clock,
+  store: () => Promise<PublicStore>,
+): SagaDatabase<Transaction<K, V>> {
+  return {
+    update: async (work) => {
+      let records: RecordsOfAttempt;
+      const run = (attempt: Attempt) => {
+        records = new RecordsOfAttempt(attempt);
+        return work(records);
+      };
+      const commit = (attempt: Attempt) => attempt.commit(records.operations);
+      const { transactions } = await store();
+      return transactions.run({ run, commit }, defaultBudget);
+    },
+    transaction: async (work, options = {}) => {
+      const opened = await store();
+      let records: RecordsOfAttempt;
+      let scope: CallbackScope;
+      return timedTransaction(opened, {
+        db: levelOf(db),
+        clock,
+        store: () => opened,
+        callback: (tx: Transaction<K, V>) => {
+          const own = scope;
+          return work(records, (callback) => own.run(() => callback(tx)));
+        },
+        options,
+        records: {
+          begin: (begun) => {
+            scope = begun;
+            records = new RecordsOfAttempt(begun.attempt);
+          },
+          operations: () => records.operations,
+        },
+      });
+    },
+    list: (prefix) => listed(store, keyOf(prefix)),
+  };
+}
+
+/** The unfinished sagas of a store, up to `limit`. */
+export function listSagas(store: ListedStore, limit: number): Promise<SagaStatus[]> {
+  return openSagas({ list: (prefix) => listed(async () => store, keyOf(prefix)) }, limit);
+}
+
+class RecordsOfAttempt implements SagaRecords {
+  readonly #attempt: Attempt;
+  readonly operations: TransactionOperation[] = [];
+
+  constructor(attempt: Attempt) {
+    this.#attempt = attempt;
+  }
+
+  get(name: string): Promise<Buffer | undefined> {
+    return this.#attempt.get(keyOf(name));
+  }
+
+  put(name: string, value: Uint8Array, expiresMs?: number): void {
+    this.operations.push({ type: 'put', key: keyOf(name), value, expiresMs });
+  }
+
+  del(name: string): void {
+    this.operations.push({ type: 'del', key: keyOf(name) });
+  }
+}
+
+async function* listed(
+  opened: () => Promise<ListedStore>,
+  start: Buffer,
+): AsyncGenerator<Uint8Array> {
+  const store = await opened();
+  const end = Buffer.from(start);
+  end[end.length - 1] = (end.at(-1) ?? 0) + 1;
+  for await (const entries of pagesOf(store.iterate({ gte: start, lt: end }), pageRecords)) {
+    for (const [, value] of entries) {
+      yield value instanceof Uint8Array ? value : await store.whole(value);
+    }
+  }
+}

@@ -1,0 +1,507 @@
+/** The public database class: the methods that Themis adds to abstract-level's. */
+
+import type { Readable } from 'node:stream';
+import type { AbstractLevel, AbstractSublevelOptions } from 'abstract-level';
+import { whenOpened } from '../../network/session/index.js';
+import type { Lease } from '../../protocols/leases/index.js';
+import type { Json, SagaDefinition, Sagas } from '../../protocols/saga/index.js';
+import type {
+  EncodingOption,
+  ThemisOptions,
+  ValidatedOptions,
+} from '../../runtime/config/index.js';
+import {
+  type Clock,
+  folderBytes,
+  nodeClock,
+  nodeFileSystem,
+  nodeTimers,
+  wholePath,
+} from '../../runtime/io/index.js';
+import type { RepairJob } from '../../storage/blob/index.js';
+import { ownKey } from '../../storage/state/index.js';
+import {
+  type BackupOptions,
+  type BackupReport,
+  backUp,
+  refuseUrl,
+} from '../../store/backup/index.js';
+import {
+  type DeviceStatus,
+  expiryOf,
+  leasedChunks,
+  type OpenStore,
+  type PublicStore,
+  type StoreContents,
+  StreamSource,
+  type ValueStat,
+} from '../../store/contract/index.js';
+import { absolute, databaseOptions, pinnedIn } from '../../store/core/index.js';
+import {
+  abortable,
+  abortableStream,
+  callStore,
+  checkedRange,
+  checkStreamEncoding,
+  currentStore,
+  expiryClock,
+  heldLeases,
+  type KeyOptions,
+  keptKey,
+  levelIn,
+  levelManifest,
+  type OpenFlags,
+  openedStore,
+  openVersion,
+  optionNames,
+  optionsOf,
+  orderedWrites,
+  ownLevel,
+  ownOptions,
+  type PutStreamOptions,
+  prefixed,
+  ReportingLevel,
+  refuseConditions,
+  refuseSnapshot,
+  runningCalls,
+  type SignalOptions,
+  type StreamOptions,
+  storedKey,
+  type ThemisSnapshot,
+} from '../level/index.js';
+import { streamedRead, streamedWrite, timedRead } from './counted-calls.js';
+import type { Decoded } from './encodings.js';
+import type {
+  EntryOptions,
+  TransactionOptions,
+  UpdateOptions,
+  ValueEntry,
+} from './entry-methods.js';
+import { type LeaseList, type LeaseOptions, leaseList, takeLease } from './leases.js';
+import { openAnyStore } from './open-any-store.js';
+import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
+import { withOwnErrors } from './own-errors.js';
+import { type ProgressOptions, type RepairOptions, runRepair } from './repair-options.js';
+import { readEntry, timedTransaction } from './run-transaction.js';
+import { refuseSagaLease, warnOfSagaFields } from './saga-fields.js';
+import { sagaDatabase, sagasOf } from './saga-records.js';
+import { type SublevelOf, type SublevelOptionsOf, ThemisSublevel, ttlOf } from './sublevel.js';
+import { type Transaction, updating } from './transaction.js';
+import {
+  type SagaList,
+  sagaList,
+  type TransactionList,
+  transactionList,
+} from './unfinished-work.js';
+import type { Watch } from './watch.js';
+
+/**
+ * A database. Create it with `open`, or with `new Themis(location, options)` for abstract-level's
+ * deferred open. Errors carry a stable `code`: abstract-level's `LEVEL_*` or `THEMIS_*`.
+ */
+export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
+  /** RemoteThemis declares fewer. */
+  protected static readonly features: typeof levelManifest = levelManifest;
+
+  readonly #location: string;
+  readonly #options: ValidatedOptions;
+  readonly #clock: Clock;
+  #sagas: Sagas<Transaction<K, V>> | null = null;
+
+  /**
+   * Unknown options go to abstract-level's hooks, as its users expect; `open` refuses them.
+   * `openWith` and `clock` let tests inject another backend.
+   */
+  constructor(
+    location: string,
+    options: ThemisOptions = {},
+    openWith: OpenStore = openAnyStore,
+    clock: Clock = nodeClock(),
+  ) {
+    const validated = databaseOptions(location, options);
+    const open = (flags: OpenFlags) => openWith({ ...validated, ...flags });
+    super(new.target.features, options, { location: validated.location, open, clock });
+    this.#location = validated.location;
+    this.#clock = this[expiryClock];
+    this.#options = validated;
+  }
+
+  /** The folder that holds the data; after `connect`, the endpoints that it was given. */
+  get location(): string {
+    return this.#location;
+  }
+
+  /**
+   * Writes a value of any length from a stream, at constant memory: bytes or text from a Readable,
+   * a web stream or any async iterable. Resolves when it is durable; when the stream fails, the key
+   * keeps the value that it had. The key is in the database's encoding, or its bytes.
+   */
+  async putStream(
+    key: K | Uint8Array,
+    source: AsyncIterable<Uint8Array | string>,
+    given?: PutStreamOptions,
+  ): Promise<void> {
+    const options = optionsOf(given);
+    const chunks = new StreamSource(source, options);
+    try {
+      const level = levelIn(this, options);
+      optionNames.putStream.warnOf(options);
+      refuseConditions('putStream', options as object);
+      checkStreamEncoding(level, options);
+      const { expiresMs, ttlMs = expiresMs === undefined ? ttlOf(level) : undefined } = options;
+      const expiry = () => expiryOf({ ttlMs, expiresMs }, this.#clock);
+      expiry();
+      const own = ownKey(this.#encoded(key, options));
+      const put = async () => {
+        const store = this[openedStore]();
+        const set = ttlMs !== undefined && store.expiryClock?.whenSet();
+        if (set) this[orderedWrites]().holdUntil([own], set);
+        return streamedWrite(store, this[orderedWrites]().putStream(own, chunks, expiry));
+      };
+      await abortable<unknown>(options.signal, (sending) => {
+        chunks.onEnd = sending;
+        // In the queue of abstract-level, so that it keeps its place among the other writes.
+        if (this.status !== 'opening') return put();
+        return Promise.all([this.#deferred(), this.deferAsync(put)]);
+      });
+    } catch (error) {
+      chunks.cancel();
+      throw error;
+    }
+  }
+
+  /**
+   * Reads a value of any length, or the bytes [start, end) of it, at constant memory. The stream
+   * fails with THEMIS_KEY_NOT_FOUND when there is none.
+   */
+  getStream(key: K | Uint8Array, options: StreamOptions = {}): Readable {
+    optionNames.getStream.warnOf(checkedRange(options));
+    // An invalid key fails the stream, not this call.
+    const own = keptKey(this, key, options);
+    return abortableStream(this.#chunks(own, { ...options }), options.signal);
+  }
+
+  /** The length of a value, and its layout if it is large; undefined for no value. */
+  async stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined> {
+    refuseSnapshot('stat', options);
+    const own = ownKey(this.#encoded(key, options));
+    const read = (store: PublicStore) => timedRead(store, () => store.stat(own));
+    return this[callStore](options, read, optionNames.read);
+  }
+
+  /** Bytes on disk of the keys in [start, end); the newest writes may not be counted yet. */
+  async approximateSize(
+    start: K | Uint8Array,
+    end: K | Uint8Array,
+    options?: KeyOptions,
+  ): Promise<number> {
+    refuseSnapshot('approximateSize', options);
+    const [from, to] = this.#bounds(start, end, options);
+    return this[callStore](
+      options,
+      ({ space }) => space.approximateSize(from, to),
+      optionNames.read,
+    );
+  }
+
+  /**
+   * Frees the disk space of deleted and replaced values in [start, end). Also runs automatically.
+   */
+  async compactRange(
+    start: K | Uint8Array,
+    end: K | Uint8Array,
+    options?: KeyOptions,
+  ): Promise<void> {
+    refuseSnapshot('compactRange', options);
+    const [from, to] = this.#bounds(start, end, options);
+    await this[callStore](options, ({ space }) => space.compact(from, to), optionNames.read);
+  }
+
+  /**
+   * Keys, large values and disk space. Counts up to 100,000 keys, so it takes a moment. Each shard
+   * counts what it has written, which may lack a commit over several that was just acknowledged.
+   */
+  contents(options?: SignalOptions): Promise<StoreContents> {
+    return this[callStore](options, async ({ space }) => {
+      return { ...(await space.totals()), diskBytes: await folderBytes(this.#location) };
+    });
+  }
+
+  /**
+   * Runs a callback whose reads and writes take effect atomically, or not at all. After a conflict
+   * with another write the callback runs again, so it may only read and write `tx`.
+   *
+   * Rejects with the callback's error, after which nothing is written; or with
+   * THEMIS_TRANSACTION_CONFLICT, THEMIS_DEADLINE_EXCEEDED or THEMIS_TRANSACTION_NESTED.
+   */
+  transaction<T>(
+    callback: (tx: Transaction<K, V>) => Promise<T> | T,
+    options: TransactionOptions = {},
+  ): Promise<T> {
+    const store = () => this[openedStore]();
+    const own = ownOptions(options);
+    const run = () =>
+      timedTransaction(this[currentStore], {
+        db: this,
+        clock: this.#clock,
+        store,
+        callback,
+        options: own,
+      });
+    return this[runningCalls].begin(() => {
+      if (this.status !== 'opening') return run();
+      return abortable(options?.signal, () => this.#deferred()).then(run);
+    });
+  }
+
+  /**
+   * Replaces a value by the result of `change`, in a transaction, and resolves with it. Writes
+   * nothing if it is undefined. The value keeps its expiry unless another one is given.
+   */
+  update<T extends V | undefined>(
+    key: K,
+    change: (value: V | undefined) => Promise<T> | T,
+    options: UpdateOptions & TransactionOptions = {},
+  ): Promise<T> {
+    return this.transaction(updating(this, key, change, options), options);
+  }
+
+  /**
+   * Takes a lease, which renews itself until it is released. Waiters are served in order. Writes
+   * with the option `lease` take effect only while it is held. Rejects with THEMIS_LEASE_HELD.
+   */
+  lease(name: string, options: LeaseOptions = {}): Promise<Lease> {
+    return takeLease(() => this.#deferred().then(() => this[heldLeases]()), name, options);
+  }
+
+  /** Lists the leases that are held or waited for. */
+  get leases(): LeaseList {
+    return leaseList(() => this.#ready());
+  }
+
+  /** Defines the steps of a saga. Sagas that an earlier process left unfinished resume at once. */
+  registerSaga<Input = Json, Results extends object = Record<string, Json>>(
+    name: string,
+    definition: SagaDefinition<Input, Results, Transaction<K, V>>,
+  ): void {
+    this.#sagasHere().register(name, definition);
+    warnOfSagaFields(definition);
+  }
+
+  /**
+   * Runs the steps of a saga, resuming after crashes, and resolves with their results by name. The
+   * same id gives the same outcome. Rejects with THEMIS_SAGA_COMPENSATED after a step failed, and
+   * with THEMIS_SAGA_PARKED when it cannot continue without `sagas.resume`.
+   */
+  async saga<Results extends object = Record<string, Json>>(
+    name: string,
+    input: unknown,
+    options: SignalOptions & { readonly id: string },
+  ): Promise<Results> {
+    const { id, signal } = optionsOf(options);
+    refuseSagaLease(options);
+    // A closed database has forgotten its definitions.
+    if (this.status === 'closed') await this.#ready();
+    const run = () => this.#sagasHere().run(name, input, id as string);
+    return abortable(signal, run) as Promise<Results>;
+  }
+
+  /** Lists unfinished sagas, and resumes parked ones. */
+  get sagas(): SagaList {
+    return sagaList(this.#sagasHere());
+  }
+
+  /** Lists unfinished cross-shard transactions, and resolves them. */
+  get transactions(): TransactionList {
+    return transactionList(whenOpened(() => this.#ready()));
+  }
+
+  /** A value with its version and the time when it expires; undefined for no value. */
+  getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
+    const read = (store: PublicStore) => {
+      const entry = readEntry({ db: this, clock: this.#clock }, store, key, optionsOf(options));
+      return store.bounded?.(entry, 'read') ?? entry;
+    };
+    return this[callStore](
+      options,
+      (store) => timedRead(store, () => read(store)),
+      optionNames.read,
+    );
+  }
+
+  /**
+   * Yields the commits after a version in order, and then each new one. A commit has all of its
+   * changes in the range, and the version to resume from after a restart.
+   *
+   * `next` rejects with THEMIS_REVISION_COMPACTED when the log no longer has that version.
+   */
+  watch<SubK, SubV>(options: SublevelWatchOptions<SubK, SubV>): Watch<SubK, SubV>;
+  watch(options?: WatchOptions<K>): Watch<K, V>;
+  watch<SubK, SubV>(
+    options: WatchOptions<K> | SublevelWatchOptions<SubK, SubV> = {},
+  ): Watch<K, V> | Watch<SubK, SubV> {
+    optionNames.watch.warnOf(options);
+    const open = async (): Promise<PublicStore | null> => {
+      await this.#deferred();
+      return this[currentStore];
+    };
+    const database = { opened: this[currentStore], open };
+    if (options.sublevel === undefined) return openWatch(this, database, options);
+    return openWatch(ownLevel(this, options.sublevel), database, options);
+  }
+
+  /**
+   * The devices that hold a plain store's large values; empty while there are none. With `replicas`
+   * and `connect` it is always empty: each node keeps its fragments in its own folder.
+   */
+  devices(options?: SignalOptions): Promise<readonly DeviceStatus[]> {
+    return this[callStore](options, ({ blobs }) => blobs.devices);
+  }
+
+  /** Plain stores only: makes an empty folder a device, or a spare for the next one that fails. */
+  addDevice(path: string, options?: SignalOptions & { spare?: boolean }): Promise<DeviceStatus> {
+    const isSpare = options?.spare === true;
+    const whole = pinnedIn(this.#location, absolute(path));
+    return this[callStore](options, ({ blobs }) => blobs.addDevice(whole, isSpare));
+  }
+
+  /** Replaces a device by an empty folder, and rebuilds its fragments there. */
+  replaceDevice(device: number, path: string, options?: SignalOptions): Promise<DeviceStatus> {
+    const whole = pinnedIn(this.#location, absolute(path));
+    return this[callStore](options, ({ blobs }) => blobs.replaceDevice(device, whole));
+  }
+
+  /** Removes a device, and rebuilds its fragments on the others. Its folder is left untouched. */
+  async removeDevice(device: number, options?: SignalOptions): Promise<void> {
+    await this[callStore](options, ({ blobs }) => blobs.removeDevice(device));
+  }
+
+  /**
+   * Surveys all large values by the index, or the value of one key, and rebuilds missing fragments.
+   * Also runs automatically; call it to wait for the end. Resolves with the findings.
+   */
+  repair(options?: RepairOptions<K>): Promise<RepairJob> {
+    const { key } = optionsOf(options);
+    return this[callStore](options, ({ blobs }) => {
+      if (key === undefined) return runRepair(blobs, { kind: 'survey' }, options);
+      return runRepair(blobs, { kind: 'key', key: ownKey(this.#encoded(key, options)) }, options);
+    });
+  }
+
+  /** Reads and verifies all large values at full speed, and repairs damaged fragments. */
+  scrub(options?: ProgressOptions): Promise<RepairJob> {
+    return this[callStore](options, ({ blobs }) => runRepair(blobs, { kind: 'scrub' }, options));
+  }
+
+  /**
+   * Writes a snapshot of the state, so that the log before the older snapshot can be dropped. Also
+   * runs automatically as the log grows. Backups do not need it.
+   */
+  takeSnapshot(options?: SignalOptions): Promise<void> {
+    return this[callStore](options, (store) => store.takeSnapshot());
+  }
+
+  /**
+   * Copies the current contents into a folder that `open` reads, while the database is in use. An
+   * earlier backup there is replaced when the new one is complete; only differences are written.
+   */
+  async backup(folder: string, options: BackupOptions = {}): Promise<BackupReport> {
+    const own = ownOptions(options);
+    optionNames.other.warnOf(own);
+    refuseUrl(folder);
+    const whole = absolute(folder);
+    // An open store takes the backup's snapshot during this call.
+    if (this.status === 'opening') await abortable(options.signal, () => this.#deferred());
+    const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
+    const [fileSystem, clock, timers] = [nodeFileSystem(), nodeClock(), nodeTimers()];
+    const ports = { openStore: openAnyStore, fileSystem, clock, timers };
+    const source = { store: this[openedStore](), location: wholePath(this.#location) };
+    const target = {
+      folder: wholePath(whole),
+      options: { redundancy, redundancyByPrefix, kernel, coder, computeThreads },
+    };
+    return withOwnErrors(own, (guarded) => backUp(ports, source, target, guarded));
+  }
+
+  /** As in abstract-level; the encodings determine the types of keys and values. */
+  override sublevel<KE extends EncodingOption, VE extends EncodingOption, _Inferred>(
+    name: string | string[],
+    options?: SublevelOptionsOf<KE, VE>,
+  ): SublevelOf<this, Decoded<KE>, Decoded<VE>>;
+  override sublevel<SubK, SubV>(
+    name: string | string[],
+    options?: AbstractSublevelOptions<SubK, SubV>,
+  ): SublevelOf<this, SubK, SubV>;
+  override sublevel<SubK, SubV>(
+    name: string | string[],
+    options: AbstractSublevelOptions<SubK, SubV> = {},
+  ): SublevelOf<this, SubK, SubV> {
+    return super.sublevel(name, options) as SublevelOf<this, SubK, SubV>;
+  }
+
+  override snapshot(
+    options?: Parameters<AbstractLevel<Uint8Array>['snapshot']>[0],
+  ): ThemisSnapshot {
+    return super.snapshot(options) as ThemisSnapshot;
+  }
+
+  override _close(): Promise<void> {
+    const sagas = this.#sagas;
+    this.#sagas = null;
+    if (sagas === null) return super._close();
+    return super._close((store) => sagas.close(sagaDatabase(this, this.#clock, async () => store)));
+  }
+
+  _sublevel<SubK, SubV>(
+    name: string,
+    options: AbstractSublevelOptions<SubK, SubV>,
+  ): ThemisSublevel<this, SubK, SubV> {
+    return new ThemisSublevel<this, SubK, SubV>(this, name, options, this, this[runningCalls]);
+  }
+
+  #sagasHere(): Sagas<Transaction<K, V>> {
+    this.#sagas ??= sagasOf(this, {
+      clock: this.#clock,
+      opened: () => this.#ready(),
+      meter: () => this[currentStore]?.sagaMeter ?? null,
+      // A database that cannot be created is behind a connection, and has other clients.
+      isAlone: this.supports.createIfMissing,
+    });
+    return this.#sagas;
+  }
+
+  async *#chunks(
+    key: () => K | Uint8Array,
+    options: StreamOptions,
+  ): AsyncGenerator<Buffer, void, undefined> {
+    const { start, end, snapshot } = options;
+    const store = await this.#ready();
+    const own = ownKey(this.#encoded(key(), options));
+    checkStreamEncoding(levelIn(this, options), options);
+    const version = openVersion(snapshot, store);
+    const chunks = streamedRead(store, store.getStream(own, { start, end }, version));
+    yield* leasedChunks(store.leases, { kind: 'stream', sinceMs: snapshot?.sinceMs }, chunks);
+  }
+
+  /** Waits for a pending open, as abstract-level's own methods do. */
+  async #deferred(): Promise<void> {
+    if (this.status === 'opening') await this.open({ passive: true });
+  }
+
+  async #ready(): Promise<PublicStore> {
+    await this.#deferred();
+    return this[openedStore]();
+  }
+
+  #bounds(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): [Buffer, Buffer] {
+    return [Buffer.from(this.#encoded(start, options)), Buffer.from(this.#encoded(end, options))];
+  }
+
+  /** Bytes count as encoded already. */
+  #encoded(key: K | Uint8Array, given: KeyOptions | undefined): Uint8Array {
+    const options = optionsOf(given);
+    const level = levelIn(this, options);
+    if (key instanceof Uint8Array) return prefixed(level, key);
+    return storedKey(level, key, options.keyEncoding);
+  }
+}

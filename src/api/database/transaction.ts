@@ -1,0 +1,337 @@
+/**
+ * Argument of the callback of `db.transaction`: reads and writes as on the database, in its
+ * encodings or in those of a sublevel. Reads go through abstract-level, with the transaction among
+ * their options; writes pass the hooks at the call, and are kept until the commit.
+ */
+import type {
+  AbstractGetManyOptions,
+  AbstractGetOptions,
+  AbstractHasOptions,
+  AbstractIterator,
+  AbstractIteratorOptions,
+  AbstractKeyIterator,
+  AbstractKeyIteratorOptions,
+  AbstractLevel,
+  AbstractValueIterator,
+  AbstractValueIteratorOptions,
+} from 'abstract-level';
+import { type Attempt, nameOf } from '../../protocols/transaction/index.js';
+import { must, ThemisError } from '../../runtime/base/index.js';
+import { checkUserKey, far, type KeyRange, type StoreCursor } from '../../storage/state/index.js';
+import type { Lifetime } from '../../store/contract/index.js';
+import {
+  type AnyLevel,
+  keptKey,
+  levelIn,
+  optionNames,
+  optionsOf,
+  ownLevel,
+  ownOptions,
+  refuseSnapshot,
+  type SignalOptions,
+  type Sublevel,
+  storedKey,
+  type WriteConditions,
+} from '../level/index.js';
+import { type PendingCall, runChange } from './call-order.js';
+import type { CallbackScope } from './callback-scopes.js';
+import type { CallbackWrites } from './callback-writes.js';
+import type { EntryOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
+import { laterCursor } from './later-cursor.js';
+
+export const soleUpdate = Symbol('soleUpdate');
+
+/** A database, or a sublevel of one. */
+type TransactionLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
+
+export interface WriteEncodings {
+  readonly keyEncoding?: string;
+  readonly valueEncoding?: string;
+}
+
+type TransactionWriteOptions<K, V> = WriteEncodings &
+  WriteConditions &
+  SignalOptions & { readonly sublevel?: Sublevel<K, V> };
+
+export type TransactionBatch<K, V> = readonly (TransactionWriteOptions<K, V> &
+  (
+    | (Lifetime & { readonly type: 'put'; readonly key: K; readonly value: V })
+    | { readonly type: 'del'; readonly key: K }
+  ))[];
+
+/** One run of a callback. */
+export interface CallbackRun {
+  readonly scope: CallbackScope;
+  readonly writes: CallbackWrites;
+}
+
+/** Options of reads; encodings by their names, or themselves. */
+interface NearOptions extends SignalOptions {
+  readonly keyEncoding?: unknown;
+  readonly valueEncoding?: unknown;
+  readonly snapshot?: unknown;
+  readonly sublevel?: unknown;
+}
+
+export class Transaction<K = string, V = string> {
+  readonly #level: TransactionLevel<K, V>;
+  readonly #run: CallbackRun;
+  readonly #attempt: Attempt;
+
+  constructor(level: TransactionLevel<K, V>, run: CallbackRun) {
+    this.#level = level;
+    this.#run = run;
+    this.#attempt = run.scope.attempt;
+  }
+
+  /** The same transaction in a sublevel of the database. */
+  in<SubK, SubV>(sublevel: Sublevel<SubK, SubV>): Transaction<SubK, SubV> {
+    return new Transaction(ownLevel(this.#level, sublevel), this.#run);
+  }
+
+  get(key: K, options?: AbstractGetOptions<K, V>): Promise<V | undefined> {
+    return this.#read([key], options, (keys, own) => this.#get(keys[0] as K, own));
+  }
+
+  getMany(keys: K[], options?: AbstractGetManyOptions<K, V>): Promise<(V | undefined)[]> {
+    if (!Array.isArray(keys)) return this.#level.getMany(keys);
+    return this.#read([...keys], options, (all, own) => this.#getMany(all, own));
+  }
+
+  has(key: K, options?: AbstractHasOptions<K>): Promise<boolean> {
+    return this.#read([key], options, (keys, own) =>
+      this.#level.has(keys[0] as K, this.#with(own)),
+    );
+  }
+
+  /** A value with its version and the time when it expires; undefined for no value. */
+  getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
+    return this.#read([key], options, (keys, own) => this.#entryOf(keys[0] as K, optionsOf(own)));
+  }
+
+  /** Replaces a value by the result of `change`: see `Themis.update`. */
+  update<T extends V | undefined>(
+    key: K,
+    change: (value: V | undefined) => Promise<T> | T,
+    given?: UpdateOptions,
+  ): Promise<T> {
+    const { writes } = this.#run;
+    const options = ownOptions(optionsOf(given));
+    const kept = keptKey(this.#level, key, options);
+    const updated = writes.order.run('write', this.#namesOf([key], options), (call) =>
+      this.#update(kept, change, options, call),
+    );
+    return this.#resuming(writes.awaited(updated));
+  }
+
+  /** An update that is the only call of its transaction, and so needs no order. */
+  [soleUpdate]<T extends V | undefined>(
+    key: () => K,
+    change: (value: V | undefined) => Promise<T> | T,
+    options: UpdateOptions,
+  ): Promise<T> {
+    return this.#update(key, change, optionsOf(options));
+  }
+
+  put(key: K, value: V, options?: TransactionWriteOptions<K, V> & Lifetime): Promise<void> {
+    return this.#write([{ type: 'put', key, value }], options);
+  }
+
+  del(key: K, options?: TransactionWriteOptions<K, V>): Promise<void> {
+    return this.#write([{ type: 'del', key }], options);
+  }
+
+  /** The options are defaults for each operation. */
+  batch(
+    operations: TransactionBatch<K, V>,
+    options?: TransactionWriteOptions<K, V> & Lifetime,
+  ): Promise<void> {
+    return this.#write(operations, options);
+  }
+
+  /** Entries as of the call, including the transaction's own writes. */
+  iterator(
+    options: AbstractIteratorOptions<K, V> = {},
+  ): AbstractIterator<TransactionLevel<K, V>, K, V> {
+    return this.#level.iterator(this.#scanning(options));
+  }
+
+  keys(
+    options: AbstractKeyIteratorOptions<K> = {},
+  ): AbstractKeyIterator<TransactionLevel<K, V>, K> {
+    return this.#level.keys(this.#scanning(options));
+  }
+
+  values(
+    options: AbstractValueIteratorOptions<K, V> = {},
+  ): AbstractValueIterator<TransactionLevel<K, V>, K, V> {
+    return this.#level.values(this.#scanning(options));
+  }
+
+  /** Reads after the earlier calls of these keys. */
+  #read<T, Options extends NearOptions>(
+    keys: K[],
+    given: Options | undefined,
+    read: (keys: K[], options: Options | undefined) => Promise<T>,
+  ): Promise<T> {
+    const options = optionsOf<NearOptions>(given);
+    try {
+      refuseSnapshot('A transaction or getEntry', options);
+    } catch (error) {
+      return this.#resuming(Promise.reject(error));
+    }
+    const { order } = this.#run.writes;
+    const isDeferred = this.#isDeferred;
+    if (order.isIdle && !isDeferred) return this.#resuming(read(keys, given));
+    const names = this.#namesOf(keys, options);
+    if (!order.holds(names) && !isDeferred) return this.#resuming(read(keys, given));
+    const kept = keys.map((key) => keptKey(this.#level, key, options));
+    const own = ownOptions(given);
+    const later = () =>
+      read(
+        kept.map((key) => key()),
+        own,
+      );
+    return this.#resuming(order.run('read', names, later));
+  }
+
+  /** A new sublevel defers its reads, and later writes must not pass them. */
+  get #isDeferred(): boolean {
+    return this.#level.status === 'opening';
+  }
+
+  /** None if a key is invalid: the call itself reports that. */
+  #namesOf(keys: readonly K[], options: NearOptions): string[] {
+    try {
+      return keys.map((key) => nameOf(this.#storedKey(key, options)));
+    } catch {
+      return [];
+    }
+  }
+
+  #get(key: K, options: AbstractGetOptions<K, V> | undefined): Promise<V | undefined> {
+    const near = this.#near(key, options);
+    return near === far ? this.#level.get(key, this.#with(options)) : Promise.resolve(near);
+  }
+
+  #getMany(keys: K[], options?: AbstractGetManyOptions<K, V>): Promise<(V | undefined)[]> {
+    const values = keys.map((key) => this.#near(key, options));
+    const missing = keys.filter((_, at) => values[at] === far);
+    if (missing.length === 0) return Promise.resolve(values as (V | undefined)[]);
+    return this.#level.getMany(missing, this.#with(options)).then((others) => {
+      let next = 0;
+      return values.map((value) => (value === far ? others[next++] : value));
+    });
+  }
+
+  async #entryOf(key: K, options: EntryOptions): Promise<ValueEntry<V> | undefined> {
+    const stored = Buffer.from(this.#storedKey(key, options));
+    const value = await this.#get(key, options);
+    if (value === undefined) return undefined;
+    const version = await this.#attempt.versionOf(stored);
+    return { value, version, expiresMs: this.#attempt.expiryOf(stored) };
+  }
+
+  async #update<T extends V | undefined>(
+    key: () => K,
+    change: (value: V | undefined) => Promise<T> | T,
+    options: UpdateOptions,
+    call?: PendingCall,
+  ): Promise<T> {
+    refuseSnapshot('update', options);
+    if (typeof change !== 'function') {
+      const message = 'The second argument of update() is a function that returns the new value.';
+      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    }
+    optionNames.write.warnOf(options);
+    this.#run.writes.requireLease(options);
+    const old = await this.#resuming(this.#get(key(), options));
+    const value = await (call === undefined ? change(old) : runChange(call, () => change(old)));
+    if (value === undefined) {
+      await this.#run.writes.check(this.#storedKey(key(), options), options);
+      return value;
+    }
+    const isNew = options.ttlMs !== undefined || options.expiresMs !== undefined;
+    const kept = isNew ? undefined : this.#attempt.expiryOf(this.#storedKey(key(), options));
+    const timed = kept === undefined ? options : { ...options, expiresMs: kept };
+    await this.#run.writes.write(
+      this.#level as AnyLevel,
+      [{ type: 'put', key: key(), value }],
+      timed,
+      call,
+    );
+    return value;
+  }
+
+  /** A value that is in memory, or `far`: abstract-level then validates the call and reads it. */
+  #near(key: K, given: NearOptions | undefined): V | undefined | typeof far {
+    const level = this.#level;
+    const attempt = this.#attempt;
+    if (attempt.getNear === undefined || level.status !== 'open') return far;
+    const options = optionsOf(given);
+    if ((options.signal ?? options.sublevel) !== undefined) return far;
+    optionNames.read.warnOf(options);
+    try {
+      const stored = storedKey(level as AnyLevel, key, options.keyEncoding);
+      checkUserKey(stored);
+      const value = attempt.getNear(stored);
+      if (value === far || value === undefined) return value;
+      return level.valueEncoding(options.valueEncoding as 'utf8').decode(value) as V;
+    } catch {
+      return far;
+    }
+  }
+
+  /** Routes a call to the transaction; abstract-level passes unknown options on. */
+  #with<T extends object>(options: T | undefined): T {
+    return { ...options, transaction: this.#attempt } as T;
+  }
+
+  /** Routes an iterator to the transaction; its cursor opens after the pending updates. */
+  #scanning<T extends NearOptions>(options: T): T {
+    refuseSnapshot('A transaction', options);
+    const { order } = this.#run.writes;
+    if (order.isIdle && !this.#isDeferred) return this.#with(options);
+    let range: KeyRange | undefined;
+    const opening = order.run('read', 'all', async () => {
+      // The level has then given the range, unless it refused the call.
+      await (this.#isDeferred && this.#level.open({ passive: true }));
+      return range && this.#attempt.iterate(range);
+    });
+    // A level that does not open fails the iterator itself.
+    opening.catch(() => undefined);
+    const iterate = (given: KeyRange): StoreCursor => {
+      range = given;
+      return laterCursor(opening.then((cursor) => must(cursor, 'a range gets a cursor')));
+    };
+    return { ...options, transaction: { iterate } };
+  }
+
+  #write(operations: readonly object[], options: object | undefined): Promise<void> {
+    const { writes } = this.#run;
+    return this.#resuming(writes.write(this.#level as AnyLevel, operations, optionsOf(options)));
+  }
+
+  #resuming<T>(work: Promise<T>): Promise<T> {
+    return this.#run.scope.resuming(work);
+  }
+
+  #storedKey(key: K, options: NearOptions): Uint8Array {
+    return storedKey(levelIn(this.#level, options), key, options.keyEncoding);
+  }
+}
+
+/** The callback of `db.update`. It is marked, because its transaction gets the write's options. */
+export function updating<K, V, T extends V | undefined>(
+  level: Sublevel<K, V>,
+  key: K,
+  change: (value: V | undefined) => Promise<T> | T,
+  given: UpdateOptions,
+): (tx: Pick<Transaction<unknown, unknown>, 'in'>) => Promise<T> {
+  const options = ownOptions(given);
+  const kept = keptKey(level, key, options);
+  const update = (tx: Pick<Transaction<unknown, unknown>, 'in'>): Promise<T> =>
+    tx.in(level)[soleUpdate](kept, change, options);
+  update[soleUpdate] = true;
+  return update;
+}

@@ -1,0 +1,49 @@
+/** `db.sagas` and `db.transactions`: the lists of unfinished work, whose calls take a signal. */
+
+import type { SagaStatus, Sagas } from '../../protocols/saga/index.js';
+import type {
+  TransactionListing,
+  TransactionListOptions,
+  TransactionOutcome,
+  TransactionStatus,
+  UnfinishedTransactions,
+} from '../../protocols/transaction/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { abortable, ownOptions, type SignalOptions } from '../level/index.js';
+
+export interface SagaList {
+  list(options?: SignalOptions): Promise<SagaStatus[]>;
+  get(id: string, options?: SignalOptions): Promise<SagaStatus | undefined>;
+  resume(id: string, options?: SignalOptions): Promise<SagaStatus>;
+}
+
+export interface TransactionList {
+  list(options?: TransactionListOptions & SignalOptions): Promise<TransactionListing>;
+  get(id: string, options?: SignalOptions): Promise<TransactionStatus | undefined>;
+  resolve(id: string, options?: SignalOptions): Promise<TransactionOutcome>;
+}
+
+export function sagaList(sagas: Pick<Sagas<never>, keyof SagaList>): SagaList {
+  return {
+    list: (options) => abortable(options?.signal, () => sagas.list()),
+    get: (id, options) => abortable(options?.signal, () => sagas.get(id).catch(throwLate)),
+    resume: (id, options) => abortable(options?.signal, () => sagas.resume(id).catch(throwLate)),
+  };
+}
+
+/** Records are read in a transaction, whose advice is about a callback. */
+function throwLate(error: unknown): never {
+  if (!isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) throw error;
+  const message =
+    "The shard with the saga's record did not answer in time. Nothing was done; see health(), " +
+    'and retry.';
+  throw new ThemisError('THEMIS_UNAVAILABLE', message, error);
+}
+
+export function transactionList(unfinished: UnfinishedTransactions): TransactionList {
+  return {
+    list: (options) => abortable(options?.signal, () => unfinished.list(ownOptions(options))),
+    get: (id, options) => abortable(options?.signal, () => unfinished.get(id)),
+    resolve: (id, options) => abortable(options?.signal, () => unfinished.resolve(id)),
+  };
+}

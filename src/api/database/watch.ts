@@ -1,0 +1,158 @@
+/**
+ * A watch: the commits of a store after a position, in log order, each once and complete. Each
+ * shard has its own order, and a cross-shard transaction arrives as one commit per shard.
+ */
+import type { AbstractResource } from 'abstract-level';
+import { ThemisError } from '../../runtime/base/index.js';
+import type { ChangeStream, RawChange } from '../../store/contract/index.js';
+import { abortable, onAbort } from '../level/index.js';
+
+export type Change<K = string, V = string> =
+  /** `value` is undefined for a large value: read it with `get` or `getStream`. */
+  | { readonly type: 'put'; readonly key: K; readonly value: V | undefined }
+  | { readonly type: 'del'; readonly key: K; readonly value?: undefined };
+
+/** Watched changes of one write, batch or transaction. */
+export interface Commit<K = string, V = string> {
+  /** Index in its shard's log. As `since`, it resumes a watch of one shard after this commit. */
+  readonly version: number;
+  /** As `since`, it resumes a watch of this store after this commit. */
+  readonly position: string;
+  readonly changes: readonly Change<K, V>[];
+}
+
+export interface WatchSource<K, V> {
+  /** A promise while the database opens; null when it is closed. */
+  readonly stream: ChangeStream | Promise<ChangeStream | null>;
+  readonly decodeKey: (key: Buffer) => K;
+  readonly decodeValue: (value: Buffer) => V;
+  /** Ends the watch, and makes `next` reject. */
+  readonly signal?: AbortSignal | undefined;
+  /** Makes the database close the watch with itself, until the returned function is called. */
+  readonly attach: (watch: AbstractResource) => () => void;
+}
+
+export class Watch<K = string, V = string> implements AsyncIterableIterator<Commit<K, V>> {
+  readonly #source: WatchSource<K, V>;
+  #stream: ChangeStream | null = null;
+  #isClosed = false;
+  /** Pending calls of `next`; they settle in order. */
+  #waiting = 0;
+  #last: Promise<unknown> = Promise.resolve();
+  /** The position before each commit that the stream has delivered and `next` has not. */
+  readonly #undelivered: (string | undefined)[] = [];
+  #detach: () => void = () => undefined;
+  readonly #stopListening: () => void;
+
+  constructor(source: WatchSource<K, V>) {
+    this.#source = source;
+    this.#stopListening = source.signal
+      ? onAbort(source.signal, () => this.#end())
+      : () => undefined;
+    const opened = (stream: ChangeStream | null): void => {
+      this.#stream = stream;
+      if (this.#isClosed) stream?.close();
+    };
+    // `next` receives the rejection.
+    if (source.stream instanceof Promise) source.stream.then(opened, () => undefined);
+    else opened(source.stream);
+  }
+
+  /**
+   * As `since`, it resumes the watch after the last commit that `next` gave, or at its start. It
+   * also advances over writes of other keys. It may be undefined until `started` has resolved.
+   */
+  get position(): string | undefined {
+    return this.#undelivered[0] ?? this.#stream?.position;
+  }
+
+  /**
+   * Resolves with the position once the start is fixed: from then on the watch gets the writes of
+   * other clients, too. Rejects with THEMIS_CLOSED if the watch ends before.
+   */
+  async started(): Promise<string> {
+    await abortable(this.#source.signal, async () => (await this.#source.stream)?.whenStarted());
+    const { position } = this;
+    if (position !== undefined) return position;
+    throw new ThemisError('THEMIS_CLOSED', 'The watch was closed before it began; open another.');
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  /** The next commit that has a change of the range; waits for one. Done when the watch is closed. */
+  async next(): Promise<IteratorResult<Commit<K, V>, undefined>> {
+    const isFirst = this.#waiting++ === 0;
+    if (isFirst) this.#detach = this.#source.attach(this);
+    const next = isFirst ? this.#read() : this.#last.then(() => this.#read());
+    this.#last = next.catch(() => undefined); // The caller gets the rejection.
+    try {
+      const value = await abortable(this.#source.signal, () => next);
+      if (value === undefined) return { done: true, value };
+      this.#undelivered.shift();
+      return { done: false, value };
+    } finally {
+      if (--this.#waiting === 0) this.#detach();
+    }
+  }
+
+  /** For loops that end early. */
+  async return(): Promise<IteratorResult<Commit<K, V>, undefined>> {
+    await this.close();
+    return { done: true, value: undefined };
+  }
+
+  /** Ends the watch; a pending `next` resolves as done. */
+  async close(): Promise<void> {
+    this.#end();
+    await this.#last;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #end(): void {
+    this.#isClosed = true;
+    this.#stopListening();
+    this.#stream?.close();
+  }
+
+  async #read(): Promise<Commit<K, V> | undefined> {
+    if (this.#isClosed) return undefined;
+    try {
+      const stream = this.#stream ?? (await this.#source.stream);
+      if (stream === null) return undefined;
+      const before = stream.position ?? (await stream.whenStarted().then(() => stream.position));
+      const commit = await stream.next();
+      if (commit === null) return undefined;
+      this.#undelivered.push(before);
+      const { version, position } = commit;
+      return {
+        version,
+        position,
+        changes: commit.changes.map((one) => this.#decoded(one, position)),
+      };
+    } catch (error) {
+      this.#end();
+      throw error;
+    }
+  }
+
+  /** Copies the bytes, which other watches share. */
+  #decoded(change: RawChange, position: string): Change<K, V> {
+    try {
+      const { decodeKey, decodeValue } = this.#source;
+      const key = decodeKey(Buffer.from(change.key));
+      if (change.type === 'del') return { type: 'del', key };
+      const { value } = change;
+      return { type: 'put', key, value: value && decodeValue(Buffer.from(value)) };
+    } catch (cause) {
+      const message =
+        'A change does not fit the encodings of the watch. Resume at watch.position with other ' +
+        `encodings, or skip the commit with since: '${position}'.`;
+      throw new ThemisError('LEVEL_DECODE_ERROR', message, cause);
+    }
+  }
+}

@@ -1,0 +1,111 @@
+/** A chained batch whose `write` gives its options to the operations, as `db.batch` does. */
+import { AbstractChainedBatch } from 'abstract-level';
+import { ThemisError } from '../../runtime/base/index.js';
+import type { Lifetime } from '../../store/contract/index.js';
+import { overDefaults } from './batch-defaults.js';
+import type { EncodedOperation } from './checked-write.js';
+import { coded } from './coded-errors.js';
+import type { WriteConditions } from './conditional-writes.js';
+import { type AnyLevel, isWithin, levelIn, optionsOf } from './levels.js';
+import { optionNames } from './near-misses.js';
+import { ownOptions } from './own-arguments.js';
+
+interface ChainedOptions extends Lifetime, WriteConditions {
+  readonly keyEncoding?: string;
+  readonly valueEncoding?: string;
+  readonly sublevel?: unknown;
+}
+
+declare module 'abstract-level' {
+  interface AbstractChainedBatchWriteOptions extends Lifetime, WriteConditions {}
+}
+
+type BatchLevel = AnyLevel & {
+  _batch(operations: readonly EncodedOperation[], options: object): Promise<void>;
+};
+
+/** abstract-level's types leave out the constructor's options. */
+const Batch: new (
+  db: BatchLevel,
+  options: { add: true },
+) => AbstractChainedBatch<BatchLevel, unknown, unknown> = AbstractChainedBatch;
+
+class ChainedBatch extends Batch {
+  /** Those of the caller, then those of hooks. */
+  #operations: EncodedOperation[] = [];
+  /** For each operation of the caller: whether it was given a lifetime. */
+  #areTimed: boolean[] = [];
+
+  override put(key: unknown, value: unknown, options?: object): this {
+    try {
+      super.put(key, value, options as object);
+    } catch (error) {
+      throw coded(error);
+    }
+    const { ttlMs, expiresMs } = optionsOf<Lifetime>(options);
+    this.#areTimed.push(ttlMs !== undefined || expiresMs !== undefined);
+    return this;
+  }
+
+  override del(key: unknown, options?: object): this {
+    const { sublevel } = optionsOf<ChainedOptions>(options);
+    // abstract-level would give the key the prefixes of both levels.
+    if (sublevel && !isWithin(levelIn(this.db, { sublevel }), this.db)) {
+      const message = 'A chained batch deletes keys of its own level and below; use db.batch([]).';
+      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    }
+    try {
+      super.del(key, options as object);
+    } catch (error) {
+      throw coded(error);
+    }
+    this.#areTimed.push(false);
+    return this;
+  }
+
+  _add(operation: EncodedOperation): void {
+    // The caller may reuse its buffers before the write.
+    const key = Buffer.from(operation.key);
+    const own = operation.lease === undefined ? operation : ownOptions(operation);
+    this.#operations.push(
+      own.type === 'put' ? { ...own, key, value: Buffer.from(own.value) } : { ...own, key },
+    );
+  }
+
+  _clear(): void {
+    this.#operations = [];
+    this.#areTimed = [];
+  }
+
+  async _write(options: ChainedOptions): Promise<void> {
+    optionNames.write.warnOf(options);
+    this.#checkEncoded(options);
+    const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
+    const conditions =
+      ifVersion === undefined && ifAbsent === undefined ? null : { ifVersion, ifAbsent };
+    const lifetime = ttlMs === undefined && expiresMs === undefined ? null : { ttlMs, expiresMs };
+    if (conditions === null && lifetime === null) return this.db._batch(this.#operations, options);
+    const operations = overDefaults(this.#operations, conditions ?? {}).map((operation, at) => {
+      const isTimed = this.#areTimed[at];
+      if (isTimed === undefined) return operation;
+      // The lifetime replaces the default of a sublevel.
+      return { ...conditions, ...operation, ...(isTimed ? null : lifetime) };
+    });
+    return this.db._batch(operations, options);
+  }
+
+  /** The operations were encoded when they were added. Throws THEMIS_CONFIG_INVALID. */
+  #checkEncoded({ keyEncoding, valueEncoding, sublevel }: ChainedOptions): void {
+    const { db } = this;
+    const isUsual =
+      db.keyEncoding(keyEncoding as 'utf8') === db.keyEncoding() &&
+      db.valueEncoding(valueEncoding as 'utf8') === db.valueEncoding();
+    if (isUsual && (sublevel ?? db) === db) return;
+    const message = 'write takes neither encodings nor a sublevel; give them to put and del.';
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
+}
+
+export function chainedBatch(level: object): object {
+  return new ChainedBatch(level as BatchLevel, { add: true });
+}

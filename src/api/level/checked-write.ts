@@ -1,0 +1,81 @@
+/** The one validation of writes: of every method, in and outside of transactions, and of gRPC. */
+
+import { checkFence, type Fence, ownFence } from '../../protocols/leases/index.js';
+import type { TransactionOperation, VersionRead } from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { checkUserKey } from '../../storage/state/index.js';
+import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/contract/index.js';
+import { expectedVersion, type WriteConditions } from './conditional-writes.js';
+import { checkSignal, type SignalOptions } from './signals.js';
+
+/** An operation with an encoded key and value, and the options of its caller. */
+export type EncodedOperation = WriteConditions &
+  Lifetime &
+  SignalOptions & { readonly sublevel?: unknown } & (
+    | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
+    | { readonly type: 'del'; readonly key: Uint8Array }
+  );
+
+export interface CheckedWrite {
+  /** With the time when each value expires. They share the caller's bytes. */
+  readonly operations: readonly TransactionOperation[];
+  /** With bytes of their own. */
+  readonly conditions: readonly VersionRead[];
+  /** Leases of the call and of its operations. */
+  readonly fences: readonly Fence[];
+  /** Fires with the signal of the call or of any operation. */
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Throws THEMIS_CONFIG_INVALID, THEMIS_KEY_TOO_LARGE and THEMIS_ABORTED. */
+export function checkedWrite(
+  encoded: readonly EncodedOperation[],
+  clock: Clock,
+  options: SignalOptions & Pick<WriteConditions, 'lease'> = {},
+): CheckedWrite {
+  const conditions: VersionRead[] = [];
+  let signals = withSignal(null, options);
+  let fences = withFence(noFences, options.lease);
+  const now = encoded.length > 1 ? stoppedClock(clock) : clock;
+  const operations = encoded.map((operation): TransactionOperation => {
+    const { key } = operation;
+    // Each level removes a sublevel that lies below it.
+    if (operation.sublevel !== undefined && operation.sublevel !== null) throw foreignSublevel();
+    checkUserKey(key);
+    checkKey(key);
+    const version = expectedVersion(operation);
+    if (version !== null) conditions.push({ key: Uint8Array.from(key), version });
+    signals = withSignal(signals, operation);
+    fences = withFence(fences, operation.lease);
+    // A delete may have a lifetime from the options of its batch.
+    if (operation.type === 'del') return { type: 'del', key };
+    return { type: 'put', key, value: operation.value, expiresMs: expiryOf(operation, now) };
+  });
+  const all = [...(signals ?? [])];
+  const signal = all.length > 1 ? AbortSignal.any(all) : all[0];
+  return { operations, conditions, fences, signal };
+}
+
+export const noFences: readonly Fence[] = [];
+
+/** Throws THEMIS_CONFIG_INVALID, also for null: a missing lease must not pass for none. */
+export function withFence(fences: readonly Fence[], lease: unknown): readonly Fence[] {
+  if (lease === undefined || fences.includes(lease as Fence)) return fences;
+  checkFence(lease);
+  const isKnown = fences.some(({ name, token }) => name === lease.name && token === lease.token);
+  return isKnown ? fences : [...fences, ownFence(lease)];
+}
+
+function withSignal(
+  signals: Set<AbortSignal> | null,
+  { signal }: SignalOptions,
+): Set<AbortSignal> | null {
+  checkSignal(signal);
+  return signal ? (signals ?? new Set<AbortSignal>()).add(signal) : signals;
+}
+
+export function foreignSublevel(): ThemisError {
+  const message = 'The sublevel is one of another database; a call works within one.';
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

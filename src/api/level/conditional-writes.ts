@@ -1,0 +1,104 @@
+/**
+ * Writes that take effect only if a key is absent, or at the version that `getEntry` returned, or
+ * while a lease is held. A batch is written only if all of its conditions hold.
+ */
+
+import { type Fence, type LeaseArbitration, readFence } from '../../protocols/leases/index.js';
+import type {
+  Attempt,
+  TransactionOperation,
+  Transactions,
+  VersionRead,
+} from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import { runOwnTransaction } from './own-transaction.js';
+import { type BeforeSend, noSignal, sendCommit } from './signals.js';
+
+export interface WriteConditions {
+  /** Writes only if the key has the value of this version. */
+  readonly ifVersion?: number | undefined;
+  /** Writes only if the key has no value. */
+  readonly ifAbsent?: boolean | undefined;
+  /** Writes only while this lease is held; otherwise rejects with THEMIS_FENCED. */
+  readonly lease?: Fence | undefined;
+}
+
+/** The leases that a write needs, and the arbitration of its store. */
+export interface Fencing {
+  readonly fences: readonly Fence[];
+  readonly arbitration: LeaseArbitration;
+}
+
+declare module 'abstract-level' {
+  interface AbstractPutOptions<K, V> extends WriteConditions {}
+  interface AbstractDelOptions<K> extends WriteConditions {}
+  interface AbstractBatchOptions<K, V> extends WriteConditions {}
+  interface AbstractBatchPutOperation<TDatabase, K, V> extends WriteConditions {}
+  interface AbstractBatchDelOperation<TDatabase, K> extends WriteConditions {}
+  interface AbstractChainedBatchPutOptions<TDatabase, K, V> extends WriteConditions {}
+  interface AbstractChainedBatchDelOptions<TDatabase, K> extends WriteConditions {}
+}
+
+/** The version that a write expects, 0 for no value, null for any. Throws THEMIS_CONFIG_INVALID. */
+export function expectedVersion({ ifVersion, ifAbsent }: WriteConditions): number | null {
+  if (typeof (ifAbsent ?? false) !== 'boolean') {
+    const message = `ifAbsent is ${String(ifAbsent)}; give true or false.`;
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
+  if (ifVersion === undefined) return ifAbsent === true ? 0 : null;
+  if (Number.isSafeInteger(ifVersion) && ifVersion > 0 && ifAbsent !== true) return ifVersion;
+  const message = `ifVersion is ${String(ifVersion)}${ifAbsent === true ? ' beside ifAbsent' : ''}; give one of both, and the version that getEntry gave.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** Throws THEMIS_CONFIG_INVALID for conditions, which `method` cannot check. */
+export function refuseConditions(method: string, options: WriteConditions): void {
+  if (expectedVersion(options) === null && options.lease === undefined) return;
+  const message = `${method} takes neither ifAbsent nor ifVersion nor lease; put, del and batch do.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** More would keep a leader's event loop from its heartbeats. */
+const conditionsAtOnce = 2_048;
+
+/**
+ * Throws THEMIS_VERSION_CONFLICT when a condition does not hold, and THEMIS_FENCED; nothing is
+ * written then. The caller must not reuse the buffers.
+ */
+export function writeUnder(
+  transactions: Transactions,
+  conditions: readonly VersionRead[],
+  operations: readonly TransactionOperation[],
+  sending: BeforeSend = noSignal,
+  fencing?: Fencing,
+): Promise<void> {
+  const run = async (attempt: Attempt): Promise<void> => {
+    if (fencing !== undefined) await readFences(attempt, fencing);
+    for (let at = 0; at < conditions.length; at += conditionsAtOnce) {
+      const some = conditions.slice(at, at + conditionsAtOnce);
+      await Promise.all(some.map((condition) => checkHolds(attempt, condition)));
+    }
+  };
+  const commit = (attempt: Attempt) => sendCommit(sending, () => attempt.commit(operations));
+  return runOwnTransaction(transactions, { run, commit });
+}
+
+/** Throws THEMIS_FENCED. */
+export async function readFences(attempt: Attempt, fencing: Fencing): Promise<void> {
+  for (const fence of fencing.fences) await readFence(attempt, fencing.arbitration, fence);
+}
+
+/** Throws THEMIS_VERSION_CONFLICT unless the stored value has the version. */
+export async function checkHolds(attempt: Attempt, condition: VersionRead): Promise<void> {
+  const version = await attempt.versionOf(condition.key);
+  if (version === condition.version) return;
+  const state = version === 0 ? 'has no value' : `has a value of version ${version}`;
+  throw versionConflict(condition, state);
+}
+
+export function versionConflict({ key, version }: VersionRead, state: string): ThemisError {
+  const name = JSON.stringify(Buffer.from(key.subarray(0, 64)).toString());
+  const expected = version === 0 ? 'none' : `version ${version}`;
+  const message = `The key ${name} ${state}, and the write expects ${expected}; read it again.`;
+  return new ThemisError('THEMIS_VERSION_CONFLICT', message);
+}

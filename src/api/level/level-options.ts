@@ -1,0 +1,86 @@
+/** The options that abstract-level passes to the private API, after it encoded keys and ranges. */
+import type { AbstractSnapshot } from 'abstract-level';
+import type { Attempt } from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import type { ByteRange } from '../../storage/blob/index.js';
+import type { KeyRange } from '../../storage/state/index.js';
+import type { Lifetime, SourceOptions } from '../../store/contract/index.js';
+import { type AnyLevel, type KeyOptions, optionsOf } from './levels.js';
+import type { SignalOptions } from './signals.js';
+import { ThemisSnapshot } from './snapshot.js';
+
+export interface ReadOptions extends SignalOptions {
+  /** The transaction that reads. */
+  readonly transaction?: Attempt;
+  /** An explicit snapshot; reads see its version. */
+  readonly snapshot?: AbstractSnapshot & {
+    versionIn(store: object): number;
+    readonly sinceMs: number;
+  };
+}
+
+/** A byte range of a value, and the snapshot to read it from. */
+export interface StreamOptions extends ByteRange, ReadOptions, KeyOptions {}
+
+export interface PutStreamOptions extends Lifetime, SourceOptions, Omit<KeyOptions, 'signal'> {}
+
+export interface ClearOptions extends KeyRange, ReadOptions {
+  readonly limit?: number;
+}
+
+export interface IteratorOptions extends KeyRange, ReadOptions {
+  readonly keys: boolean;
+  readonly values: boolean;
+  /** False: large values are not read, and are returned as undefined. Default true. */
+  readonly largeValues?: boolean;
+  /** True: an entry that expires has its expiry time as a third element. Default false. */
+  readonly expiries?: boolean;
+  readonly limit?: number;
+}
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function checkedRange(options: StreamOptions): StreamOptions {
+  if (typeof options !== 'object' || options === null) {
+    throw new ThemisError('THEMIS_CONFIG_INVALID', 'The options of a stream are an object.');
+  }
+  for (const name of ['start', 'end'] as const) {
+    const value = options[name];
+    if (value === undefined || (Number.isSafeInteger(value) && value >= 0)) continue;
+    const message = `${name} is ${String(value)}; it must be a number of bytes from 0.`;
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
+  return options;
+}
+
+/** For reads that abstract-level does not check. Throws LEVEL_SNAPSHOT_NOT_OPEN. */
+export function openVersion(snapshot: ReadOptions['snapshot'], store: object): number | undefined {
+  if (snapshot === undefined || snapshot === null) return undefined;
+  if (!(snapshot instanceof ThemisSnapshot)) {
+    throw new ThemisError('THEMIS_CONFIG_INVALID', 'snapshot is none; give one of db.snapshot().');
+  }
+  snapshot.ref();
+  snapshot.unref();
+  return snapshot.versionIn(store);
+}
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function refuseSnapshot(
+  method: string,
+  options: object | undefined,
+  advice = 'get, getStream and iterators do',
+): void {
+  if ((optionsOf<ReadOptions>(options).snapshot ?? null) === null) return;
+  const message = `${method} takes no snapshot; ${advice}.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** Encodings that store text and bytes unchanged. */
+const rawEncodings: ReadonlySet<string> = new Set(['utf8', 'buffer', 'view']);
+
+/** A stream carries the stored bytes. Throws THEMIS_CONFIG_INVALID for an encoding to apply. */
+export function checkStreamEncoding(level: AnyLevel, options: object): void {
+  const encoding = level.valueEncoding(Reflect.get(options, 'valueEncoding') as 'utf8');
+  if (encoding === level.valueEncoding() || rawEncodings.has(encoding.commonName)) return;
+  const message = `valueEncoding is ${encoding.commonName}; a stream carries the stored bytes. Leave it out.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

@@ -1,0 +1,102 @@
+/** A database and its sublevels: which one a call means, and its keys as the store has them. */
+import { AbstractLevel, type Transcoder } from 'abstract-level';
+import { bufferOf, ThemisError } from '../../runtime/base/index.js';
+import { foreignSublevel } from './checked-write.js';
+import { coded } from './coded-errors.js';
+import type { SignalOptions } from './signals.js';
+
+export type AnyLevel = AbstractLevel<Uint8Array, unknown, unknown>;
+
+/** Any sublevel with these key and value types, of whichever database. */
+export interface Sublevel<K, V> {
+  keyEncoding(): Transcoder.Encoding<K, Uint8Array, K>;
+  valueEncoding(): Transcoder.Encoding<V, Uint8Array, V>;
+}
+
+/** Options of the calls that Themis adds for one key. */
+export interface KeyOptions extends SignalOptions {
+  /** Default: that of the level. */
+  readonly keyEncoding?: string | undefined;
+  /** The key is one of this sublevel. */
+  readonly sublevel?: { readonly prefix: string } | undefined;
+}
+
+/** Throws THEMIS_CONFIG_INVALID if it is not a sublevel. */
+export function levelOf<K, V>(sublevel: Sublevel<K, V>): AbstractLevel<Uint8Array, K, V> {
+  if (sublevel instanceof AbstractLevel) return sublevel;
+  const message = 'That is no sublevel; give what db.sublevel(name) returned.';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** The sublevel of the options, or else `level`. Throws THEMIS_CONFIG_INVALID. */
+export function levelIn(level: object, { sublevel }: { readonly sublevel?: unknown }): AnyLevel {
+  if (sublevel === undefined || sublevel === null) return level as AnyLevel;
+  return ownLevel(level, sublevel as Sublevel<unknown, unknown>);
+}
+
+/** Throws THEMIS_CONFIG_INVALID unless the sublevel is of the same database as `level`. */
+export function ownLevel<K, V>(
+  level: object,
+  sublevel: Sublevel<K, V>,
+): AbstractLevel<Uint8Array, K, V> {
+  const named = levelOf(sublevel);
+  if (rootOf(named) === rootOf(level)) return named;
+  throw foreignSublevel();
+}
+
+export function parentOf(level: AnyLevel): AnyLevel | null {
+  return (level as AnyLevel & { readonly parent: AnyLevel | null }).parent;
+}
+
+function rootOf(level: object): unknown {
+  return 'db' in level ? level.db : level;
+}
+
+/** A key of a level, encoded and with its prefix. Throws LEVEL_INVALID_KEY. */
+export function storedKey(level: AnyLevel, key: unknown, keyEncoding?: unknown): Uint8Array {
+  try {
+    const encoded = level.keyEncoding(keyEncoding as 'utf8').encode(present(key, 'key') as string);
+    return prefixed(level, bytesOf(encoded));
+  } catch (error) {
+    throw coded(error);
+  }
+}
+
+/** `isLocal`: with the prefix of this level only, as its parent takes the key. */
+export function prefixed(level: AnyLevel, key: Uint8Array, isLocal = false): Uint8Array {
+  return level.prefixKey(bufferOf(key), 'buffer', isLocal);
+}
+
+/** Throws LEVEL_INVALID_KEY or LEVEL_INVALID_VALUE, as abstract-level's methods do. */
+export function present<T>(value: T, what: 'key' | 'value'): T {
+  if (value !== null && value !== undefined) return value;
+  const code = what === 'key' ? 'LEVEL_INVALID_KEY' : 'LEVEL_INVALID_VALUE';
+  throw new ThemisError(code, `The ${what} is missing; give one.`);
+}
+
+export function bytesOf(encoded: unknown): Uint8Array {
+  return encoded instanceof Uint8Array ? encoded : Buffer.from(String(encoded));
+}
+
+/** As abstract-level does, takes anything but an object for no options. */
+export function optionsOf<T extends object>(options: T | undefined): Partial<T> {
+  return typeof options === 'object' && options !== null ? options : {};
+}
+
+/**
+ * The options of a batch as the parent of its level gets them. These ones are in the caller's
+ * operations already, and must not reach those that hooks have added.
+ */
+export function forParent(options: object): object {
+  if (!ofOwnOperations.some((name) => name in options)) return options;
+  return Object.fromEntries(
+    Object.entries(options).filter(([name]) => !ofOwnOperations.includes(name)),
+  );
+}
+
+const ofOwnOperations = ['ifVersion', 'ifAbsent', 'ttlMs', 'expiresMs', 'sublevel'];
+
+/** Whether `level` is `outer`, or lies below it. */
+export function isWithin(level: AnyLevel | null, outer: AnyLevel): boolean {
+  return level !== null && (level === outer || isWithin(parentOf(level), outer));
+}

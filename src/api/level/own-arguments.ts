@@ -1,0 +1,47 @@
+/** Copies of the arguments that a call reads after it has returned: its caller may reuse them. */
+import { ownFence } from '../../protocols/leases/index.js';
+import { type AnyLevel, bytesOf, levelIn, optionsOf } from './levels.js';
+
+/** Anything but an object stays as it is, for the call to judge. */
+export function ownOptions<T>(options: T): T {
+  if (typeof options !== 'object' || options === null) return options;
+  const own: T & { lease?: unknown } = { ...options };
+  if (own.lease !== undefined) own.lease = ownFence(own.lease);
+  return own;
+}
+
+/**
+ * The returned function gives the key of this moment. Hooks expect the caller's own object, so that
+ * is decoded from a copy only if it has changed.
+ */
+export function keptKey<K>(
+  level: object,
+  key: K,
+  given: { readonly keyEncoding?: unknown; readonly sublevel?: unknown } | undefined,
+): () => K {
+  if (typeof key !== 'object' || key === null) return () => key;
+  if (key instanceof Uint8Array) {
+    const own = Buffer.isBuffer(key) ? Buffer.from(key) : new Uint8Array(key);
+    return () => own as K;
+  }
+  try {
+    const options = optionsOf(given);
+    const named: AnyLevel = levelIn(level, options);
+    const encoding = named.keyEncoding(options.keyEncoding as 'utf8');
+    const encoded = () => bytesOf(encoding.encode(key as never));
+    const bytes = Buffer.from(encoded());
+    return () => (isEqual(bytes, encoded) ? key : (encoding.decode(bytes) as K));
+  } catch {
+    // The call itself reports an invalid key or option.
+    return () => key;
+  }
+}
+
+/** A key that has changed may have no encoding any more. */
+function isEqual(bytes: Buffer, encoded: () => Uint8Array): boolean {
+  try {
+    return bytes.equals(encoded());
+  } catch {
+    return false;
+  }
+}

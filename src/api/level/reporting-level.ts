@@ -1,0 +1,127 @@
+/** The part of a database that reports on it: health, objectives, metrics and spans. */
+import type { ThemisOptions } from '../../runtime/config/index.js';
+import { checkEventQuery, type EventQuery, type ThemisEvent } from '../../runtime/events/index.js';
+import {
+  type CapacityReport,
+  capacityOf,
+  type SloOptions,
+  type SloReport,
+  type StatedLoad,
+  sloOf,
+  type UsageHistory,
+  type UsageOptions,
+  usageOf,
+} from '../../runtime/slo/index.js';
+import type { Health, PublicStore, StoreStatus } from '../../store/contract/index.js';
+import { register } from '../../store/core/index.js';
+import { throwCoded } from './coded-errors.js';
+import type { levelManifest } from './level-manifest.js';
+import { optionsOf } from './levels.js';
+import { OptionNames, optionNames } from './near-misses.js';
+import { abortable, checkSignal, type SignalOptions } from './signals.js';
+import { type OpenFlags, openedStore, StoreLevel, type StoreLevelDeps } from './store-level.js';
+import { surveyedHealth } from './surveyed-health.js';
+
+export const callStore = Symbol('callStore');
+
+const names = {
+  slo: new OptionNames(['signal', 'windowSeconds']),
+  usage: new OptionNames(['signal', 'seconds']),
+  capacity: new OptionNames(['signal', 'readsPerSecond', 'writesPerSecond', 'dataBytes']),
+};
+
+export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
+  readonly #registry: ThemisOptions['registry'];
+  /** Until the methods are wrapped, which lasts over a close and the next open. */
+  #wantsSpans: boolean;
+  #unregister: (() => void) | null = null;
+
+  constructor(features: typeof levelManifest, options: ThemisOptions, deps: StoreLevelDeps) {
+    super(features, options, deps);
+    this.#registry = options?.registry;
+    this.#wantsSpans = String(options?.tracing) === 'true';
+  }
+
+  abstract get location(): string;
+
+  /** A verdict, findings in sentences, and the status of devices and shards. */
+  health(options?: SignalOptions): Promise<Health> {
+    return this[callStore](options, surveyedHealth);
+  }
+
+  /** Recent events, oldest first: elections, joins, clears, repairs. */
+  events(options?: EventQuery & SignalOptions): Promise<ThemisEvent[]> {
+    const read = (store: PublicStore) => store.events(checkEventQuery(options ?? {}));
+    return this[callStore](options, read, optionNames.events);
+  }
+
+  /** Kernel, durability, positions, queues and the report of the last recovery. */
+  info(options?: SignalOptions): Promise<StoreStatus> {
+    return this[callStore](options, (store) => store.status());
+  }
+
+  /** The metrics in Prometheus' text format; through `connect`, those of this client. */
+  metrics(options?: SignalOptions): Promise<string> {
+    return this[callStore](options, (store) => store.metrics());
+  }
+
+  /** Availability, latency, durability, lag and elections against their objectives. */
+  slo(options?: SloOptions & SignalOptions): Promise<SloReport> {
+    return this[callStore](options, (store) => sloOf(store, optionsOf(options)), names.slo);
+  }
+
+  /** Rates, latency and size over time, and the busiest shards. */
+  usage(options?: UsageOptions & SignalOptions): Promise<UsageHistory> {
+    return this[callStore](options, (store) => usageOf(store, optionsOf(options)), names.usage);
+  }
+
+  /**
+   * Growth, the days until each limit, and the nodes that a stated load needs. A plan for a rate
+   * of calls rejects with THEMIS_UNAVAILABLE until enough of them have been measured.
+   */
+  capacity(options?: StatedLoad & SignalOptions): Promise<CapacityReport> {
+    return this[callStore](
+      options,
+      (store) => capacityOf(store, optionsOf(options)),
+      names.capacity,
+    );
+  }
+
+  override async _open(flags: OpenFlags): Promise<void> {
+    if (this.#wantsSpans) {
+      // Loaded only now: without the option, no call passes through any of it.
+      (await import('./traced-calls.js')).traceCalls(this, this.location);
+      this.#wantsSpans = false;
+    }
+    await super._open(flags);
+    const scrape = this[openedStore]().scrape?.bind(this[openedStore]());
+    if (this.#registry === undefined || scrape === undefined) return;
+    try {
+      this.#unregister = await register(this.#registry, this.location, scrape);
+    } catch (error) {
+      await super._close();
+      throw error;
+    }
+  }
+
+  override _close(lastUse?: (store: PublicStore) => Promise<void>): Promise<void> {
+    this.#unregister?.();
+    this.#unregister = null;
+    return super._close(lastUse);
+  }
+
+  /** Calls the store once it is open. The signal ends the wait, but not the work. */
+  protected async [callStore]<T>(
+    given: SignalOptions | undefined,
+    work: (store: PublicStore) => Promise<T> | T,
+    names: OptionNames = optionNames.other,
+  ): Promise<T> {
+    const options = optionsOf(given);
+    names.warnOf(options);
+    return abortable(options.signal, async () => {
+      if (this.status === 'opening') await this.open({ passive: true });
+      checkSignal(options.signal);
+      return work(this[openedStore]());
+    }).catch(throwCoded);
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * Calls that need abstract-level open until they end, so `close` waits for them: transactions, and
+ * calls that a new sublevel has deferred.
+ */
+import { ThemisError, Waiters } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { holdProcess, type Timers } from '../../runtime/io/index.js';
+
+export class RunningCalls {
+  readonly #timers: Timers;
+  readonly #onNone = new Waiters();
+  #count = 0;
+  #closing: Promise<void> | null = null;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  /** The `close` that has waited for calls, until it has ended. */
+  get closing(): Promise<void> | null {
+    return this.#closing;
+  }
+
+  /** Rejects with THEMIS_CLOSED after `close` was called. */
+  begin<T>(transaction: () => Promise<T>): Promise<T> {
+    if (this.#closing === null) return this.run(transaction);
+    return Promise.reject(
+      new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.'),
+    );
+  }
+
+  async run<T>(call: () => Promise<T>): Promise<T> {
+    this.#count++;
+    try {
+      return await call();
+    } finally {
+      if (--this.#count === 0) this.#onNone.wake();
+    }
+  }
+
+  /**
+   * Calls `close` when the calls have ended. A callback may itself wait for the close, so
+   * transactions that are left after `closeStalledMs` fail with THEMIS_CLOSED.
+   */
+  close(close: () => Promise<void>): Promise<void> {
+    if (this.#closing === null && this.#count === 0) return close();
+    this.#closing ??= this.#ended()
+      .then(close)
+      .finally(() => {
+        this.#closing = null;
+      });
+    return this.#closing;
+  }
+
+  async #ended(): Promise<void> {
+    const release = holdProcess();
+    const timer = this.#timers.after(limits.closeStalledMs, () => this.#onNone.wake());
+    await this.#onNone.wait();
+    timer.cancel();
+    release();
+  }
+}

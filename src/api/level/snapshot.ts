@@ -1,0 +1,56 @@
+/** An explicit snapshot: reads at the version that was committed when it was taken. */
+import { AbstractSnapshot } from 'abstract-level';
+import { ThemisError } from '../../runtime/base/index.js';
+import type { PublicStore, SnapshotLease } from '../../store/contract/index.js';
+
+type SnapshotSource = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 'leases'>;
+
+/** abstract-level's types leave out the constructor's options. */
+const Snapshot: new (options: { owner: unknown }) => AbstractSnapshot = AbstractSnapshot;
+
+export class ThemisSnapshot extends Snapshot {
+  /**
+   * In a plain store, reads see every write up to this version and none after it. With `replicas`
+   * and `connect` it only numbers the snapshots: give the snapshot itself to `since`.
+   */
+  readonly version: number;
+  readonly #store: SnapshotSource;
+  readonly #lease: SnapshotLease;
+
+  constructor(options: { owner: unknown }, store: SnapshotSource) {
+    // Before `super`, because it may throw, and the superclass registers the snapshot for closing.
+    const version = store.acquireSnapshot();
+    super(options);
+    this.#store = store;
+    this.version = version;
+    this.#lease = store.leases.grant({ kind: 'snapshot' }, () => this.close());
+  }
+
+  /** When it was taken, by the store's monotonic clock. */
+  get sinceMs(): number {
+    return this.#lease.sinceMs;
+  }
+
+  /** Called by abstract-level before each read. Throws THEMIS_SNAPSHOT_EXPIRED. */
+  override ref(): void {
+    this.#lease.check();
+    super.ref();
+  }
+
+  /**
+   * The version for reads of `store`. Throws THEMIS_CONFIG_INVALID for another database's, and
+   * THEMIS_SNAPSHOT_EXPIRED.
+   */
+  versionIn(store: object): number {
+    this.#lease.check();
+    if (store === this.#store) return this.version;
+    const message = 'The snapshot is of another database, or from before a close; take a new one.';
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
+
+  async _close(): Promise<void> {
+    this.#lease.close();
+    this.#store.releaseSnapshot(this.version);
+    await this.#store.leases.nextTurn();
+  }
+}

@@ -1,0 +1,361 @@
+/**
+ * Maps the private API of abstract-level (v3) to a store. Encodings, hooks, sublevels, deferred
+ * open and events are abstract-level's.
+ */
+
+import {
+  type AbstractKeyIteratorOptions,
+  AbstractLevel,
+  type AbstractOpenOptions,
+  type AbstractValueIteratorOptions,
+} from 'abstract-level';
+import { outlastCallers } from '../../network/session/index.js';
+import { HeldLeases } from '../../protocols/leases/index.js';
+import type { TransactionOperation } from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import type { ThemisOptions } from '../../runtime/config/index.js';
+import { type Clock, holdProcess, nodeTimers } from '../../runtime/io/index.js';
+import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
+import { checkUserKey, ownKey, ownRange } from '../../storage/state/index.js';
+import {
+  expiryOf,
+  type PublicStore,
+  type RemoteClock,
+  stoppedClock,
+} from '../../store/contract/index.js';
+import { chainedBatch } from './chained-batch.js';
+import { checkedWrite, type EncodedOperation } from './checked-write.js';
+import { guardCalls, passedCalls } from './guarded-calls.js';
+import { ThemisIterator } from './iterator.js';
+import type { levelManifest } from './level-manifest.js';
+import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.js';
+import { optionNames } from './near-misses.js';
+import { refuseOtherOptions } from './open-options.js';
+import { OrderedWrites } from './ordered-writes.js';
+import { KeyIterator, ValueIterator } from './part-iterators.js';
+import { RunningCalls } from './running-calls.js';
+import { abortable, checkIteratorSignal, checkSignal, type SignalOptions } from './signals.js';
+import { ThemisSnapshot } from './snapshot.js';
+
+/** Keys of protected members. Symbols cannot collide with the names of an application's subclass. */
+export const currentStore = Symbol('currentStore');
+export const expiryClock = Symbol('expiryClock');
+export const heldLeases = Symbol('heldLeases');
+export const openedStore = Symbol('openedStore');
+export const orderedWrites = Symbol('orderedWrites');
+export const runningCalls = Symbol('runningCalls');
+
+const timers = nodeTimers();
+const { read, write } = kinds;
+
+export interface OpenFlags {
+  readonly createIfMissing: boolean;
+  readonly errorIfExists: boolean;
+}
+
+export interface StoreLevelDeps {
+  readonly location: string;
+  readonly open: (flags: OpenFlags) => Promise<PublicStore>;
+  readonly clock: Clock;
+}
+
+interface OpenedLevel {
+  readonly store: PublicStore;
+  readonly writes: OrderedWrites;
+  readonly leases: HeldLeases;
+  readonly calls: CallTimer;
+}
+
+type SingleOptions = Omit<EncodedOperation, 'type' | 'key'>;
+
+export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
+  static {
+    guardCalls(StoreLevel.prototype);
+  }
+
+  protected readonly [runningCalls] = new RunningCalls(timers);
+  /** Its wall time is that by which the store expires values. */
+  protected readonly [expiryClock]: Clock = {
+    monotonicMs: () => this.#deps.clock.monotonicMs(),
+    wallMs: () => (this.#remoteClock ?? this.#deps.clock).wallMs(),
+  };
+  readonly #deps: StoreLevelDeps;
+  readonly #options: ThemisOptions;
+  /** Outlasts the close, during which sagas still write. */
+  #remoteClock: RemoteClock | undefined;
+  #level: OpenedLevel | null = null;
+
+  constructor(features: typeof levelManifest, options: ThemisOptions, deps: StoreLevelDeps) {
+    super(features, options);
+    this.#deps = deps;
+    this.#options = { ...options };
+  }
+
+  /** Null unless the database is open. */
+  protected get [currentStore](): PublicStore | null {
+    return this.#level?.store ?? null;
+  }
+
+  /** Throws THEMIS_CLOSED unless the database is open. */
+  protected [openedStore](): PublicStore {
+    return this.#opened().store;
+  }
+
+  /** Throws THEMIS_CLOSED unless the database is open. */
+  protected [orderedWrites](): OrderedWrites {
+    return this.#opened().writes;
+  }
+
+  /** Throws THEMIS_CLOSED unless the database is open. */
+  protected [heldLeases](): HeldLeases {
+    return this.#opened().leases;
+  }
+
+  override open(options?: AbstractOpenOptions): Promise<void> {
+    const open = () => super.open(options as AbstractOpenOptions);
+    const { closing } = this[runningCalls];
+    // The transactions that a close waits for may need a passive open, of a new sublevel.
+    return closing === null || options?.passive === true ? open() : closing.then(open, open);
+  }
+
+  /** Waits for the writes and transactions that were called before. */
+  override close(): Promise<void> {
+    // Callbacks read through abstract-level, which refuses calls once it is closing.
+    return this[runningCalls].close(() => super.close());
+  }
+
+  async _open(options: OpenFlags & ThemisOptions): Promise<void> {
+    refuseOtherOptions(this.#options, options);
+    const { createIfMissing, errorIfExists } = options;
+    const store = await this.#deps.open({ createIfMissing, errorIfExists });
+    this.#remoteClock = store.expiryClock;
+    const { arbitration } = store;
+    const { clock } = this.#deps;
+    const leases = new HeldLeases({ arbitration, clock, timers, hold: holdProcess });
+    this.#level = {
+      store,
+      writes: new OrderedWrites(store, timers),
+      leases,
+      calls: store.calls ?? unmeasured,
+    };
+  }
+
+  /** `lastUse` still has the store, while calls of users are already refused. */
+  async _close(lastUse?: (store: PublicStore) => Promise<void>): Promise<void> {
+    const level = this.#level;
+    this.#level = null;
+    if (level !== null && lastUse !== undefined) await lastUse(level.store);
+    await outlastCallers();
+    await level?.writes.drain();
+    await level?.leases.close();
+    await level?.store.close();
+  }
+
+  _put(key: Uint8Array, value: Uint8Array, options: SingleOptions): Promise<void> {
+    checkUserKey(key);
+    const { store, writes, calls } = this.#opened();
+    if (isPlain(options) && writes.isIdle)
+      return calls.end(write, calls.begin(write), store.put(key, value));
+    const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
+    const operation = { type: 'put', key, value, ttlMs, expiresMs, ifVersion, ifAbsent } as const;
+    return this.#write([operation], options, sendSingle);
+  }
+
+  _del(key: Uint8Array, options: SingleOptions): Promise<void> {
+    checkUserKey(key);
+    const { store, writes, calls } = this.#opened();
+    if (isPlain(options) && writes.isIdle)
+      return calls.end(write, calls.begin(write), store.delete(key));
+    const { ifVersion, ifAbsent } = options;
+    return this.#write([{ type: 'del', key, ifVersion, ifAbsent }], options, sendSingle);
+  }
+
+  async _batch(operations: readonly EncodedOperation[], options: SignalOptions): Promise<void> {
+    for (const operation of operations) optionNames.write.warnOf(operation);
+    if (operations.length > 0) await this.#write(operations, options, sendBatch);
+  }
+
+  _chainedBatch(): object {
+    return chainedBatch(this);
+  }
+
+  _get(key: Uint8Array, options: ReadOptions): Promise<Buffer | undefined> {
+    return options.signal === undefined ? this.#get(key, options) : this.#getUntil(key, options);
+  }
+
+  /** Apart from `_get`, whose hot path must not allocate a closure. */
+  #getUntil(key: Uint8Array, options: ReadOptions): Promise<Buffer | undefined> {
+    return abortable(options.signal, () => this.#get(key, options));
+  }
+
+  #get(key: Uint8Array, options: ReadOptions): Promise<Buffer | undefined> {
+    const own = ownKey(key);
+    if (options.transaction !== undefined) return options.transaction.get(own);
+    const { store, calls } = this.#opened();
+    return calls.end(read, calls.begin(read), store.get(own, options.snapshot?.versionIn(store)));
+  }
+
+  _getSync(key: Uint8Array, options: ReadOptions): Buffer | undefined {
+    checkSignal(options.signal);
+    checkUserKey(key);
+    const { store, calls } = this.#opened();
+    const beganMs = calls.begin(read);
+    const value = store.getSync(key, options.snapshot?.versionIn(store));
+    calls.ended(read, beganMs);
+    return value;
+  }
+
+  _getMany(keys: readonly Uint8Array[], options: ReadOptions): Promise<(Buffer | undefined)[]> {
+    return abortable(options.signal, () => {
+      const own = keys.map(ownKey);
+      if (options.transaction !== undefined) return options.transaction.getMany(own);
+      const { store, calls } = this.#opened();
+      const version = options.snapshot?.versionIn(store);
+      return calls.end(read, calls.begin(read), store.getMany(own, version));
+    });
+  }
+
+  _has(key: Uint8Array, options: ReadOptions): Promise<boolean> {
+    return abortable(options.signal, async () => {
+      const own = ownKey(key);
+      const { transaction } = options;
+      if (transaction !== undefined) return (await transaction.get(own)) !== undefined;
+      const { store, calls } = this.#opened();
+      const version = options.snapshot?.versionIn(store);
+      return calls.end(read, calls.begin(read), store.has(own, version));
+    });
+  }
+
+  _hasMany(keys: readonly Uint8Array[], options: ReadOptions): Promise<boolean[]> {
+    return abortable(options.signal, async () => {
+      const own = keys.map(ownKey);
+      const { transaction } = options;
+      if (transaction !== undefined)
+        return (await transaction.getMany(own)).map((value) => value !== undefined);
+      const { store, calls } = this.#opened();
+      const version = options.snapshot?.versionIn(store);
+      return calls.end(read, calls.begin(read), store.hasMany(own, version));
+    });
+  }
+
+  async _clear(options: ClearOptions): Promise<void> {
+    const { snapshot, limit, signal, ...range } = ownRange(options);
+    const most = limit === undefined || limit < 0 ? Number.POSITIVE_INFINITY : limit;
+    const { store, writes, calls } = this.#opened();
+    const cleared = abortable(signal, (sending) =>
+      writes.clear(range, async () => {
+        sending();
+        // After an abort abstract-level no longer keeps the snapshot open.
+        snapshot?.ref();
+        try {
+          await store.clear(range, most, snapshot?.versionIn(store));
+        } finally {
+          snapshot?.unref();
+        }
+      }),
+    );
+    await calls.count(write, cleared);
+  }
+
+  _iterator(options: IteratorOptions): ThemisIterator<this> {
+    checkIteratorSignal(options.signal);
+    const { snapshot, transaction, limit: _limit, ...range } = ownRange(options);
+    const { store } = this.#opened();
+    const cursor = transaction?.iterate(range) ?? store.iterate(range, snapshot?.versionIn(store));
+    return new ThemisIterator(this, options, cursor, store);
+  }
+
+  _keys(options: AbstractKeyIteratorOptions<Uint8Array>): object {
+    const entries = this.iterator<Uint8Array, Uint8Array>({
+      ...options,
+      values: false,
+      keys: true,
+    });
+    return new KeyIterator(this, options, entries);
+  }
+
+  _values(options: AbstractValueIteratorOptions<Uint8Array, Uint8Array>): object {
+    const entries = this.iterator<Uint8Array, Uint8Array>({
+      ...options,
+      keys: false,
+      values: true,
+    });
+    return new ValueIterator(this, options, entries);
+  }
+
+  _snapshot(options: { owner: unknown }): ThemisSnapshot {
+    return new ThemisSnapshot(options, this.#opened().store);
+  }
+
+  #write(
+    encoded: readonly EncodedOperation[],
+    options: SignalOptions,
+    send: typeof sendBatch,
+  ): Promise<void> {
+    const { store, writes, calls } = this.#opened();
+    const checked = checkedWrite(encoded, this[expiryClock], options);
+    const { operations, conditions, fences, signal } = checked;
+    const timed = store.expiryClock === undefined ? unchanged : this.#timing(encoded);
+    const beganMs = calls.begin(write);
+    const written = abortable(signal, (sending) => {
+      if (conditions.length + fences.length > 0) return writes.writeIf(checked, sending, timed);
+      return writes.write(operations, (own) => {
+        sending();
+        return send(store, timed(own));
+      });
+    });
+    return calls.end(write, beganMs, written);
+  }
+
+  /** Holds the write back while the nodes' clock is unknown; its times to live begin after that. */
+  #timing(encoded: readonly EncodedOperation[]): typeof unchanged {
+    const { store, writes } = this.#opened();
+    const set = encoded.some(({ ttlMs }) => ttlMs !== undefined) && store.expiryClock?.whenSet();
+    if (!set) return unchanged;
+    writes.holdUntil(
+      encoded.map(({ key }) => key),
+      set,
+    );
+    const lifetimes = encoded.map(({ ttlMs, expiresMs }) => ({ ttlMs, expiresMs }));
+    const clock = stoppedClock(store.expiryClock as RemoteClock);
+    return (operations) =>
+      operations.map((one, at) => {
+        return one.type === 'del'
+          ? one
+          : { ...one, expiresMs: expiryOf(lifetimes[at] ?? {}, clock) };
+      });
+  }
+
+  #opened(): OpenedLevel {
+    passedCalls.count = (passedCalls.count + 1) & 0xffffff;
+    if (this.#level !== null) return this.#level;
+    const message = `The database at ${this.#deps.location} is not open; open it first.`;
+    throw new ThemisError('THEMIS_CLOSED', message);
+  }
+}
+
+function unchanged(operations: readonly TransactionOperation[]): readonly TransactionOperation[] {
+  return operations;
+}
+
+function isPlain(options: SingleOptions): boolean {
+  const { ttlMs, expiresMs, ifVersion, ifAbsent, lease, signal } = options;
+  const isTimed = ttlMs !== undefined || expiresMs !== undefined;
+  const isConditional = ifVersion !== undefined || ifAbsent !== undefined || lease !== undefined;
+  return !isTimed && !isConditional && signal === undefined;
+}
+
+function sendBatch(store: PublicStore, operations: readonly TransactionOperation[]): Promise<void> {
+  return store.write(operations);
+}
+
+/** The metrics count it as a put or a delete, and a connection sends a long value in chunks. */
+function sendSingle(
+  store: PublicStore,
+  operations: readonly TransactionOperation[],
+): Promise<void> {
+  const [only] = operations;
+  if (only?.type === 'del') return store.delete(only.key);
+  if (only === undefined || only.expiresMs !== undefined) return store.write(operations);
+  return store.put(only.key, only.value);
+}

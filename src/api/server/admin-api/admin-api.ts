@@ -1,0 +1,149 @@
+/**
+ * The admin API of a node. A call passes these steps, and the first that fails answers:
+ *
+ *   route -> host and origin -> role -> query and body -> the call, within a deadline
+ *
+ * Calls that need a role are audited with their outcome, refusals included.
+ */
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { type AuditEntry, rolesFor } from '../../../network/security/index.js';
+import {
+  errorCodes,
+  isThemisError,
+  messageOf,
+  type StatusName,
+  steeringCharacters,
+  ThemisError,
+} from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type HttpReply, type Timers, within } from '../../../runtime/io/index.js';
+import { AdminJobs } from './admin-jobs.js';
+import type { AdminNode } from './admin-node.js';
+import { checkQuery, checkSite, readBody } from './admin-request.js';
+import { openApiRoute } from './open-api.js';
+import { type AdminRoute, adminRoutes } from './routes.js';
+import { shaped } from './schemas.js';
+
+export interface AdminCaller {
+  /** Null unless the caller is identified. */
+  readonly name: string | null;
+  /** Throws THEMIS_UNAUTHENTICATED or THEMIS_PERMISSION_DENIED. */
+  authorize(call: string): void;
+}
+
+export interface AdminApiDeps {
+  readonly node: AdminNode;
+  readonly timers: Timers;
+  readonly callerOf: (socket: Socket) => AdminCaller;
+  readonly isOwnName: (host: string) => boolean;
+  readonly audit: (entry: AuditEntry) => void;
+}
+
+const routes = [...adminRoutes, openApiRoute];
+
+const httpStatuses: Readonly<Partial<Record<StatusName, number>>> = {
+  INVALID_ARGUMENT: 400,
+  UNAUTHENTICATED: 401,
+  PERMISSION_DENIED: 403,
+  NOT_FOUND: 404,
+  UNIMPLEMENTED: 404,
+  RESOURCE_EXHAUSTED: 429,
+  UNAVAILABLE: 503,
+  DEADLINE_EXCEEDED: 503,
+};
+
+/** Escaped although JSON allows them, so that an answer stays text in a terminal and in a page. */
+const unsafe = new RegExp(`[<>&]|${steeringCharacters}`, 'gu');
+
+export class AdminApi {
+  readonly #deps: AdminApiDeps;
+  readonly #jobs: AdminJobs;
+  #strangers = { sinceMs: Number.NEGATIVE_INFINITY, count: 0 };
+
+  constructor(deps: AdminApiDeps) {
+    this.#deps = deps;
+    this.#jobs = new AdminJobs(deps.node);
+  }
+
+  /** Never rejects. */
+  async answer(request: IncomingMessage): Promise<HttpReply> {
+    const [path = '', query = ''] = (request.url ?? '').split(/\?(.*)/s);
+    const route =
+      routes.find((one) => one.path === path) ?? routes.find((one) => idIn(path, one) !== null);
+    if (route === undefined) {
+      const message = `There is no ${path}; see ${openApiRoute.path}.`;
+      return errorReply(new ThemisError('THEMIS_CALL_UNKNOWN', message));
+    }
+    if (request.method !== route.method && !(request.method === 'HEAD' && route.method === 'GET')) {
+      const reply = errorReply(
+        new ThemisError('THEMIS_CALL_UNKNOWN', `${path} takes ${route.method}.`),
+      );
+      return { ...reply, status: 405, headers: { ...reply.headers, Allow: route.method } };
+    }
+    const { socket } = request;
+    const from = `${socket.remoteAddress}:${socket.remotePort}`;
+    const call = `${route.method} ${route.path}`;
+    const caller = rolesFor(call).length === 0 ? null : this.#deps.callerOf(socket);
+    let [what, outcome] = [`${route.method} ${path}`, 'OK'];
+    try {
+      checkSite(request, 'encrypted' in socket ? 'https' : 'http', this.#deps.isOwnName);
+      caller?.authorize(call);
+      const parameters = new URLSearchParams(query);
+      checkQuery(parameters, route);
+      const body = await this.#inTime(readBody(request, route));
+      if (Object.keys(body).length > 0) what += ` ${JSON.stringify(body)}`;
+      const given = {
+        id: idIn(path, route) ?? '',
+        query: parameters,
+        body,
+        caller: caller?.name ?? '',
+      };
+      const answer = await this.#inTime(
+        route.run({ ...given, node: this.#deps.node, jobs: this.#jobs }),
+      );
+      return jsonReply(route.method === 'POST' ? 202 : 200, shaped(route.answer, answer));
+    } catch (error) {
+      outcome = isThemisError(error) ? errorCodes[error.code].status : 'INTERNAL';
+      return errorReply(error);
+    } finally {
+      if (caller !== null && (caller.name !== null || this.#hasRoomForStranger())) {
+        this.#deps.audit({ who: caller.name ?? 'unknown', from, what, outcome });
+      }
+    }
+  }
+
+  #inTime<T>(work: Promise<T>): Promise<T> {
+    return within(this.#deps.timers, limits.adminCallMs, work, () => {
+      const message = `No answer within ${limits.adminCallMs} ms; see /admin/health for the cause.`;
+      throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+    });
+  }
+
+  #hasRoomForStranger(): boolean {
+    const nowMs = this.#deps.node.clock.monotonicMs();
+    if (nowMs - this.#strangers.sinceMs >= 60_000) this.#strangers = { sinceMs: nowMs, count: 0 };
+    this.#strangers.count += 1;
+    return this.#strangers.count <= limits.adminStrangersAuditedMax;
+  }
+}
+
+function idIn(path: string, route: AdminRoute): string | null {
+  const [start = '', end] = route.path.split('{id}');
+  const id = end !== undefined && path.startsWith(start) ? path.slice(start.length) : '';
+  return id === '' || id.includes('/') ? null : id;
+}
+
+function errorReply(error: unknown): HttpReply {
+  const code = isThemisError(error) ? error.code : 'THEMIS_ASSERTION';
+  const status = code === 'THEMIS_REQUEST_TOO_LARGE' ? 413 : httpStatuses[errorCodes[code].status];
+  return jsonReply(status ?? 500, { success: false, error: { code, message: messageOf(error) } });
+}
+
+function jsonReply(status: number, value: unknown): HttpReply {
+  const body = JSON.stringify(value).replace(unsafe, (character) => {
+    return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  });
+  const headers = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' };
+  return { status, type: 'application/json', body: `${body}\n`, headers };
+}

@@ -1,0 +1,111 @@
+/** The repairs that were requested through this node's admin API. They end with the node. */
+import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { RepairJob } from '../../../storage/blob/index.js';
+import type { AdminNode } from './admin-node.js';
+
+export interface AdminJob
+  extends Pick<
+    RepairJob,
+    | 'jobId'
+    | 'shardId'
+    | 'isFullScan'
+    | 'submittedAt'
+    | 'completedAt'
+    | 'documentsTotal'
+    | 'documentsScanned'
+    | 'documentsRepaired'
+    | 'documentsFailed'
+    | 'etaSeconds'
+    | 'completed'
+    | 'success'
+    | 'errorMessage'
+  > {
+  readonly status: 'queued' | 'running' | 'completed' | 'failed';
+}
+
+export class AdminJobs {
+  readonly #node: AdminNode;
+  /** Oldest first. */
+  readonly #jobs = new Map<string, AdminJob>();
+  #count = 0;
+
+  constructor(node: AdminNode) {
+    this.#node = node;
+  }
+
+  /** `shard`: undefined for all. Throws THEMIS_OVERLOADED and THEMIS_UNAVAILABLE. */
+  start(kind: 'survey' | 'scrub', shard: number | undefined, caller: string): AdminJob {
+    const { clock, recorder } = this.#node;
+    this.#makeRoom();
+    const submittedAt = Math.floor(clock.wallMs());
+    this.#count += 1;
+    const jobId = `repair-${submittedAt}-${this.#node.identity().node}-${this.#count}`;
+    const queued: AdminJob = {
+      ...{ jobId, status: 'queued', shardId: `${shard ?? ''}`, isFullScan: kind === 'scrub' },
+      ...{ submittedAt, completedAt: null, etaSeconds: null, errorMessage: null },
+      ...{ documentsTotal: 0, documentsScanned: 0, documentsRepaired: 0, documentsFailed: 0 },
+      ...{ completed: false, success: false },
+    };
+    const update = (job: RepairJob): void => {
+      this.#jobs.set(jobId, { ...queued, ...progressOf(job) });
+    };
+    const running = this.#node.repair({ kind, shard }, update);
+    this.#jobs.set(jobId, queued);
+    const what = `a ${kind === 'scrub' ? 'scrub' : 'repair'} of ${shard ? `shard ${shard}` : 'all shards'}`;
+    recorder.record('info', 'repair requested', `Job ${jobId}: ${caller} asked for ${what}.`, {
+      job: jobId,
+    });
+    const failed = (error: unknown): void => {
+      const end = { completedAt: Math.floor(clock.wallMs()), errorMessage: messageOf(error) };
+      this.#jobs.set(jobId, { ...queued, ...end, status: 'failed', completed: true });
+    };
+    void running.then(update, failed).then(() => this.#recordEnd(this.get(jobId)));
+    return queued;
+  }
+
+  /** Throws THEMIS_JOB_UNKNOWN. */
+  get(jobId: string): AdminJob {
+    const job = this.#jobs.get(jobId);
+    if (job !== undefined) return job;
+    const rule = `a node keeps the last ${limits.adminJobsKeptMax} that it started, until it stops`;
+    throw new ThemisError(
+      'THEMIS_JOB_UNKNOWN',
+      `This node has no job ${JSON.stringify(jobId)}; ${rule}.`,
+    );
+  }
+
+  #recordEnd({ jobId, success, documentsRepaired: repaired, errorMessage }: AdminJob): void {
+    const outcome = success ? `repaired ${repaired} large values.` : `failed: ${errorMessage}`;
+    const details = { job: jobId, success, repaired };
+    this.#node.recorder.record(
+      success ? 'info' : 'warn',
+      'job ended',
+      `Job ${jobId} ${outcome}`,
+      details,
+    );
+  }
+
+  #makeRoom(): void {
+    const ended = [...this.#jobs.values()].filter(({ completed }) => completed);
+    const running = this.#jobs.size - ended.length;
+    if (running >= limits.repairJobsMax) {
+      const message = `${running} repair jobs are under way, the most there may be. Retry later.`;
+      throw new ThemisError('THEMIS_OVERLOADED', message);
+    }
+    for (const { jobId } of ended.slice(0, -limits.adminJobsKeptMax)) this.#jobs.delete(jobId);
+  }
+}
+
+function progressOf(
+  job: RepairJob,
+): Omit<AdminJob, 'jobId' | 'shardId' | 'isFullScan' | 'submittedAt'> {
+  const { documentsTotal, documentsScanned, documentsRepaired, documentsFailed } = job;
+  const { completed, completedAt, success, errorMessage, etaSeconds } = job;
+  const end = success ? 'completed' : 'failed';
+  return {
+    status: completed ? end : 'running',
+    ...{ documentsTotal, documentsScanned, documentsRepaired, documentsFailed },
+    ...{ completed, completedAt, success, errorMessage, etaSeconds },
+  };
+}

@@ -1,0 +1,25 @@
+/** A node, as its admin API uses it. */
+
+import type { GatheredEvents } from '../../../network/session/index.js';
+import type { SagaStatus } from '../../../protocols/saga/index.js';
+import type { TransactionListing } from '../../../protocols/transaction/index.js';
+import type { EventQuery, EventRecorder } from '../../../runtime/events/index.js';
+import type { Clock } from '../../../runtime/io/index.js';
+import type { RepairCounts, RepairJob, RepairRequest } from '../../../storage/blob/index.js';
+import type { Health } from '../../../store/contract/index.js';
+
+/** Methods throw THEMIS_UNAVAILABLE while the node starts or stops. */
+export interface AdminNode {
+  readonly clock: Clock;
+  readonly recorder: EventRecorder;
+  identity(): { readonly clusterId: string | null; readonly node: number | null };
+  /** The numbers of the shards that hold keys. */
+  shards(): readonly number[];
+  health(): Promise<Health>;
+  /** Of this node, since its start. */
+  repairCounts(): RepairCounts;
+  repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob>;
+  transactions(): Promise<TransactionListing>;
+  sagas(limit: number): Promise<SagaStatus[]>;
+  events(query: EventQuery): Promise<GatheredEvents>;
+}

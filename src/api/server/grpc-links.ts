@@ -1,0 +1,247 @@
+/** Links between nodes that are processes of their own: one gRPC server, a channel to each node. */
+
+import type { NodeHandlers, NodeLinks } from '../../cluster/member/index.js';
+import type { CallFailure } from '../../network/frames/index.js';
+import {
+  auditing,
+  callMetrics,
+  type Dial,
+  failureLog,
+  fullText,
+  GrpcNetwork,
+  healthService,
+  leaseService,
+  MetadataClient,
+  metadataService,
+  RpcClient,
+  RpcServer,
+  reflectionService,
+  refusalOf,
+  ServingStatus,
+  sessionGuard,
+  shardingService,
+  startOf,
+  startText,
+  transactionService,
+} from '../../network/rpc/index.js';
+import { type AuditEntry, AuditLog, CertificateFolder } from '../../network/security/index.js';
+import type { NodePlaces, NodeStart } from '../../protocols/metadata/index.js';
+import { hostPortOf, must } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { EventRecorder } from '../../runtime/events/index.js';
+import type {
+  BackgroundFiles,
+  Clock,
+  ConnectionBounds,
+  FramePort,
+  Network,
+  ServeBytes,
+  Timers,
+} from '../../runtime/io/index.js';
+import { type Counter, type Gauge, MetricsArena } from '../../runtime/telemetry/index.js';
+import { arenaText } from '../../store/core/index.js';
+import { givenUpCalls } from './given-up-calls.js';
+import { leaseHandlers } from './lease-handlers.js';
+import type { NodeAdminDeps } from './node-admin.js';
+import { dataHandlers } from './sharding-handlers.js';
+import { transactionHandlers } from './transaction-handlers.js';
+
+export interface GrpcLinksOptions {
+  /** Where administrative calls are logged. */
+  readonly auditPath: string;
+  /** Null: plaintext. */
+  readonly certificates: string | null;
+  readonly callFailed: (failure: CallFailure) => void;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly files: BackgroundFiles;
+  readonly events?: EventRecorder;
+  /** Default: those of a process with ample file descriptors. */
+  readonly bounds?: ConnectionBounds;
+  /** Default: sockets of this machine. */
+  readonly dial?: Dial;
+  readonly serve?: ServeBytes;
+}
+
+export class GrpcLinks implements NodeLinks {
+  readonly #options: GrpcLinksOptions;
+  readonly #certificates: CertificateFolder | null;
+  readonly #client: RpcClient;
+  readonly #audit: AuditLog;
+  readonly #network: GrpcNetwork;
+  readonly #health = new ServingStatus();
+  readonly #arena = new MetricsArena();
+  readonly #expiry: Gauge | null;
+  readonly #refused: Counter;
+  #refusalReportedMs = Number.NEGATIVE_INFINITY;
+  #server: RpcServer | null = null;
+  #handlers: NodeHandlers | null = null;
+  #places: NodePlaces | null = null;
+
+  static async open(options: GrpcLinksOptions): Promise<GrpcLinks> {
+    const { certificates: path, clock, timers, files, dial } = options;
+    const certificates =
+      path === null
+        ? null
+        : await CertificateFolder.open({ path, kind: 'node', files, clock, timers });
+    const client = new RpcClient({ certificates, timers, dial, keepsRefused: true });
+    return new GrpcLinks(options, certificates, client);
+  }
+
+  private constructor(
+    options: GrpcLinksOptions,
+    certificates: CertificateFolder | null,
+    client: RpcClient,
+  ) {
+    this.#options = options;
+    this.#certificates = certificates;
+    this.#client = client;
+    this.#expiry =
+      certificates &&
+      this.#arena.gauge(
+        'themis_certificate_expiry_seconds',
+        'Time until the certificate of this node expires; negative after that.',
+      );
+    this.#refused = this.#arena.counter(
+      'themis_rpc_connections_refused_total',
+      'Connections that this node did not accept: too many at once, or no file descriptor left.',
+    );
+    const { timers, clock, files, auditPath } = options;
+    this.#audit = new AuditLog({ path: auditPath, files, clock });
+    if (certificates !== null && options.events) recordCertificates(certificates, options.events);
+    const places = (): NodePlaces => must(this.#places, 'a node that is called has a network');
+    this.#network = new GrpcNetwork({ client, timers, places, isExpired: () => this.isExpired() });
+  }
+
+  /** The parts that the admin API shares with the gRPC server. Call it after `listen`. */
+  get forAdmin(): Pick<NodeAdminDeps, 'store' | 'certificates' | 'audit'> {
+    const { store } = must(this.#handlers, 'the node listens');
+    return { store, certificates: this.#certificates, audit: (entry) => this.audit(entry) };
+  }
+
+  get numberNamed(): number | null {
+    const identity = this.#certificates?.material.identity;
+    if (identity?.kind !== 'node' || identity.numbers.size !== 1) return null;
+    return [...identity.numbers][0] ?? null;
+  }
+
+  async listen(address: string, handlers: NodeHandlers): Promise<string> {
+    const { host, port } = must(hostPortOf(address), 'the address was checked');
+    const { clock, timers, callFailed, serve, bounds } = this.#options;
+    this.#handlers = handlers;
+    const methods = [
+      ...metadataService(handlers),
+      ...shardingService({
+        ...dataHandlers(handlers.store, clock, timers),
+        status: handlers.status,
+        session: (messages, call) => {
+          handlers.session(messages, sessionGuard(call, this.#audit), startOf(call.start));
+        },
+      }),
+      ...transactionService(transactionHandlers(handlers.store, clock)),
+      ...leaseService(leaseHandlers(handlers.store, clock, timers)),
+      ...this.#network.methods,
+    ];
+    methods.push(...healthService(this.#health, methods));
+    methods.push(...reflectionService(methods));
+    this.#server = await RpcServer.listen({
+      host,
+      port,
+      certificates: this.#certificates,
+      serve,
+      bounds,
+      clock,
+      timers,
+      interceptors: [
+        callMetrics(this.#arena, methods),
+        auditing(this.#audit),
+        failureLog(clock, callFailed),
+        givenUpCalls(handlers.store),
+      ],
+      methods,
+      refused: () => this.#noteRefusal(),
+    });
+    return port === 0 ? address.replace(/0$/, String(this.#server.port)) : address;
+  }
+
+  callsOf(address: string): MetadataClient {
+    return new MetadataClient(this.#client.shared(address));
+  }
+
+  openSession(address: string, self?: NodeStart): FramePort {
+    return this.#client.shared(address).openSession(self && startText(self));
+  }
+
+  network(places: NodePlaces): Network {
+    this.#places = places;
+    return this.#network;
+  }
+
+  requireNumber(node: number): void {
+    this.#certificates?.requireNode(node);
+  }
+
+  audit(entry: AuditEntry): void {
+    this.#audit.record(entry);
+  }
+
+  findings(): string[] {
+    return [...(this.#certificates?.findings() ?? []), ...this.#audit.findings()];
+  }
+
+  refusalOf(address: string, error: unknown): string | null {
+    return refusalOf(address, error);
+  }
+
+  isExpired(): boolean {
+    return (this.#certificates?.expirySeconds() ?? 1) <= 0;
+  }
+
+  metricsText(): Promise<string> {
+    this.#expiry?.set(Math.floor(this.#certificates?.expirySeconds() ?? 0));
+    return arenaText(this.#arena);
+  }
+
+  setServing(isServing: boolean): void {
+    this.#health.isServing = isServing;
+  }
+
+  async finishCalls(waitMs: number): Promise<void> {
+    await this.#server?.finishCalls(waitMs);
+  }
+
+  async close(): Promise<void> {
+    this.#client.close();
+    await this.#server?.stop();
+    this.#certificates?.close();
+    await this.#audit.flush();
+  }
+
+  #noteRefusal(): void {
+    const { bounds, clock, events } = this.#options;
+    this.#refused.inc();
+    const nowMs = clock.monotonicMs();
+    if (bounds === undefined || nowMs - this.#refusalReportedMs < limits.rpcRefusalReportMs) return;
+    this.#refusalReportedMs = nowMs;
+    events?.record('warn', 'connections refused', fullText(bounds), { bound: bounds.rpcClients });
+  }
+}
+
+/** Records each change of the folder that the node adopts. */
+function recordCertificates(certificates: CertificateFolder, events: EventRecorder): void {
+  let inUse = certificates.material;
+  certificates.onChange(() => {
+    const before = inUse;
+    inUse = certificates.material;
+    const { path, chain, expiresMs } = inUse;
+    const serial = chain[0]?.serialNumber ?? '';
+    if (serial === before.chain[0]?.serialNumber) {
+      const message = `The CAs, identities or revocations beside ${path} have changed.`;
+      events.record('info', 'trust changed', message, { path });
+      return;
+    }
+    const expires = new Date(expiresMs).toISOString();
+    const message = `The certificate ${path} was replaced; ${serial} is valid until ${expires}.`;
+    events.record('info', 'certificate replaced', message, { path, serial, expires });
+  });
+}

@@ -1,0 +1,98 @@
+/**
+ * Writes with an idempotency key. Each commits a record in its own transaction, on the condition
+ * that the record is absent. The record is an expiring key, so replication, restarts and splits
+ * need nothing of their own.
+ *
+ *   key    reserved prefix | "{" tag "}" | SHA-256 of the first key and the idempotency key
+ *   value  SHA-256 of the request
+ */
+import { createHash } from 'node:crypto';
+import type { RoutedStore } from '../../cluster/router/index.js';
+import { slotOf } from '../../protocols/metadata/index.js';
+import type { VersionRead } from '../../protocols/transaction/index.js';
+import { bufferOf, isThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { portableKernel } from '../../runtime/kernel/index.js';
+import { requestKeysStart } from '../../storage/state/index.js';
+import { type Fencing, writeUnder } from '../level/index.js';
+import { invalid, type RequestedWrite, writesOf } from './requested-writes.js';
+
+export interface IdempotentRequest {
+  readonly idempotencyKey: string;
+  readonly operations: readonly RequestedWrite[];
+  readonly conditions: readonly VersionRead[];
+}
+
+/** Keeps the key of a record well below the limit of keys. */
+const tagBytesMax = 1024;
+
+/** Throws THEMIS_MESSAGE_INVALID for a key that another request has used, and as `writeUnder`. */
+export async function writeOnce(
+  store: Pick<RoutedStore, 'transactions' | 'get'>,
+  request: IdempotentRequest,
+  clock: Clock,
+  fencing?: Fencing,
+): Promise<void> {
+  const { idempotencyKey, conditions } = request;
+  const bytes = Buffer.byteLength(idempotencyKey);
+  if (bytes === 0 || bytes > limits.idempotencyKeyBytesMax) {
+    const allowed = `1 to ${limits.idempotencyKeyBytesMax}`;
+    throw invalid(`The idempotency key has ${bytes} bytes; give ${allowed}, or leave it unset.`);
+  }
+  const writes = writesOf(request.operations, clock);
+  const first = writes[0] ?? conditions[0];
+  const write = (under: readonly VersionRead[], all: typeof writes) =>
+    writeUnder(store.transactions, under, all, undefined, fencing);
+  if (first === undefined) return write(conditions, writes);
+  const key = recordKeyOf(bufferOf(first.key), idempotencyKey);
+  const value = digestOf(request);
+  const expiresMs = clock.wallMs() + limits.idempotencyMs;
+  try {
+    const all = [...writes, { type: 'put', key, value, expiresMs } as const];
+    await write([{ key, version: 0 }, ...conditions], all);
+  } catch (error) {
+    // The first call may also have changed the versions that the caller's conditions name, and its
+    // lease may have ended since.
+    const isConflict =
+      isThemisError(error, 'THEMIS_VERSION_CONFLICT') || isThemisError(error, 'THEMIS_FENCED');
+    const recorded = isConflict ? await store.get(key) : undefined;
+    if (recorded === undefined) throw error;
+    if (recorded.equals(value)) return;
+    throw invalid('Another request had this idempotency key; give each write its own.');
+  }
+}
+
+/** In the slot of the first key, so that a write within one shard stays within it. */
+export function recordKeyOf(first: Buffer, idempotencyKey: string): Buffer {
+  const tag = tagOf(first);
+  const hash = createHash('sha256').update(`${first.length}:`).update(first).update(idempotencyKey);
+  return Buffer.concat([requestKeysStart, Buffer.from(`{${tag}}`, 'latin1'), hash.digest()]);
+}
+
+/** A text that leads to the slot of `key` when it stands in braces. */
+function tagOf(key: Buffer): string {
+  const name = key.toString('latin1');
+  const own = /^[^{]*\{([^}]+)\}/.exec(name)?.[1] ?? name;
+  if (own.length <= tagBytesMax && !own.includes('}')) return own;
+  // Numbers hash evenly, so this takes as many tries as there are slots, on average.
+  const slot = slotOf(key, portableKernel);
+  let number = 0;
+  while (slotOf(Buffer.from(String(number)), portableKernel) !== slot) number++;
+  return String(number);
+}
+
+function digestOf({ operations, conditions }: IdempotentRequest): Buffer {
+  const hash = createHash('sha256');
+  const add = (label: string, bytes: Uint8Array): void => {
+    hash.update(`${label} ${bytes.length}:`).update(bytes);
+  };
+  for (const { key, version } of conditions) add(`if ${version}`, key);
+  for (const { operation } of operations) {
+    if (operation?.$case === 'delete') add('delete', operation.value);
+    if (operation?.$case !== 'put') continue;
+    add(`put ${operation.value.ttlMs}`, operation.value.key);
+    add('value', operation.value.value);
+  }
+  return hash.digest();
+}

@@ -1,0 +1,71 @@
+/** LeaseService over the store of a cluster. */
+
+import type { RoutedStore } from '../../cluster/router/index.js';
+import { type LeaseHandlers, peerText } from '../../network/rpc/index.js';
+import {
+  acquire,
+  checkFence,
+  checkRequest,
+  type Fence,
+  fenced,
+  uniqueId,
+} from '../../protocols/leases/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock, Timers } from '../../runtime/io/index.js';
+import { listLeases } from '../database/index.js';
+import { invalid } from './requested-writes.js';
+import { writeRequested } from './transaction-handlers.js';
+
+/** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
+export function leaseHandlers(
+  store: () => RoutedStore,
+  clock: Clock,
+  timers: Timers,
+): LeaseHandlers {
+  return {
+    acquire: async (given, { signal, peer }) => {
+      const arrivedMs = clock.monotonicMs();
+      const { name, waitMs } = given;
+      const ttlMs = given.ttlMs || limits.leaseTtlMs;
+      const holder = given.holder || peerText(peer);
+      const id = given.requestId || uniqueId();
+      const request = { kind: 'acquire', name, id, holder, ttlMs, waitMs } as const;
+      checkRequest(request);
+      const deps = {
+        arbitration: store().arbitration,
+        clock,
+        timers,
+        keepsPlace: given.requestId !== '',
+      };
+      const { token, sinceMs } = await acquire(deps, request, signal);
+      return { lease: { name, token }, ttlMs, waitedMs: Math.floor(sinceMs - arrivedMs) };
+    },
+    renew: async ({ lease }) => {
+      const fence = fenceOf(lease);
+      const answer = await store().arbitration.ask({ kind: 'renew', ...fence });
+      if (answer.kind !== 'held') throw fenced(fence);
+    },
+    release: async ({ lease }) => {
+      await store().arbitration.ask({ kind: 'release', ...fenceOf(lease) });
+    },
+    write: async ({ lease, ...request }) => writeRequested(store(), request, clock, fenceOf(lease)),
+    list: async () => {
+      const leases = (await listLeases(store())).map((lease) => ({
+        ...lease,
+        token: lease.token ?? 0,
+        holder: lease.holder ?? '',
+        ttlMs: Math.ceil(lease.ttlMs ?? 0),
+        remainingMs: lease.remainingMs ?? 0,
+      }));
+      return { leases };
+    },
+  };
+}
+
+function fenceOf(lease: Fence | undefined): Fence {
+  if (lease === undefined || lease.token === 0) {
+    throw invalid('The lease is missing; give the name and token that Acquire returned.');
+  }
+  checkFence(lease);
+  return lease;
+}

@@ -1,0 +1,44 @@
+/** Converts the keys and writes of gRPC clients to the store's types. */
+
+import type { TransactionOperation } from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { checkUserKey } from '../../storage/state/index.js';
+import { checkedWrite, type EncodedOperation } from '../level/index.js';
+
+/** As in protos/themis/v1/common.proto. */
+export interface RequestedWrite {
+  readonly operation?:
+    | { readonly $case: 'delete'; readonly value: Buffer }
+    | {
+        readonly $case: 'put';
+        readonly value: { readonly key: Buffer; readonly value: Buffer; readonly ttlMs: number };
+      }
+    | undefined;
+}
+
+/** Throws THEMIS_MESSAGE_INVALID, and as `checkedWrite` does. */
+export function writesOf(
+  operations: readonly RequestedWrite[],
+  clock: Clock,
+): readonly TransactionOperation[] {
+  const encoded = operations.map(({ operation }): EncodedOperation => {
+    if (operation === undefined) throw invalid('An operation of the batch is empty.');
+    const { $case, value } = operation;
+    if ($case === 'delete') return { type: 'del', key: checkedKey(value) };
+    // 0 means no expiry.
+    const { key, value: bytes, ttlMs } = value;
+    return { type: 'put', key: checkedKey(key), value: bytes, ttlMs: ttlMs || undefined };
+  });
+  return checkedWrite(encoded, clock).operations;
+}
+
+export function checkedKey(key: Uint8Array): Uint8Array {
+  checkUserKey(key);
+  if (key.length > 0) return key;
+  throw invalid('A key has one byte or more.');
+}
+
+export function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+}

@@ -1,0 +1,90 @@
+/** ShardingService over the store of a cluster; any node answers any call. */
+
+import type { NodeData } from '../../cluster/member/index.js';
+import { peerText, type ShardingHandlers } from '../../network/rpc/index.js';
+import { bufferOf, must } from '../../runtime/base/index.js';
+import type { Clock, Timers } from '../../runtime/io/index.js';
+import { valueOfKey } from '../../storage/blob/index.js';
+import { type KeyRange, ownRange } from '../../storage/state/index.js';
+import { LeasedCursor } from '../../store/contract/index.js';
+import { writeOnce } from './idempotent-write.js';
+import { checkedKey, type RequestedWrite, writesOf } from './requested-writes.js';
+import { watchAnswers } from './watch-answers.js';
+import { WatchedLeaders } from './watched-leaders.js';
+
+export type DataHandlers = Omit<ShardingHandlers, 'session' | 'status'>;
+
+/** Maximum entries and bytes in one message of a scan; a single entry may be longer. */
+const pageEntries = 256;
+const pageBytes = 256 * 1024;
+
+/** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
+export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers): DataHandlers {
+  const write = (operations: readonly RequestedWrite[], idempotencyKey?: string): Promise<void> => {
+    if (idempotencyKey === undefined) return store().write(writesOf(operations, clock));
+    return writeOnce(store(), { idempotencyKey, operations, conditions: [] }, clock);
+  };
+  const leaders = new WatchedLeaders(timers);
+  return {
+    put: (value) => write([{ operation: { $case: 'put', value } }], value.idempotencyKey),
+    get: async ({ key, maxStalenessMs }) => {
+      checkedKey(key);
+      const found =
+        maxStalenessMs === 0 ? store().get(key) : store().getWithin(key, maxStalenessMs);
+      return { value: await found };
+    },
+    delete: ({ key: value, idempotencyKey }) => {
+      return write([{ operation: { $case: 'delete', value } }], idempotencyKey);
+    },
+    batch: ({ operations, idempotencyKey }) => write(operations, idempotencyKey),
+    watch: ({ range, since }, { signal }) => {
+      const position = since === '' ? undefined : since;
+      const [{ watches }, keys] = [store(), rangeOf(range)];
+      const logs = must(watches.logs, 'a node reads the logs itself');
+      return watchAnswers(watches.open(keys, { position }), timers, signal, (lost) => {
+        return leaders.follow(
+          { shards: () => logs.shardsOf(keys), ask: (shard) => logs.newestOf(shard) },
+          lost,
+        );
+      });
+    },
+    scan: async function* ({ range, limit, reverse }, { peer }) {
+      const found = store().iterate({ ...rangeOf(range), reverse });
+      const holder = { kind: 'iterator', client: peerText(peer) } as const;
+      const cursor = new LeasedCursor(found, store().leases, holder);
+      try {
+        for (let left = limit === 0 ? Number.POSITIVE_INFINITY : limit; left > 0; ) {
+          const page = await cursor.nextv(Math.min(left, pageEntries));
+          if (page.length === 0) return;
+          left -= page.length;
+          let entries: { key: Buffer; value: Buffer }[] = [];
+          let bytes = 0;
+          for (const [key, value] of page) {
+            const whole =
+              value instanceof Uint8Array
+                ? value
+                : await cursor.use(() => valueOfKey(key, store().whole(value)));
+            // A long entry goes alone, so that it fits any message limit that `Get` fits.
+            if (entries.length > 0 && bytes + key.length + whole.length > pageBytes) {
+              yield { entries };
+              [entries, bytes] = [[], 0];
+            }
+            entries.push({ key: bufferOf(key), value: bufferOf(whole) });
+            bytes += key.length + whole.length;
+          }
+          if (entries.length > 0) yield { entries };
+        }
+      } finally {
+        await cursor.close();
+      }
+    },
+  };
+}
+
+/** An empty bound is none. */
+function rangeOf(range: { readonly start: Buffer; readonly end: Buffer } | undefined): KeyRange {
+  return ownRange({
+    ...(range?.start.length ? { gte: range.start } : {}),
+    ...(range?.end.length ? { lt: range.end } : {}),
+  });
+}

@@ -1,0 +1,92 @@
+/** Starts a node on real files, sockets and clocks. */
+
+import { join } from 'node:path';
+import {
+  type NodeOptions,
+  type RunningNode,
+  startNodeOn,
+  validateNodeOptions,
+} from '../../cluster/member/index.js';
+import { nodeMachine } from '../../cluster/replica/index.js';
+import { etcdAddressOf, readEtcdSecrets, waitForHost } from '../../network/discovery/index.js';
+import { hostPortOf } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { EventLog } from '../../runtime/events/index.js';
+import {
+  alignedTimers,
+  connectionBounds,
+  holdProcess,
+  nodeClock,
+  nodeJsonCalls,
+  nodeTimers,
+  readingFrom,
+  systemNames,
+  systemRandom,
+} from '../../runtime/io/index.js';
+import { Archiver, refuseUnfinishedCopy } from '../../store/backup/index.js';
+import { auditFileName, pinnedIn } from '../../store/core/index.js';
+import { adminApis } from './admin-apis.js';
+import { AnnouncedNode } from './announce-node.js';
+import { GrpcLinks } from './grpc-links.js';
+import { nodeAdmin } from './node-admin.js';
+import { powerPolicyOf } from './power-policy.js';
+
+/** `folder`: where the relative paths inside `announce` begin. */
+export async function startWithSockets(
+  options: NodeOptions,
+  folder: string | null,
+): Promise<RunningNode> {
+  // Loaded before the node serves: at the first scrape it would hold up calls.
+  await import('prom-client');
+  const clock = nodeClock();
+  const timers = alignedTimers(nodeTimers(), clock);
+  const { certificates, directory: given, engine } = validateNodeOptions(options);
+  const directory = pinnedIn(given);
+  refuseUnfinishedCopy(directory);
+  const auditPath = join(directory, auditFileName);
+  const { callFailed = () => undefined } = options;
+  const machine = nodeMachine(engine?.kernel);
+  const files = readingFrom(folder, machine.files);
+  const etcd = etcdAddressOf(options.announce ?? '');
+  // Files that cannot be used refuse the start; an etcd that does not answer never does.
+  if (etcd !== null) await readEtcdSecrets(etcd, files);
+  const power = await powerPolicyOf(options, { files, timers });
+  const host = hostPortOf(options.listen ?? '')?.host;
+  if (host !== undefined) {
+    await waitForHost(host, { names: systemNames(), clock, timers }).finally(holdProcess());
+  }
+  const archiver = await Archiver.of(directory, engine ?? {}, {
+    clock,
+    timers,
+    random: systemRandom(),
+  });
+  const events = new EventLog(clock);
+  if (options.onEvent !== undefined) events.subscribe(options.onEvent);
+  const links = await GrpcLinks.open({
+    auditPath,
+    bounds: connectionBounds(),
+    certificates,
+    callFailed,
+    clock,
+    timers,
+    files,
+    events,
+  });
+  const nodeLostMs = (options.lostAfterSeconds ?? limits.nodeLostMs / 1000) * 1000;
+  try {
+    const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
+    const own = { archiver, events, power, isObserved: true };
+    const node = await startNodeOn({ ...options, directory }, { ...environment, ...own });
+    // Its sockets close before it has stopped, and its timers hold no process.
+    void node.whenStopped().finally(holdProcess());
+    const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
+    const running = etcd === null ? node : new AnnouncedNode(node, options.zone, etcd, deps);
+    const admin = { ...links.forAdmin, node, events, clock, timers };
+    adminApis.set(running, (httpHost) => nodeAdmin(admin, httpHost));
+    return running;
+  } catch (error) {
+    await archiver?.abort();
+    await links.close();
+    throw error;
+  }
+}

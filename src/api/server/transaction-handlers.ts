@@ -1,0 +1,69 @@
+/** TransactionService over the store of a cluster. */
+
+import type { RoutedStore } from '../../cluster/router/index.js';
+import type { TransactionHandlers } from '../../network/rpc/index.js';
+import type { Fence } from '../../protocols/leases/index.js';
+import { type Attempt, defaultBudget, readingWork } from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { writeUnder } from '../level/index.js';
+import { writeOnce } from './idempotent-write.js';
+import { checkedKey, invalid, writesOf } from './requested-writes.js';
+
+/** Maximum keys that a call reads or has conditions on. */
+const keysMax = 1_000;
+
+/** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
+export function transactionHandlers(store: () => RoutedStore, clock: Clock): TransactionHandlers {
+  return {
+    read: async ({ keys }) => {
+      checkCount('keys', keys.length);
+      keys.forEach(checkedKey);
+      const run = async (attempt: Attempt) => {
+        const values = await attempt.getMany(keys);
+        const versions = await Promise.all(keys.map((key) => attempt.versionOf(key)));
+        return versions.map((version, at) => ({ value: values[at], version }));
+      };
+      const values = await store().transactions.run(readingWork(run), defaultBudget);
+      const bytes = values.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+      if (bytes <= limits.valueBytesMax) return { values };
+      const message = `The values have ${bytes} bytes; one answer takes ${limits.valueBytesMax}.`;
+      throw new ThemisError('THEMIS_VALUE_TOO_LARGE', `${message} Read fewer keys at once.`);
+    },
+    write: (request) => writeRequested(store(), request, clock),
+    listUnfinished: async ({ limit, allowEmpty }) => {
+      const transactions = await store().unfinished.list({ allowEmpty });
+      const listed = limit === 0 ? transactions : transactions.slice(0, limit);
+      return {
+        transactions: listed.map((one) => ({ ...one, shards: [...one.shards] })),
+        missingShards: [...transactions.missingShards],
+      };
+    },
+    resolve: async ({ id }) => {
+      if (id === '') throw invalid('The id of the transaction is missing.');
+      return { isCommitted: (await store().unfinished.resolve(id)) === 'committed' };
+    },
+  };
+}
+
+/** With `fence`, only while that lease is held. */
+export function writeRequested(
+  store: RoutedStore,
+  { conditions, operations, idempotencyKey }: Parameters<TransactionHandlers['write']>[0],
+  clock: Clock,
+  fence?: Fence,
+): Promise<void> {
+  checkCount('conditions', conditions.length);
+  for (const { key } of conditions) checkedKey(key);
+  const fencing = fence && { fences: [fence], arbitration: store.arbitration };
+  if (idempotencyKey !== undefined) {
+    return writeOnce(store, { idempotencyKey, operations, conditions }, clock, fencing);
+  }
+  const writes = writesOf(operations, clock);
+  return writeUnder(store.transactions, conditions, writes, undefined, fencing);
+}
+
+function checkCount(what: string, count: number): void {
+  if (count > keysMax) throw invalid(`The call has ${count} ${what}, and may have ${keysMax}.`);
+}

@@ -1,0 +1,62 @@
+/** The answers of gRPC's `Watch`: commits, and positions while other keys fill the log. */
+
+import type { ShardingHandlers } from '../../network/rpc/index.js';
+import { bufferOf, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Timers } from '../../runtime/io/index.js';
+import type { ChangeStream } from '../../store/contract/index.js';
+
+export async function* watchAnswers(
+  stream: Pick<ChangeStream, 'whenStarted' | 'position' | 'next' | 'close'>,
+  timers: Timers,
+  signal: AbortSignal,
+  followLeaders: (lost: () => void) => () => void,
+): ReturnType<ShardingHandlers['watch']> {
+  signal.addEventListener('abort', () => stream.close());
+  const woken = new Waiters();
+  // Read by a timer, when no commit is on its way from `next`: it must not be passed over.
+  let quiet: string | undefined;
+  const timer = timers.every(limits.watchProgressMs, () => {
+    quiet = stream.position;
+    woken.wake();
+  });
+  let why = 'This node stops';
+  const unfollow = followLeaders(() => {
+    why = 'This node reaches no leader of a watched shard';
+    stream.close();
+  });
+  try {
+    await stream.whenStarted();
+    let { position } = stream;
+    if (position !== undefined) yield { position, version: 0, changes: [] };
+    for (;;) {
+      let isSettled = false;
+      const settled = (): void => {
+        isSettled = true;
+        woken.wake();
+      };
+      const next = stream.next();
+      next.then(settled, settled);
+      while (!isSettled) {
+        await woken.wait();
+        if (isSettled || quiet === undefined || quiet === position) continue;
+        position = quiet;
+        yield { position, version: 0, changes: [] };
+      }
+      const commit = await next;
+      if (commit === null) break;
+      position = commit.position;
+      const changes = commit.changes.map((change) => ({
+        key: bufferOf(change.key),
+        value: change.type === 'put' ? change.value && bufferOf(change.value) : undefined,
+        isDeleted: change.type === 'del',
+      }));
+      yield { ...commit, changes };
+    }
+    throw new ThemisError('THEMIS_UNAVAILABLE', `${why}; go on watching at another node.`);
+  } finally {
+    unfollow();
+    timer.cancel();
+    stream.close();
+  }
+}

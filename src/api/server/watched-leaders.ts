@@ -1,0 +1,63 @@
+/**
+ * Finds the gRPC watches whose shards this node cannot reach. Their callers could not tell that
+ * from a quiet store. All watches of a shard share one question a round.
+ */
+import { limits } from '../../runtime/config/index.js';
+import type { TimerHandle, Timers } from '../../runtime/io/index.js';
+
+export interface FollowedShards {
+  /** The shards that own the watched keys now. */
+  shards(): readonly number[];
+  /** Resolves when the shard's leader has answered. */
+  ask(shard: number): Promise<unknown>;
+}
+
+export class WatchedLeaders {
+  readonly #timers: Timers;
+  readonly #watches = new Map<() => void, FollowedShards>();
+  /** By shard: questions since its last answer. */
+  #unanswered = new Map<number, number>();
+  #rounds: TimerHandle | null = null;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  /** Calls `lost` when one of the shards has long been silent, until the result is called. */
+  follow(followed: FollowedShards, lost: () => void): () => void {
+    this.#watches.set(lost, followed);
+    this.#rounds ??= this.#timers.every(limits.watchProgressMs, () => this.#round());
+    return () => this.#remove(lost);
+  }
+
+  #remove(lost: () => void): void {
+    this.#watches.delete(lost);
+    if (this.#watches.size > 0) return;
+    this.#rounds?.cancel();
+    this.#rounds = null;
+    this.#unanswered.clear();
+  }
+
+  #round(): void {
+    const before = this.#unanswered;
+    const isSilent = (shard: number): boolean =>
+      (before.get(shard) ?? 0) * limits.watchProgressMs >= limits.leaderWaitMs;
+    this.#unanswered = new Map();
+    for (const [lost, followed] of this.#watches) {
+      const shards = followed.shards();
+      if (shards.some(isSilent)) {
+        this.#remove(lost);
+        lost();
+        continue;
+      }
+      for (const shard of shards) {
+        if (this.#unanswered.has(shard)) continue;
+        this.#unanswered.set(shard, (before.get(shard) ?? 0) + 1);
+        followed.ask(shard).then(
+          () => this.#unanswered.delete(shard),
+          () => undefined, // It counts as silence.
+        );
+      }
+    }
+  }
+}

@@ -1,0 +1,246 @@
+/** The directory of the cluster, while this node leads the metadata shard. */
+
+import {
+  beginMove,
+  type ClusterChange,
+  type ClusterDirectory,
+  type FenceRequest,
+  foundingTopology,
+  type Introduction,
+  inState,
+  isTakingPart,
+  type JoinRequest,
+  type NodeMembership,
+  type NodeRecord,
+  newShard,
+  type ShardRecord,
+  type Topology,
+  type TopologyUpdate,
+  withMembers,
+} from '../../../protocols/metadata/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { Clock } from '../../../runtime/io/index.js';
+import { renamed, upkeepOf } from './directory-upkeep.js';
+import { withFences } from './handshake.js';
+import { atNewestAddresses, nodesAt, sharesShard } from './known-nodes.js';
+import type { MembershipRecord } from './membership-record.js';
+
+export interface DirectoryLeaderDeps {
+  /** See Observations. */
+  readonly reached: ReadonlySet<string>;
+  readonly clock: Clock;
+  readonly record: MembershipRecord;
+  /** Null while another node leads. */
+  readonly directory: () => Promise<ClusterDirectory | null>;
+  readonly introductions: () => readonly Introduction[];
+  /** Whether that node's heartbeats arrive here. */
+  readonly hears: (node: number) => boolean;
+  readonly nodeLostMs: number;
+}
+
+export class DirectoryLeader {
+  readonly #deps: DirectoryLeaderDeps;
+  /** When each node last answered, since this node became the leader. */
+  readonly #seenMs = new Map<number, number>();
+
+  constructor(deps: DirectoryLeaderDeps) {
+    this.#deps = deps;
+  }
+
+  /** Brings the directory up to date, if this node leads; true when something changed. */
+  async update(): Promise<boolean> {
+    const directory = await this.#deps.directory();
+    if (directory === null) {
+      this.#seenMs.clear();
+      return false;
+    }
+    const introductions = this.#deps.introductions();
+    const lost = this.#lostNodes(introductions);
+    await directory.update((known) => {
+      const { nodes, groups, replicas } = this.#deps.record.membership;
+      const founding = () => foundingTopology(addressesOf(nodes), groups - 1, replicas);
+      if (known.slots === null) return founding();
+      // Embedded clusters of format 1 have no record of the metadata shard.
+      const lacksOwn = known.shards.every(({ shard }) => shard !== 0);
+      if (lacksOwn) return { shards: founding().shards.slice(0, 1) };
+      return upkeepOf(known, { introductions, lost, reached: this.#deps.reached });
+    });
+    return this.#learn(directory);
+  }
+
+  /** Assigns the next incarnation, or a new number, to a node with an empty folder. */
+  async join(request: JoinRequest): Promise<NodeMembership> {
+    const directory = await this.#leading();
+    let name = { node: 0, incarnation: 0 };
+    await directory.update((known) => {
+      const record = this.#nextName(known, request);
+      name = record;
+      return { nodes: [record] };
+    });
+    await this.#learn(directory);
+    const { node, incarnation } = name;
+    const self = { node, incarnation, boot: 0 };
+    return { ...this.#deps.record.membership, phase: 'joining', self };
+  }
+
+  change(change: Exclude<ClusterChange, FenceRequest>): Promise<void> {
+    return this.write((known) => {
+      if (change.kind === 'split') this.#checkReleases(known);
+      return changeOf(known, change);
+    });
+  }
+
+  /** The newest directory. Throws THEMIS_NOT_LEADER, also when no majority confirms this leader. */
+  async read(): Promise<Topology> {
+    return (await this.#leading()).read();
+  }
+
+  /** Commits an update that rests on the newest directory. Throws like `read`. */
+  async write(updateOf: (known: Topology) => TopologyUpdate): Promise<void> {
+    const directory = await this.#leading();
+    await directory.update(updateOf);
+    await this.#learn(directory);
+  }
+
+  /** A node of an earlier release would take writes of slots that its shard has given away. */
+  #checkReleases({ nodes }: Topology): void {
+    const able = this.#deps.introductions().flatMap(({ membership, splitsShards }) => {
+      return membership !== null && splitsShards === true ? [membership.self.node] : [];
+    });
+    const others = nodes.filter(({ node, state }) => state !== 'LEFT' && !able.includes(node));
+    if (others.length === 0) return;
+    const names = others.map(({ node }) => node).join(', ');
+    const message =
+      `Node ${names} does not answer, or runs an earlier release; a split needs all nodes. ` +
+      'Replace one that is gone for good, or add a node and let it leave.';
+    throw new ThemisError('THEMIS_UNAVAILABLE', message);
+  }
+
+  async #leading(): Promise<ClusterDirectory> {
+    const directory = await this.#deps.directory();
+    if (directory !== null && this.#deps.record.membership.revision > 0) return directory;
+    throw new ThemisError('THEMIS_NOT_LEADER', 'This node does not lead the metadata shard.');
+  }
+
+  /** Stores a copy of the directory in the node's folder. */
+  async #learn(directory: ClusterDirectory): Promise<boolean> {
+    const { record } = this.#deps;
+    const before = record.membership.revision;
+    const { powerOffs, ...newest } = await directory.read();
+    await record.update((own) => {
+      if (own === null || own.revision >= newest.revision) return own;
+      return withFences({ ...own, ...newest });
+    });
+    return record.membership.revision > before;
+  }
+
+  #nextName(topology: Topology, { address, zone, former }: JoinRequest): NodeRecord {
+    const { nodes } = topology;
+    const known =
+      former === null
+        ? this.#ownerOf(address, nodes)
+        : nodes.find(({ node }) => node === former.node);
+    if (known === undefined) {
+      const node = former?.node ?? Math.max(...nodes.map((record) => record.node)) + 1;
+      if (node <= limits.nodeNumberMax)
+        return { node, incarnation: 1, address, zone, state: 'JOINING' };
+      throw new ThemisError(
+        'THEMIS_CONFIG_INVALID',
+        `A cluster has ${limits.nodeNumberMax} node numbers.`,
+      );
+    }
+    if (this.#isTaken(known.node, topology, address)) {
+      const message = `Node ${known.node} still runs as incarnation ${known.incarnation}.`;
+      throw new ThemisError('LEVEL_LOCKED', message);
+    }
+    // A recovery may have lost the directory's newest records; stored starts outlast it.
+    const start = this.#deps.record.membership.starts.find(({ node }) => node === known.node);
+    const used = [known, former, start].map((name) => name?.incarnation ?? 0);
+    const incarnation = Math.max(...used) + 1;
+    const state = known.state === 'LEFT' ? 'JOINING' : known.state;
+    return { ...renamed(known, incarnation), address, zone, state };
+  }
+
+  /** Throws THEMIS_CONFIG_INVALID rather than guess: the wrong node would lose its data, too. */
+  #ownerOf(address: string, nodes: readonly NodeRecord[]): NodeRecord | undefined {
+    const newest = atNewestAddresses({ ...this.#deps.record.membership, nodes });
+    const owners = nodesAt(newest.nodes, address);
+    const members = owners.filter(({ state, isFenced }) => state !== 'LEFT' && isFenced !== true);
+    if (members.length < 2) return owners[0];
+    throw invalid(
+      `Nodes ${members.map(({ node }) => node).join(' and ')} were last at ${address}, so an ` +
+        'empty folder could replace either. First start the one that has its folder, at another ' +
+        'address. If neither has one, fence one of them (themis node fence).',
+    );
+  }
+
+  /** Whether a process other than the one at `address` runs as this node. */
+  #isTaken(node: number, { shards }: Topology, address: string): boolean {
+    const { hears, introductions, record } = this.#deps;
+    if (hears(node)) return true;
+    const isNear = sharesShard({ self: record.membership.self, shards }, node);
+    // Heartbeats pass between nodes that have a shard in common; the others answer gossip.
+    return (
+      !isNear &&
+      introductions().some((other) => {
+        const isNamed = other.membership?.self.node === node;
+        return isNamed && other.address !== address && isTakingPart(other);
+      })
+    );
+  }
+
+  #lostNodes(introductions: readonly Introduction[]): ReadonlySet<number> {
+    const { clock, nodeLostMs, record } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    for (const { membership } of introductions) {
+      if (membership !== null) this.#seenMs.set(membership.self.node, nowMs);
+    }
+    const lost = new Set<number>();
+    for (const { node } of record.membership.nodes) {
+      const seenMs = this.#seenMs.get(node);
+      // The grace period restarts with each leader.
+      if (seenMs === undefined) this.#seenMs.set(node, nowMs);
+      else if (nowMs - seenMs > nodeLostMs) lost.add(node);
+    }
+    return lost;
+  }
+}
+
+function addressesOf(nodes: readonly NodeRecord[]): string[] {
+  return nodes.map(({ address }) => address);
+}
+
+function changeOf(known: Topology, change: Exclude<ClusterChange, FenceRequest>): TopologyUpdate {
+  const { nodes, shards } = known;
+  if (change.kind === 'split') {
+    const shard = newShard(known);
+    return { shards: [shard], move: beginMove(known, change.shard, shard.shard) };
+  }
+  if (change.kind === 'move') return { shards: [movedShard({ nodes, shards }, change)] };
+  const node = nodes.find((record) => record.node === change.node);
+  if (node === undefined || node.state === 'LEFT') {
+    throw invalid(`The cluster has no node ${change.node}.`);
+  }
+  if (change.kind === 'remove') return { nodes: [inState(node, 'DRAINING')] };
+  return { nodes: [inState(node, node.isFenced ? 'LOST' : 'ACTIVE')] };
+}
+
+function movedShard(
+  { nodes, shards }: Pick<Topology, 'nodes' | 'shards'>,
+  { shard, from, to }: Extract<ClusterChange, { kind: 'move' }>,
+): ShardRecord {
+  const record = shards.find((one) => one.shard === shard);
+  if (!record?.members.includes(from)) {
+    throw invalid(`Node ${from} has no replica of shard ${shard}.`);
+  }
+  const target = nodes.find(({ node }) => node === to);
+  if (target?.state !== 'ACTIVE') throw invalid(`Node ${to} takes no replicas.`);
+  if (record.members.includes(to)) throw invalid(`Node ${to} has a replica of shard ${shard}.`);
+  const kept = record.members.filter((node) => node !== from);
+  return withMembers(record, [...kept, to]);
+}
+
+function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

@@ -1,0 +1,41 @@
+/**
+ * The number of journal records of each node, gossiped and kept in memory. A copy of a running
+ * node's folder has the newest start, but lacks the node's later promises and entries. It is
+ * detected because it has fewer records than other nodes have seen.
+ */
+import type { MemberName } from '../../../protocols/consensus/index.js';
+import { isOlderStart, type NodeJournals } from '../../../protocols/metadata/index.js';
+
+export class KnownJournals {
+  readonly #own: () => NodeJournals | null;
+  readonly #newest = new Map<number, NodeJournals>();
+
+  /** `own`: this node's counts, or null before it participates. */
+  constructor(own: () => NodeJournals | null) {
+    this.#own = own;
+  }
+
+  all(): NodeJournals[] {
+    const own = this.#own();
+    if (own !== null) this.learn([own]);
+    return [...this.#newest.values()];
+  }
+
+  learn(reported: readonly NodeJournals[]): void {
+    for (const journals of reported) {
+      const known = this.#newest.get(journals.node);
+      // A start with damaged journals may have fewer than the one before.
+      const isNewer =
+        known === undefined ||
+        isOlderStart(known, journals) ||
+        (!isOlderStart(journals, known) && journals.records > known.records);
+      if (isNewer) this.#newest.set(journals.node, journals);
+    }
+  }
+
+  /** The highest record count reported for the node; 0 without a report. */
+  recordsOf({ node, incarnation }: MemberName): number {
+    const known = this.#newest.get(node);
+    return known?.incarnation === incarnation ? known.records : 0;
+  }
+}

@@ -1,0 +1,114 @@
+/** Pure questions about the cluster, answered from a node's copy of the directory. */
+
+import type { NodeIdentity } from '../../../network/session/index.js';
+import type { MemberName } from '../../../protocols/consensus/index.js';
+import type {
+  FoundingPlan,
+  Introduction,
+  NodeMembership,
+  NodeRecord,
+  ShardRecord,
+} from '../../../protocols/metadata/index.js';
+import type { NodeEngine, ReplicaSummary } from '../../replica/index.js';
+import type { NodeOptions } from '../node.js';
+import { membersOf } from './directory-upkeep.js';
+
+export function otherNodes(known: NodeMembership | null): readonly NodeRecord[] {
+  return known?.nodes.filter(({ node }) => node !== known.self.node) ?? [];
+}
+
+/** Of all nodes that have not left. */
+export function addressesOf(known: NodeMembership | null): string[] {
+  return known?.nodes.filter(({ state }) => state !== 'LEFT').map(({ address }) => address) ?? [];
+}
+
+export function addressOf(known: NodeMembership | null, node: number): string | null {
+  return known?.nodes.find((record) => record.node === node)?.address ?? null;
+}
+
+/**
+ * The membership with each node at the address of its newest start. The directory follows later: it
+ * needs a leader, and an election needs the addresses. Returns the argument if nothing differs.
+ */
+export function atNewestAddresses(known: NodeMembership): NodeMembership {
+  const nodes = known.nodes.map((record) => {
+    const start = known.starts.find(({ node }) => node === record.node);
+    if (start?.address === undefined || start.incarnation < record.incarnation) return record;
+    return start.address === record.address ? record : { ...record, address: start.address };
+  });
+  return nodes.every((record, at) => record === known.nodes[at]) ? known : { ...known, nodes };
+}
+
+/** Heartbeats pass only between nodes that have a shard in common. */
+export function sharesShard(
+  { self, shards }: Pick<NodeMembership, 'self' | 'shards'>,
+  node: number,
+): boolean {
+  return shards.some(({ members }) => members.includes(node) && members.includes(self.node));
+}
+
+/** Null until the node has read the directory. */
+export function wantedMembers(known: NodeMembership, group: number): readonly MemberName[] | null {
+  const record = recordOf(known, group);
+  return known.revision === 0 || record === undefined ? null : membersOf(record, known.nodes);
+}
+
+/** Records are at the index of their number, unless that of the metadata shard is missing. */
+function recordOf({ shards }: NodeMembership, group: number): ShardRecord | undefined {
+  return shards[group]?.shard === group ? shards[group] : shards.find((one) => one.shard === group);
+}
+
+/** A removed replica gets no message about its removal; the directory shows it. */
+export function placedGroups(
+  known: NodeMembership | null,
+  groups: ReplicaSummary[],
+): ReplicaSummary[] {
+  if (known === null || known.revision === 0) return groups;
+  return groups.map((group) => {
+    const isWanted = recordOf(known, group.group)?.members.includes(known.self.node) === true;
+    return isWanted || group.isServing ? group : { ...group, role: 'none' };
+  });
+}
+
+/**
+ * The nodes that an address most likely belongs to. Those that left or were lost keep their last
+ * address, which another node may have taken; so does a stopped one in the middle of a swap.
+ */
+export function nodesAt(nodes: readonly NodeRecord[], address: string): NodeRecord[] {
+  const rankOf = ({ state, isFenced }: NodeRecord): number => {
+    return state === 'LEFT' ? 3 : Number(state === 'LOST') + Number(isFenced === true);
+  };
+  const listed = nodes.filter((one) => one.address === address);
+  const best = Math.min(...listed.map(rankOf));
+  return listed.filter((one) => rankOf(one) === best);
+}
+
+export function identityOf(membership: NodeMembership | null): NodeIdentity | null {
+  return membership && { clusterId: membership.clusterId, node: membership.self.node };
+}
+
+/** Without journals and vitals. */
+export function introductionOf(
+  { options, zone }: { readonly options: NodeOptions; readonly zone: string },
+  address: string,
+  membership: NodeMembership | null,
+  engine: NodeEngine | null,
+): Introduction {
+  const isFounded = membership !== null && membership.phase !== 'founding';
+  const numbers = membership?.nodes.map(({ node }) => node) ?? [];
+  return {
+    ...{ address, zone, membership },
+    plan: isFounded ? null : foundingPlanOf(options, address),
+    heard: numbers.filter((node) => engine?.hears(node)),
+    led: engine?.led() ?? [],
+    fragments: engine?.largeValues.fragments.count ?? 0,
+    splitsShards: true,
+  };
+}
+
+/** Null for a node that joins. */
+export function foundingPlanOf(options: NodeOptions, address: string): FoundingPlan | null {
+  const { peers = [], shards = null } = options;
+  if (peers.length === 0) return { peers: [address], shards };
+  return peers.includes(address) ? { peers, shards } : null;
+}

@@ -1,0 +1,79 @@
+/**
+ * The node's stored membership. Updates run in order and take effect when durable. Those that wait
+ * share a write: when a cluster starts, every node learns the start of every other one.
+ */
+
+import type { NodeMembership } from '../../../protocols/metadata/index.js';
+import { must, SerialQueue } from '../../../runtime/base/index.js';
+import { atNewestAddresses } from './known-nodes.js';
+
+interface Update {
+  readonly next: (current: NodeMembership | null) => NodeMembership | null;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class MembershipRecord {
+  readonly #write: (membership: NodeMembership) => Promise<void>;
+  #current: NodeMembership | null;
+  readonly #updates = new SerialQueue();
+  readonly #waiting: Update[] = [];
+  /** Called after each change. */
+  changed: () => void = () => undefined;
+
+  constructor(
+    current: NodeMembership | null,
+    write: (membership: NodeMembership) => Promise<void>,
+  ) {
+    this.#current = current;
+    this.#write = write;
+  }
+
+  get current(): NodeMembership | null {
+    return this.#current;
+  }
+
+  /** The current membership; the node must belong to a cluster. */
+  get membership(): NodeMembership {
+    return must(this.#current, 'the node belongs to a cluster');
+  }
+
+  /** Resolves when no write is under way. */
+  settled(): Promise<void> {
+    return this.#updates.take(async () => undefined);
+  }
+
+  /** Applies `next` to the newest version, and writes the result if it differs. */
+  update(next: Update['next']): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#waiting.push({ next, resolve, reject }) > 1) return;
+      void this.#updates.take(() => this.#apply(this.#waiting.splice(0)));
+    });
+  }
+
+  async #apply(updates: readonly Update[]): Promise<void> {
+    const [changing, others]: [Update[], Update[]] = [[], []];
+    let membership = this.#current;
+    for (const update of updates) {
+      try {
+        const next = update.next(membership) ?? membership;
+        (next === membership ? others : changing).push(update);
+        if (next !== null && next !== membership) membership = atNewestAddresses(next);
+      } catch (error) {
+        update.reject(error);
+      }
+    }
+    try {
+      if (membership !== null && changing.length > 0) {
+        await this.#write(membership);
+        this.#current = membership;
+        this.changed();
+      }
+      for (const { resolve } of updates) resolve();
+    } catch (error) {
+      for (const { reject } of changing) reject(error);
+      // They may have found their change made by one that failed.
+      await this.#apply(others);
+    }
+  }
+}

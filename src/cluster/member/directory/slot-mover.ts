@@ -1,0 +1,273 @@
+/**
+ * Moves half of a shard's slots to a new one while clients keep writing. The directory stores the
+ * progress, so that the next leader of the metadata shard can finish the move.
+ *
+ *   copying    the mover copies the entries, then replays their changes from the log, in order,
+ *              until few remain
+ *   closing    the former owner refuses all calls; the rest of its log is copied, and the new one
+ *              refuses writes of earlier movers. Then the slot map gets its next version
+ *   clearing   the former owner deletes its copies
+ */
+
+import {
+  type ClusterDirectory,
+  generationOf,
+  groupOf,
+  type SlotMap,
+  type SlotMove,
+  shardNumber,
+  slotOf,
+} from '../../../protocols/metadata/index.js';
+import { nameOf, readCommand } from '../../../protocols/transaction/index.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import {
+  BlobReference,
+  lapsedCount,
+  type StoreEntry,
+  staysWithShard,
+  versionFloorKey,
+} from '../../../storage/state/index.js';
+import type { SlotMoves, SlotPage, WriteOperation } from '../../../store/contract/index.js';
+import { SessionWriter, type ShardLeader } from '../../router/index.js';
+
+export interface SlotMoverDeps {
+  readonly kernel: Kernel;
+  /** The directory at the current metadata leader. */
+  readonly directory: () => Promise<ClusterDirectory>;
+  /** Whether or not the slot map names the shard. */
+  readonly leaderOf: (shard: number) => ShardLeader;
+  /** Called with the number of keys of each copied page. */
+  readonly copied?: (keys: number) => void;
+}
+
+/** Maximum catch-up rounds over the log before the shard closes. */
+const roundsMax = 20;
+/** Commands that may remain to be copied while writes are blocked. */
+const restMax = 256;
+
+/** The new owner, as this mover writes to it. */
+interface Target {
+  readonly leader: ShardLeader;
+  readonly writer: SessionWriter;
+}
+
+/** A move that this mover has claimed. */
+interface Taken {
+  readonly move: SlotMove;
+  readonly map: SlotMap;
+  /** Number of the former owner. */
+  readonly source: number;
+  readonly slots: readonly number[];
+}
+
+export class SlotMover {
+  readonly #deps: SlotMoverDeps;
+
+  constructor(deps: SlotMoverDeps) {
+    this.#deps = deps;
+  }
+
+  /** Finishes the current move, if there is one. Safe to retry after a failure. */
+  async run(): Promise<void> {
+    const taken = await this.#take();
+    if (taken === null) return;
+    if (taken.move.phase === 'copying') await this.#copy(taken);
+    await this.#clear(taken.move.from);
+    await this.#update(({ move }) => {
+      return move?.phase === 'clearing' ? { move: { ...move, phase: 'done' } } : {};
+    });
+  }
+
+  async #take(): Promise<Taken | null> {
+    let taken: Taken | null = null;
+    await this.#update(({ move, slots: map }) => {
+      taken = null;
+      if (move === undefined || map === null || move.phase === 'done') return {};
+      const next = move.phase === 'copying' ? { ...move, attempt: move.attempt + 1 } : move;
+      const owner = map.shards.find((shard) => groupOf(shard) === move.from);
+      const source = must(owner, 'a shard that is split keeps slots');
+      taken = { move: next, map, source, slots: map.upperHalfOf(source) };
+      return next === move ? {} : { move: next };
+    });
+    return taken;
+  }
+
+  async #copy(taken: Taken): Promise<void> {
+    const { move, source } = taken;
+    const from = this.#deps.leaderOf(source);
+    const to = targetAt(this.#deps.leaderOf(shardNumber(move.to, move.attempt)));
+    try {
+      await movesOf(to.leader, (moves) => moves.end(move.attempt, []));
+      await this.#copyTo(to, from, taken);
+    } finally {
+      to.writer.close();
+    }
+  }
+
+  async #copyTo(to: Target, from: ShardLeader, { move, map, source, slots }: Taken): Promise<void> {
+    let { upTo } = await movesOf(from, (moves) => moves.changes(null));
+    await this.#compare(from, to, slots);
+    for (let round = 0; round < roundsMax; round++) {
+      const { version, commands } = await this.#follow(from, to, slots, upTo);
+      upTo = version;
+      if (commands <= restMax) break;
+    }
+    const generation = generationOf(source) + 1;
+    const last = await movesOf(from, (moves) => moves.end(generation, slots));
+    await this.#copyRest(from, to, slots, { upTo, last });
+    await this.#copyFloor(shardNumber(move.from, generation), to);
+    await movesOf(to.leader, (moves) => moves.end(move.attempt + 1, []));
+    const [kept, moved] = [
+      shardNumber(move.from, generation),
+      shardNumber(move.to, move.attempt + 1),
+    ];
+    const given = new Set(slots);
+    await this.#update((known) => {
+      const isOurs = known.move?.attempt === move.attempt && known.move.phase === 'copying';
+      if (!isOurs || known.slots?.version !== map.version) throw takenOver();
+      const next = map.next((slot, shard) => {
+        if (given.has(slot)) return moved;
+        return shard === source ? kept : shard;
+      });
+      return { slots: next, move: { ...move, phase: 'clearing' } };
+    });
+  }
+
+  /** Every shard has the version floor of its cluster. */
+  async #copyFloor(from: number, to: Target): Promise<void> {
+    const [value] = await this.#deps.leaderOf(from).call((service) => {
+      return service.getMany([versionFloorKey], { kind: 'newest' });
+    });
+    if (value !== undefined) await this.#write(to, [{ type: 'put', key: versionFloorKey, value }]);
+  }
+
+  /** Copies the log up to `last`; the former owner accepts no more writes. */
+  async #copyRest(
+    from: ShardLeader,
+    to: Target,
+    slots: readonly number[],
+    { upTo, last }: { readonly upTo: number; readonly last: number },
+  ): Promise<void> {
+    try {
+      for (let at = upTo; at < last; ) at = (await this.#follow(from, to, slots, at)).version;
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
+      await this.#compare(from, to, slots);
+    }
+  }
+
+  /** Makes the new owner's entries equal to the former owner's, page by page. */
+  async #compare(from: ShardLeader, to: Target, slots: readonly number[]): Promise<void> {
+    let after: Uint8Array | null = null;
+    do {
+      const start: Uint8Array | null = after;
+      const page: SlotPage = await movesOf(from, (moves) => moves.entries(start, slots));
+      const { entries, upTo } = page;
+      const former = await this.#entriesUpTo(to.leader, slots, start, upTo);
+      const writes: WriteOperation[] = [];
+      for (const entry of entries) {
+        const name = nameOf(entry[0]);
+        const known = former.get(name);
+        former.delete(name);
+        if (known === undefined || !isSame(known, entry)) writes.push(putOf(entry));
+      }
+      for (const [key] of former.values()) writes.push({ type: 'del', key });
+      await this.#write(to, writes);
+      this.#deps.copied?.(entries.length);
+      after = upTo;
+    } while (after !== null);
+  }
+
+  async #entriesUpTo(
+    leader: ShardLeader,
+    slots: readonly number[],
+    start: Uint8Array | null,
+    end: Uint8Array | null,
+  ): Promise<Map<string, StoreEntry>> {
+    const found = new Map<string, StoreEntry>();
+    for (let after = start; ; ) {
+      const behind: Uint8Array | null = after;
+      const page: SlotPage = await movesOf(leader, (moves) => moves.entries(behind, slots));
+      const { entries, upTo } = page;
+      for (const entry of entries) {
+        if (end !== null && Buffer.compare(entry[0], end) > 0) return found;
+        found.set(nameOf(entry[0]), entry);
+      }
+      if (upTo === null) return found;
+      after = upTo;
+    }
+  }
+
+  /** Copies a page of the log after a version. */
+  async #follow(from: ShardLeader, to: Target, slots: readonly number[], after: number) {
+    const page = await movesOf(from, (moves) => moves.changes(after));
+    const moved = new Set(slots);
+    const operations: WriteOperation[] = [];
+    let start = 0;
+    for (const { end } of page.commands) {
+      const lapsed = lapsedCount(page.memory.subarray(start, end)) ?? 0;
+      for (const [at, operation] of readCommand(page.memory, start).entries()) {
+        const { type, key, expiresMs } = operation;
+        // A command may hold the shard's internal records as well as user entries.
+        if (staysWithShard(key) || !moved.has(slotOf(key, this.#deps.kernel))) continue;
+        if (type !== 'del' || expiresMs === undefined) operations.push(operation);
+        // Otherwise the new owner would expire the value again, and watches would get that twice.
+        else if (at > 0 && at <= lapsed) operations.push({ type, key });
+      }
+      start = end;
+    }
+    await this.#write(to, operations);
+    return { version: page.upTo, commands: page.commands.length };
+  }
+
+  /** Writes in order and separately, so that no command exceeds its original size. */
+  async #write({ writer }: Target, operations: readonly WriteOperation[]): Promise<void> {
+    await Promise.all(operations.map(async (operation) => writer.write([operation])));
+  }
+
+  async #clear(group: number): Promise<void> {
+    const leader = this.#deps.leaderOf(group);
+    let after: Uint8Array | null = null;
+    do {
+      const start: Uint8Array | null = after;
+      after = await movesOf(leader, (moves) => moves.clear(start));
+    } while (after !== null);
+  }
+
+  async #update(updateOf: Parameters<ClusterDirectory['update']>[0]): Promise<void> {
+    await (await this.#deps.directory()).update(updateOf);
+  }
+}
+
+function movesOf<T>(leader: ShardLeader, work: (moves: SlotMoves) => Promise<T>): Promise<T> {
+  return leader.call((service) => work(service.moves));
+}
+
+function targetAt(leader: ShardLeader): Target {
+  // Another mover has taken over, so these writes are discarded.
+  const refuse = async (): Promise<void> => {
+    await writer.settled();
+    for (const { reject } of writer.leave()) reject(takenOver());
+  };
+  const writer = new SessionWriter(leader, { moved: () => void refuse(), isMover: true });
+  return { leader, writer };
+}
+
+function putOf([key, value, expiresMs]: StoreEntry): WriteOperation {
+  if (value instanceof BlobReference)
+    return { type: 'blob', key, value: value.manifest, expiresMs };
+  return { type: 'put', key, value, expiresMs };
+}
+
+function isSame([, a, aMs]: StoreEntry, [, b, bMs]: StoreEntry): boolean {
+  const [blobA, blobB] = [a instanceof BlobReference, b instanceof BlobReference];
+  if (blobA !== blobB || aMs !== bMs) return false;
+  const bytes = (value: StoreEntry[1]) => (value instanceof BlobReference ? value.manifest : value);
+  return Buffer.compare(bytes(a), bytes(b)) === 0;
+}
+
+function takenOver(): ThemisError {
+  const message = 'Another node has taken up the move of slots; it goes on there.';
+  return new ThemisError('THEMIS_NOT_LEADER', message);
+}

@@ -1,0 +1,191 @@
+/**
+ * The folder of an embedded cluster: the file `cluster`, and `node-<n>/` for each node
+ * (node-folder.ts). In format 1 a node has the file `member` in place of the file `node`; it is
+ * only read, and replaced at the next open.
+ *
+ * Both files are one 4 KiB block, written aside, synced and renamed:
+ *
+ *   offset  size  field
+ *        0    16  magic ("THEMISCL" or "THEMISME"), format version, checksum algorithm
+ *       16    16  clusterId
+ *       32     1  cluster: 1 while it is being created, 2 after; member: the node's number
+ *       33     1  nodes
+ *       34     2  groups, the metadata shard included
+ *       36     4  member: its incarnation; cluster: 1 while nodes take over (`isTakenOver`)
+ *       40   4*n  cluster: lowest incarnation of each node
+ *       40  12*n  member: the newest start of each node that it stored: incarnation (4), boot (8)
+ *      256  12*n  cluster: the same, as of the last open; zeros if that is unknown
+ *     4092     4  CRC32C of bytes [0, 4092)
+ *
+ * All integers are little-endian. `cluster` has the same fields in formats 1 and 2; the version
+ * locks out releases that would read `member`.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import {
+  foundingTopology,
+  type NodeMembership,
+  type NodeStart,
+} from '../../../protocols/metadata/index.js';
+import { bufferOf, codeOf, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type FileSystem, isIgnoredName } from '../../../runtime/io/index.js';
+import type { BlockFormat } from '../../../runtime/kernel/index.js';
+import { type ClusterPorts, readBlock, writeBlock } from '../../replica/index.js';
+
+const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 2 };
+const memberFormat: BlockFormat = { magic: 'THEMISME', version: 1 };
+export const clusterName = 'cluster';
+export const memberName = 'member';
+const states = { creating: 1, created: 2 } as const;
+const listOffset = 40;
+const startsOffset = 256;
+const startBytes = 12;
+
+export interface ClusterShape {
+  /** 32 hexadecimal digits. */
+  readonly clusterId: string;
+  readonly nodes: number;
+  readonly groups: number;
+}
+
+export interface ClusterManifest extends ClusterShape {
+  readonly state: keyof typeof states;
+  /** By node, from node 1. Files of an older incarnation are not used. */
+  readonly incarnations: readonly number[];
+  /** These expose old copies while no node that knows better is there. */
+  readonly starts: readonly NodeStart[];
+  /** See NodeRecovery. True until every group has a leader. */
+  readonly isTakenOver: boolean;
+}
+
+/** Also the node's address. */
+export function nodeName(node: number): string {
+  return `node-${node}`;
+}
+
+export function nodeFolder(location: string, node: number): string {
+  return `${location}/${nodeName(node)}`;
+}
+
+export function isNodeName(name: string): boolean {
+  return /^node-\d$/.test(name);
+}
+
+/** Whether the folder holds a cluster, judging by file names. */
+export function holdsCluster(fileSystem: FileSystem, location: string): boolean {
+  if (fileSystem.stat(location)?.kind !== 'directory') return false;
+  const isUsed = (path: string): boolean => {
+    return (
+      fileSystem.stat(path)?.kind !== 'directory' || !fileSystem.list(path).every(isIgnoredName)
+    );
+  };
+  const names = fileSystem.list(location);
+  if (names.includes(clusterName)) return true;
+  return names.some((name) => isNodeName(name) && isUsed(`${location}/${name}`));
+}
+
+/** Whether an open that may write would migrate the folder, judging by file names. */
+export function needsMigration(fileSystem: FileSystem, location: string): boolean {
+  try {
+    const nodes = fileSystem.list(location).filter(isNodeName);
+    return nodes.some((name) => fileSystem.stat(`${location}/${name}/${memberName}`) !== null);
+  } catch (error) {
+    // The open reports a folder that cannot be read.
+    if (codeOf(error) === undefined) throw error;
+    return false;
+  }
+}
+
+/** Null when the file is missing or damaged. Throws THEMIS_FORMAT_NEWER. */
+export function readCluster(ports: ClusterPorts, location: string): ClusterManifest | null {
+  const path = `${location}/${clusterName}`;
+  const block =
+    readBlock(ports, path, clusterFormat) ??
+    readBlock(ports, path, { ...clusterFormat, version: 1 });
+  if (block === null) return null;
+  const view = viewOf(block);
+  const shape = shapeOf(block);
+  return {
+    ...shape,
+    state: view.getUint8(32) === states.created ? 'created' : 'creating',
+    incarnations: Array.from({ length: shape.nodes }, (_, at) => {
+      return view.getUint32(listOffset + 4 * at, true);
+    }),
+    starts: startsIn(view, startsOffset, shape),
+    isTakenOver: view.getUint32(36, true) === 1,
+  };
+}
+
+/** Whether the file holds this manifest, in the current format. */
+export function isWritten(ports: ClusterPorts, location: string, wanted: ClusterManifest): boolean {
+  const isCurrent = readBlock(ports, `${location}/${clusterName}`, clusterFormat) !== null;
+  return isCurrent && isDeepStrictEqual(readCluster(ports, location), wanted);
+}
+
+export function writeCluster(
+  ports: ClusterPorts,
+  location: string,
+  manifest: ClusterManifest,
+): void {
+  const block = new Uint8Array(limits.blockBytes);
+  const view = viewOf(block);
+  block.set(Buffer.from(manifest.clusterId, 'hex'), 16);
+  view.setUint8(32, states[manifest.state]);
+  view.setUint8(33, manifest.nodes);
+  view.setUint16(34, manifest.groups, true);
+  view.setUint32(36, manifest.isTakenOver ? 1 : 0, true);
+  for (const [at, incarnation] of manifest.incarnations.entries()) {
+    view.setUint32(listOffset + 4 * at, incarnation, true);
+  }
+  for (const { node, incarnation, boot } of manifest.starts) {
+    const offset = startsOffset + startBytes * (node - 1);
+    view.setUint32(offset, incarnation, true);
+    writeU64(view, offset + 4, boot);
+  }
+  writeBlock(ports, location, clusterName, block, clusterFormat);
+}
+
+/** The file `member` as a membership; null when it is missing or damaged. */
+export function readMember(ports: ClusterPorts, directory: string): NodeMembership | null {
+  const block = readBlock(ports, `${directory}/${memberName}`, memberFormat);
+  if (block === null) return null;
+  const view = viewOf(block);
+  const shape = shapeOf(block);
+  const starts = startsIn(view, listOffset, shape);
+  const self = { node: view.getUint8(32), incarnation: view.getUint32(36, true), boot: 0 };
+  return { ...foundingMembership(shape, self.node), phase: 'member', self, starts };
+}
+
+function startsIn(view: DataView, first: number, { nodes }: ClusterShape): NodeStart[] {
+  const starts = Array.from({ length: nodes }, (_, at): NodeStart => {
+    const offset = first + startBytes * at;
+    const [incarnation, boot] = [view.getUint32(offset, true), readU64(view, offset + 4)];
+    return { node: at + 1, incarnation, boot };
+  });
+  return starts.filter(({ boot }) => boot > 0);
+}
+
+/** The initial membership of a node in a new cluster, which the embedding process founds. */
+export function foundingMembership(
+  { clusterId, nodes, groups }: ClusterShape,
+  node: number,
+): NodeMembership {
+  const addresses = Array.from({ length: nodes }, (_, at) => nodeName(at + 1));
+  return {
+    ...foundingTopology(addresses, groups - 1, nodes),
+    clusterId,
+    phase: 'entering',
+    self: { node, incarnation: 1, boot: 0 },
+    groups,
+    founders: nodes,
+    replicas: nodes,
+    revision: 0,
+    starts: [],
+  };
+}
+
+function shapeOf(block: Uint8Array): ClusterShape {
+  const view = viewOf(block);
+  const clusterId = bufferOf(block).toString('hex', 16, 32);
+  return { clusterId, nodes: view.getUint8(33), groups: view.getUint16(34, true) };
+}

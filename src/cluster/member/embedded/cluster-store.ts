@@ -1,0 +1,149 @@
+/** The store of a cluster whose nodes are all in this process. */
+
+import type { SlotMap } from '../../../protocols/metadata/index.js';
+import type { SagaMeter } from '../../../protocols/saga/index.js';
+import type { ValidatedOptions } from '../../../runtime/config/index.js';
+import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtime/events/index.js';
+import type { CallMeter, Measurements, SloQuestion } from '../../../runtime/slo/index.js';
+import type { Scrape } from '../../../runtime/telemetry/index.js';
+import {
+  type ArchiveSlot,
+  caveatsOf,
+  type Health,
+  judge,
+  type RecoveryReport,
+  type SnapshotLeases,
+  type StoreStatus,
+} from '../../../store/contract/index.js';
+import { type Backend, inWords, type Metrics } from '../../../store/core/index.js';
+import { type ShardReplica, tooWideFor } from '../../replica/index.js';
+import { RoutedStore } from '../../router/index.js';
+import { placedShards } from '../observe/health-watch.js';
+import type { Cluster } from './cluster.js';
+
+export interface ClusterStoreDeps {
+  readonly options: ValidatedOptions;
+  readonly backend: Pick<Backend, 'clock' | 'timers' | 'hold' | 'kernel' | 'events'>;
+  readonly cluster: Cluster;
+  /** Hexadecimal. */
+  readonly clusterId: string;
+  /** Constant: only clusters of separate processes split shards. */
+  readonly slots: SlotMap;
+  readonly leases: SnapshotLeases;
+  readonly sagaMeter: SagaMeter;
+  readonly conflicted: () => void;
+  readonly metrics: Metrics;
+  readonly archive: ArchiveSlot;
+  readonly recovery: RecoveryReport;
+  /** Problems that the open found at the nodes, as sentences. */
+  readonly notes: readonly string[];
+  /** Closes the nodes and their shared resources. */
+  readonly shutDown: () => Promise<void>;
+}
+
+export class ClusterStore extends RoutedStore {
+  readonly cluster: Cluster;
+  readonly archive: ArchiveSlot;
+  readonly #deps: ClusterStoreDeps;
+
+  constructor(deps: ClusterStoreDeps) {
+    const { cluster, backend, slots, leases, sagaMeter, conflicted } = deps;
+    super({
+      form: 'embedded',
+      kernel: backend.kernel.kernel,
+      clock: backend.clock,
+      timers: backend.timers,
+      hold: () => backend.hold(),
+      services: (shard) => cluster.servicesOf(shard),
+      source: { slots, refresh: async () => undefined },
+      clusterId: deps.clusterId,
+      leases,
+      sagaMeter,
+      conflicted,
+      inlineBytesMax: deps.options.inlineBytesMax,
+    });
+    this.cluster = cluster;
+    this.archive = deps.archive;
+    this.#deps = deps;
+  }
+
+  async takeSnapshot(): Promise<void> {
+    for (const host of this.cluster.runningHosts()) await host.replica?.checkpoint.take();
+  }
+
+  status(): StoreStatus {
+    const { cluster } = this;
+    const { options, backend, recovery } = this.#deps;
+    const leaders = cluster.numbers.flatMap((group) => cluster.leaderOf(group) ?? []);
+    const sum = (of: (replica: ShardReplica) => number) =>
+      leaders.reduce((total, replica) => total + of(replica), 0);
+    return {
+      location: options.location,
+      kernel: { name: backend.kernel.kernel.name, reason: backend.kernel.reason },
+      durability: options.durability,
+      syncMode: cluster.nodes.find((node) => node !== null)?.report.mode ?? '',
+      redundancy: `${cluster.nodes.length} replicas`,
+      redundancyByPrefix: inWords(options.redundancyByPrefix ?? {}),
+      committedIndex: sum(({ log }) => log.committedIndex),
+      appliedIndex: sum(({ appliedIndex }) => appliedIndex),
+      pendingOperations: sum(({ pendingOperations }) => pendingOperations),
+      openWriters: sum(({ openWriters }) => openWriters),
+      ringUsedBytes: sum(({ log }) => log.usedBytes),
+      ringBytes: options.ringBytes,
+      // A snapshot that is read at several shards is held at each.
+      liveSnapshots: Math.max(0, ...leaders.map(({ liveSnapshots }) => liveSnapshots)),
+      oldestSnapshot: this.leases.oldest,
+      snapshotIndex: Math.min(...leaders.map(({ checkpoint }) => checkpoint.index), Infinity),
+      stateRebuilds: 0,
+      recovery,
+      groups: cluster.groups(),
+      ...this.archive.fields,
+    };
+  }
+
+  async events(query: EventQuery): Promise<ThemisEvent[]> {
+    return selectEvents(this.#deps.backend.events.all, query);
+  }
+
+  metrics(): Promise<string> {
+    return this.#deps.metrics.metricsText();
+  }
+
+  scrape(): Promise<Scrape> {
+    return this.#deps.metrics.scrape();
+  }
+
+  observe(question: SloQuestion): Promise<Measurements> {
+    return this.#deps.metrics.monitor.observe(question);
+  }
+
+  get calls(): CallMeter {
+    return this.#deps.metrics.monitor.calls;
+  }
+
+  health(): Health {
+    const { cluster } = this;
+    const { backend, slots, options } = this.#deps;
+    const notes = [...this.#deps.notes, ...this.archive.findings];
+    const caveats = [
+      ...caveatsOf(backend.kernel.kernel.name, 'This store'),
+      ...tooWideFor(cluster.nodes.length, options),
+    ];
+    const nodes = cluster.reports();
+    const members = nodes.map(({ node }) => node);
+    const shards = placedShards({
+      slots,
+      shards: cluster.numbers.map((shard) => ({ shard, members, epoch: 0 })),
+    });
+    return judge({ kind: 'cluster', nodes, shards, embedded: { notes, caveats } });
+  }
+
+  override async close(): Promise<void> {
+    try {
+      if (this.archive.running !== null) await this.archive.running.close();
+      await super.close();
+    } finally {
+      await this.#deps.shutDown();
+    }
+  }
+}

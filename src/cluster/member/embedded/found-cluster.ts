@@ -1,0 +1,192 @@
+/**
+ * Inspects the files of an embedded cluster before any node starts. The handshake applies the same
+ * rules, but it writes, and a refused open must leave the folders usable.
+ */
+
+import type { NodeMembership } from '../../../protocols/metadata/index.js';
+import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { deadLink } from '../../../runtime/io/index.js';
+import { identityName } from '../../../store/core/index.js';
+import {
+  type ClusterPorts,
+  checkRemains,
+  isAway,
+  lastBootOf,
+  type MissingNode,
+  readNodeFile,
+} from '../../replica/index.js';
+import { fenceBoot, newestStarts, staleness, withLastBoot } from '../directory/handshake.js';
+import {
+  type ClusterManifest,
+  clusterName,
+  foundingMembership,
+  holdsCluster,
+  nodeFolder,
+  nodeName,
+  readCluster,
+  readMember,
+} from './cluster-folder.js';
+
+export interface FoundCluster {
+  readonly manifest: ClusterManifest;
+  /** The file `cluster` is missing, and was reconstructed from the nodes' files. */
+  readonly isManifestLost: boolean;
+}
+
+export interface FoundNodes {
+  /** Each with the newest starts that any node has stored. */
+  readonly present: readonly NodeMembership[];
+  readonly missing: readonly MissingNode[];
+}
+
+/**
+ * Null when there is no cluster yet. Throws THEMIS_FOLDER_INVALID when there are nodes but no file
+ * identifies their cluster, and THEMIS_FORMAT_NEWER.
+ */
+export function findCluster(ports: ClusterPorts, location: string): FoundCluster | null {
+  const written = readCluster(ports, location);
+  const memberships = readMemberships(ports, location);
+  const known = written ?? manifestOf(memberships);
+  if (known === null) {
+    if (!holdsCluster(ports.fileSystem, location)) return null;
+    const message =
+      `${location} holds nodes, but neither its file cluster nor any node's file node can be ` +
+      'read. Restore one of them from a backup; if no open has ever succeeded, move the folder away.';
+    throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+  }
+  // The file `cluster` is written after the nodes' files, and may be an older copy.
+  const complete = memberships.filter(({ clusterId, phase }) => {
+    return clusterId === known.clusterId && phase === 'member';
+  });
+  const state = 2 * complete.length > known.nodes ? 'created' : known.state;
+  return { manifest: { ...known, state }, isManifestLost: written === null };
+}
+
+/**
+ * Changes nothing but damaged copies in superblocks. Throws THEMIS_FOLDER_FOREIGN and
+ * THEMIS_FORMAT_NEWER, and the errors of a drive while the cluster is being created.
+ */
+export function findNodes(
+  ports: ClusterPorts,
+  location: string,
+  manifest: ClusterManifest,
+): FoundNodes {
+  const peers = readMemberships(ports, location).filter(({ clusterId }) => {
+    return clusterId === manifest.clusterId;
+  });
+  const present: NodeMembership[] = [];
+  const missing: MissingNode[] = [];
+  for (let node = 1; node <= manifest.nodes; node++) {
+    try {
+      const found = findNode(ports, { location, manifest, peers }, node);
+      if (typeof found === 'string') missing.push({ kind: 'lost', node, why: found });
+      else present.push(found);
+    } catch (error) {
+      if (manifest.state === 'creating' || !isAway(error)) throw error;
+      missing.push({ kind: 'away', node, why: messageOf(error) });
+    }
+  }
+  return { present, missing };
+}
+
+/** Null when the file is missing or damaged. `member` is deleted only after `node` is durable. */
+function readMembership(ports: ClusterPorts, directory: string): NodeMembership | null {
+  return readMember(ports, directory) ?? readNodeFile(ports, directory);
+}
+
+function readMemberships(ports: ClusterPorts, location: string): NodeMembership[] {
+  return Array.from({ length: limits.nodesOfClusterMax }, (_, at) => {
+    try {
+      return readMembership(ports, nodeFolder(location, at + 1)) ?? [];
+    } catch (error) {
+      // `findNode` reports the drive.
+      if (isAway(error)) return [];
+      throw error;
+    }
+  }).flat();
+}
+
+function manifestOf(memberships: readonly NodeMembership[]): ClusterManifest | null {
+  const known = memberships.find(({ replicas }) => replicas !== undefined);
+  if (known === undefined) return null;
+  const { clusterId, founders: nodes, groups } = known;
+  const incarnations = new Array<number>(nodes).fill(1);
+  return {
+    clusterId,
+    nodes,
+    groups,
+    state: 'created',
+    incarnations,
+    starts: [],
+    isTakenOver: false,
+  };
+}
+
+interface Survey {
+  readonly location: string;
+  readonly manifest: ClusterManifest;
+  readonly peers: readonly NodeMembership[];
+}
+
+/** The node's membership, or why its data cannot be used. */
+function findNode(
+  ports: ClusterPorts,
+  { location, manifest, peers }: Survey,
+  node: number,
+): NodeMembership | string {
+  const directory = nodeFolder(location, node);
+  const isThere = ports.fileSystem.stat(directory) !== null;
+  if (!isThere && ports.fileSystem.list(location).includes(nodeName(node))) {
+    throw deadLink(directory);
+  }
+  const founding = manifest.state === 'creating' ? foundingMembership(manifest, node) : null;
+  const stored = readMembership(ports, directory);
+  if (stored === null) checkRemains(ports, directory, manifest.clusterId);
+  const read = stored ?? founding;
+  if (read === null)
+    return isThere ? 'its file node is missing or damaged' : 'its folder is missing';
+  checkOwner(ports, location, read, { ...manifest, node });
+  if (read.phase === 'joining') return 'it was interrupted while it came back';
+  const booted = withLastBoot(read, () => lastBootOf(ports, directory));
+  if (typeof booted === 'string') return booted;
+  const hasIdentity = ports.fileSystem.stat(`${directory}/${identityName}`) !== null;
+  if (read.phase === 'member' && !hasIdentity) return 'its identity is missing';
+  // Format 1 used up incarnations that never started, and fenced the earlier ones in the manifest.
+  const fences = manifest.incarnations.flatMap((lowest, at) => {
+    return lowest > 1 ? [{ node: at + 1, incarnation: lowest - 1, boot: fenceBoot }] : [];
+  });
+  const starts = [fences, ...peers.map((peer) => peer.starts)].reduce(newestStarts, read.starts);
+  const witnesses = [...peers, { ...read, starts }, { ...read, starts: manifest.starts }];
+  return staleness(booted.self, witnesses) ?? { ...read, starts };
+}
+
+/** Advises to remove a folder only where the store does not need it. */
+function checkOwner(
+  ports: ClusterPorts,
+  location: string,
+  { clusterId, self }: NodeMembership,
+  wanted: { readonly clusterId: string; readonly node: number },
+): void {
+  if (clusterId === wanted.clusterId && self.node === wanted.node) return;
+  const directory = nodeFolder(location, wanted.node);
+  const all = readMemberships(ports, location);
+  const alike = all.filter((one) => one.clusterId === clusterId);
+  const remove = 'Put its own folder back, or move it away: the node then joins anew.';
+  const refusal = (message: string) => new ThemisError('THEMIS_FOLDER_FOREIGN', message);
+  if (clusterId !== wanted.clusterId) {
+    const what = `${directory} belongs to cluster ${clusterId}, not to ${wanted.clusterId}.`;
+    if (2 * alike.length <= all.length) throw refusal(`${what} ${remove}`);
+    throw refusal(
+      `${what} So do most node folders here: if they are the right ones, delete the file ` +
+        `${location}/${clusterName}, which is written again from them.`,
+    );
+  }
+  if (alike.filter((one) => one.self.node === self.node).length > 1) {
+    throw refusal(`${directory} is a copy of the folder of node ${self.node}. ${remove}`);
+  }
+  throw refusal(
+    `${directory} is the only folder of node ${self.node}, and belongs at ` +
+      `${nodeFolder(location, self.node)}. Are drives or links swapped? Delete nothing.`,
+  );
+}

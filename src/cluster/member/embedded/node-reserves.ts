@@ -1,0 +1,47 @@
+/**
+ * The nodes of an embedded cluster usually share one disk, and each log that closes takes what is
+ * left of it as its reserve. So the space that one node needs to open, or the file `cluster`, may
+ * lie in the folder of any node.
+ */
+import { SerialQueue } from '../../../runtime/base/index.js';
+import { isShortOfSpace, logDirectory } from '../../../storage/wal/index.js';
+import { isAway, NodeFolder, type NodeMachine } from '../../replica/index.js';
+import { nodeFolder } from './cluster-folder.js';
+
+export class NodeReserves {
+  readonly #machine: NodeMachine;
+  readonly #folders: readonly string[];
+  /** Null while there is space for all nodes to open at once. */
+  #turns: SerialQueue | null = null;
+
+  constructor(machine: NodeMachine, location: string, nodes: number) {
+    this.#machine = machine;
+    this.#folders = Array.from({ length: nodes }, (_, at) => nodeFolder(location, at + 1));
+  }
+
+  /** Releases the reserves on the disks that report little space. No node may run. */
+  releaseIfShort(): Promise<void> {
+    const { fileSystem } = this.#machine;
+    const all = this.#folders;
+    return this.release(all.filter((one) => isShortOfSpace(fileSystem, one, all.length)));
+  }
+
+  /** Releases them whatever is reported as free, as under a quota. No node may run. */
+  async release(folders = this.#folders): Promise<void> {
+    for (const directory of folders) {
+      try {
+        if (this.#machine.fileSystem.stat(logDirectory(directory)) === null) continue;
+        this.#turns ??= new SerialQueue();
+        await NodeFolder.releaseReserve(directory, this.#machine);
+      } catch (error) {
+        // The start of the node reports its drive.
+        if (!isAway(error)) throw error;
+      }
+    }
+  }
+
+  /** Opens a node; on a full disk after the others, since a state takes space before it frees. */
+  inTurn<T>(open: () => Promise<T>): Promise<T> {
+    return this.#turns === null ? open() : this.#turns.take(open);
+  }
+}

@@ -1,0 +1,165 @@
+/** Opens an embedded cluster: locks its folder, starts its nodes and creates their router. */
+
+import { SlotMap, shardTitle } from '../../../protocols/metadata/index.js';
+import { ThemisError, Undo } from '../../../runtime/base/index.js';
+import {
+  checkReplicasObjective,
+  limits,
+  type ValidatedOptions,
+} from '../../../runtime/config/index.js';
+import {
+  backgroundFilesOver,
+  pause,
+  systemFailure,
+  type Timers,
+} from '../../../runtime/io/index.js';
+import {
+  ArchiveSlot,
+  createLeases,
+  type RecoveryReport,
+  skipLostVersions,
+} from '../../../store/contract/index.js';
+import { type ClusterBackends, damageText } from '../../../store/core/index.js';
+import { type NodeMachine, nodeTelemetry, observeNodes } from '../../replica/index.js';
+import { Cluster } from './cluster.js';
+import { findOrCreate, prepareLocation } from './cluster-location.js';
+import { ClusterStore } from './cluster-store.js';
+import { ClusterStart } from './start-cluster.js';
+
+const settlePollMs = 10;
+
+export async function openClusterOn(
+  backends: ClusterBackends,
+  options: ValidatedOptions,
+): Promise<ClusterStore> {
+  const undo = new Undo();
+  undo.add(() => backends.own.close());
+  if (options.onEvent !== undefined) backends.own.events.subscribe(options.onEvent);
+  // Nodes wait on timers that do not hold the event loop.
+  const release = backends.own.hold();
+  try {
+    checkOptions(options);
+    return await openAll(backends, options, undo);
+  } catch (error) {
+    await undo.runAfterFailure();
+    throw systemFailure(`Opening ${options.location}`, error);
+  } finally {
+    release();
+  }
+}
+
+function checkOptions({ durability, devices, spares }: ValidatedOptions): void {
+  const wrong =
+    durability === 'sync'
+      ? 'devices are given; each replica keeps large values in its own folder.'
+      : 'durability is "buffered"; replicas need "sync", or a power cut breaks promises.';
+  if (durability === 'sync' && devices === undefined && spares === undefined) return;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', wrong);
+}
+
+async function openAll(
+  backends: ClusterBackends,
+  options: ValidatedOptions,
+  undo: Undo,
+): Promise<ClusterStore> {
+  const { own: backend, network } = backends;
+  const beganMs = backend.clock.monotonicMs();
+  prepareLocation(backend, options);
+  undo.add(await backend.lock(options.location));
+  const { manifest, isManifestLost } = findOrCreate(backend, options);
+  checkReplicasObjective(options.slo, manifest.nodes);
+  const mended = options.readOnly ? '. An open without readOnly writes it' : ' and was written';
+  const notes = isManifestLost ? [`The file cluster was lost${mended} again.`] : [];
+  const cluster = new Cluster(manifest, backend);
+  undo.add(() => cluster.close());
+  const telemetry = nodeTelemetry(manifest.groups, backend, 'database');
+  const machine = machineOf(backends, options);
+  const deps = { options, backend, machine, network, telemetry, cluster, manifest, notes };
+  const start = new ClusterStart(deps);
+  await start.run();
+  const leases = createLeases(backend, options, telemetry.metrics);
+  let store: ClusterStore | null = null;
+  const nodes = () => cluster.nodes.filter((node) => node !== null);
+  const health = () => store?.health() ?? null;
+  const archive = new ArchiveSlot(backend.events);
+  const metrics = observeNodes({
+    node: 0,
+    nodes,
+    health,
+    archive,
+    backend,
+    options,
+    telemetry,
+    leases,
+  });
+  metrics.monitor.start();
+  undo.add(() => metrics.close());
+  await metrics.listen(options, () => {
+    const group = store?.health().groups.find(({ isReadable }) => !isReadable);
+    return group === undefined ? null : `${shardTitle(group.group)} has no leader.`;
+  });
+  const { sagas: sagaMeter, transactions } = telemetry.metrics;
+  store = new ClusterStore({
+    options,
+    backend,
+    cluster,
+    clusterId: manifest.clusterId,
+    slots: SlotMap.initial(cluster.numbers.slice(1)),
+    leases,
+    sagaMeter,
+    conflicted: transactions.percolator.conflicted,
+    metrics,
+    archive,
+    recovery: recoveryReport(cluster, backend.clock.monotonicMs() - beganMs),
+    notes,
+    shutDown: () => undo.run(),
+  });
+  await store.whenServed();
+  await whenSettled(cluster, backend.timers);
+  if (start.wasUnsafe && !options.readOnly) await skipLostVersions(store, backend.clock.wallMs());
+  // Elections and unfinished transactions add entries to the copied logs that the real ones lack.
+  await store.watches.fixEra(options.readOnly ? 1 + backend.random.stream('era').u32() : null);
+  // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
+  store.health();
+  return store;
+}
+
+/** `getSync` and `snapshot` cannot wait for the transactions that a crash has left open. */
+async function whenSettled(cluster: Cluster, timers: Timers): Promise<void> {
+  const isSettled = (group: number) => cluster.leaderOf(group)?.barriers.settle() !== false;
+  for (let leftMs: number = limits.settleAtOpenMs; leftMs > 0; leftMs -= settlePollMs) {
+    if (cluster.numbers.every(isSettled)) return;
+    await pause(timers, settlePollMs);
+  }
+}
+
+/** All nodes share the threads, the cache and the options of the store. */
+function machineOf(
+  { own, member, files }: ClusterBackends,
+  options: ValidatedOptions,
+): NodeMachine {
+  const { fileSystem, kernel, clock, random } = own;
+  const borrowed = { ...own, close: async () => undefined };
+  return {
+    ...{ fileSystem, kernel, clock, random },
+    files: files ?? backgroundFilesOver(fileSystem),
+    lock: (directory) => own.lock(directory),
+    engine: () => ({ own: borrowed, member, options }),
+  };
+}
+
+function recoveryReport(cluster: Cluster, durationMs: number): RecoveryReport {
+  const reports = cluster.nodes.flatMap((node) => (node === null ? [] : [node.report]));
+  const sum = (of: (report: (typeof reports)[number]) => number) =>
+    reports.reduce((total, report) => total + of(report), 0);
+  return {
+    durationMs,
+    logRecords: sum(({ records }) => records),
+    logBytes: sum(({ bytes }) => bytes),
+    replayedRecords: 0,
+    tornTail: null,
+    damages: reports.flatMap(({ damages }) => damages.map(damageText)),
+    rebuilt: null,
+    setAside: [],
+  };
+}

@@ -1,0 +1,47 @@
+/**
+ * member: nodes as a cluster: handshake, gossip, directory and slot moves. Invariants: a node
+ * participates only under a name that no other node uses, and only if it holds every promise that
+ * it made under that name.
+ *
+ * The loose files are a node's types, options and links. Each folder imports only earlier ones:
+ *
+ *   directory/   the handshake, gossip, and the metadata leader's duties
+ *   observe/     status, health, events and probes
+ *   peers/       the store and the fragments of other nodes
+ *   start/       the process of a node, from its folder to its stop
+ *   embedded/    all nodes of a cluster in one process
+ *   survivors/   recovery of stopped nodes without a majority
+ *
+ * failover/ has the rules for fences, spares and power, and imports none of these.
+ */
+
+export {
+  clusterName,
+  holdsCluster,
+  memberName,
+  needsMigration,
+  nodeFolder,
+  readCluster,
+} from './embedded/cluster-folder.js';
+export { findCluster, findNodes } from './embedded/found-cluster.js';
+export { openClusterOn } from './embedded/open-cluster.js';
+export { openScratchCluster } from './embedded/scratch-cluster.js';
+export { FenceAgent } from './failover/fence-agent.js';
+export type { PowerPolicy } from './failover/power-switch.js';
+export type {
+  NodeCheck,
+  NodeFailure,
+  NodeOptions,
+  NodePhase,
+  NodeStatus,
+  NodeStoreOptions,
+  RunningNode,
+} from './node.js';
+export type { NodeData, NodeHandlers, NodeLinks } from './node-links.js';
+export { validateNodeOptions } from './node-options.js';
+export { readinessOf } from './observe/node-checks.js';
+export type { NodeProcess } from './start/node-process.js';
+export { startNodeOn } from './start/start-node-on.js';
+export { readSurvivors } from './survivors/read-survivors.js';
+export { planRecovery, type RecoveryPlan, recoverCluster } from './survivors/recover-cluster.js';
+export { isNodeFolder } from './survivors/surviving-folders.js';

@@ -1,0 +1,100 @@
+/** The dependencies of a node: its links to other nodes, its machine and its clocks. */
+
+import type { AuditEntry } from '../../network/security/index.js';
+import type { SessionGuard } from '../../network/session/index.js';
+import type {
+  MetadataCalls,
+  MetadataHandlers,
+  NodePlaces,
+  NodeStart,
+} from '../../protocols/metadata/index.js';
+import type { EventLog } from '../../runtime/events/index.js';
+import type { Clock, FramePort, Network, Random, Timers } from '../../runtime/io/index.js';
+import type { KindNumber } from '../../runtime/slo/index.js';
+import type { Archiver } from '../../store/backup/index.js';
+import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../replica/index.js';
+import type { RoutedStore } from '../router/index.js';
+import type { PowerPolicy } from './failover/power-switch.js';
+import type { VoterStatus } from './replica-statuses.js';
+
+/** The whole cluster's store, as one node serves it to gRPC clients. */
+export interface NodeData extends RoutedStore {
+  /** Sees every write that was acknowledged `maxStalenessMs` before the call. */
+  getWithin(key: Uint8Array, maxStalenessMs: number): Promise<Buffer | undefined>;
+  /** Counts a call that ended without the answer of a replica. */
+  gaveUp(kind: KindNumber): void;
+}
+
+export type NodeHandlers = MetadataHandlers & {
+  status(): { version: string; node: number; replicas: VoterStatus[] };
+  /** The whole cluster, for callers without a router. Throws THEMIS_UNAVAILABLE at the start. */
+  store(): NodeData;
+  /** Sets the port's listener at once. Clients and earlier releases send no start. */
+  session(port: FramePort, guard: SessionGuard, caller?: NodeStart | null): void;
+};
+
+export interface NodeLinks {
+  /** Serves at an address; returns it, with the port that the system chose for 0. */
+  listen(address: string, handlers: NodeHandlers): Promise<string>;
+  callsOf(address: string): MetadataCalls;
+  /** A connection for calls to the shards of the node there. */
+  openSession(address: string, self?: NodeStart): FramePort;
+  /** Carries packets between nodes. */
+  network(places: NodePlaces): Network;
+  /** The number that this node's certificate names, if it names one. */
+  readonly numberNamed: number | null;
+  /** Throws THEMIS_CERTIFICATE_INVALID when the certificate is not that of this node. */
+  requireNumber(node: number): void;
+  /** Problems with certificates and the audit log that need an operator, as sentences. */
+  findings(): readonly string[];
+  /** A sentence, if the call failed because one end refuses the other's certificate. */
+  refusalOf?(address: string, error: unknown): string | null;
+  /** Writes an action of this node to its audit log, if it has one. */
+  audit(entry: AuditEntry): void;
+  /** Whether this node's certificate has expired. Absent: it has none. */
+  isExpired?(): boolean;
+  /** In Prometheus' text format. */
+  metricsText(): Promise<string>;
+  /** Sets the status that health checks report. */
+  setServing(isServing: boolean): void;
+  /**
+   * Refuses new calls of gRPC clients, and resolves when those in flight have ended: after `waitMs`
+   * with an unknown outcome. Sessions and the network go on.
+   */
+  finishCalls(waitMs: number): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** The server holds the event loop, so calls need no hold of their own. */
+export const heldByServer = (): (() => void) => () => undefined;
+
+export interface NodeEnvironment {
+  readonly links: NodeLinks;
+  readonly machine: NodeMachine;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly events: EventLog;
+  /** Whether the node keeps its events in its folder, and collects the reports of the others. */
+  readonly isObserved?: boolean;
+  /** See limits.nodeLostMs. */
+  readonly nodeLostMs: number;
+  /** Absent without a fence agent. */
+  readonly power?: PowerPolicy | null;
+  /** Absent or null without an archive. */
+  readonly archiver?: Archiver | null;
+  /** Absent for a node that is a process of its own. */
+  readonly owner?: NodeOwner;
+}
+
+/** The embedded cluster that a node is part of. */
+export interface NodeOwner {
+  /** Replaces `NodeEngine.open`. The node announces its start when this resolves. */
+  openEngine(deps: NodeEngineDeps): Promise<NodeEngine>;
+  /** The commit index of a group's leader; null while it has none. */
+  committed(group: number): number | null;
+  /** Called when the node cannot use its data and requests a new incarnation. */
+  rejoins(why: string): void;
+  /** Called when the node participates and every group has a journal there. */
+  started(): void;
+}

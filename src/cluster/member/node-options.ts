@@ -1,0 +1,132 @@
+/** Options of a node, checked once. */
+
+import { etcdAddressOf } from '../../network/discovery/index.js';
+import { hostPortOf, isLoopback, isWildcard, ThemisError } from '../../runtime/base/index.js';
+import { limits, validateOptions } from '../../runtime/config/index.js';
+import { checkFailoverOptions, failoverOptionNames } from './failover/failover-options.js';
+import type { NodeOptions, NodeStoreOptions } from './node.js';
+
+/** Throws THEMIS_CONFIG_INVALID, which names the option and what it must be. */
+export function validateNodeOptions(options: NodeOptions): NodeOptions {
+  checkShape(options);
+  const { announce, directory, listen, peers = [], certificates, zone, shards } = options;
+  if (typeof directory !== 'string' || directory === '') {
+    throw invalid('directory is missing: give the folder of the node.');
+  }
+  if (listen !== undefined) checkAddress('listen', listen, certificates);
+  if (!Array.isArray(peers) || peers.length > limits.nodeNumberMax) {
+    throw invalid(`peers must be a list of at most ${limits.nodeNumberMax} addresses.`);
+  }
+  for (const peer of peers) {
+    checkAddress('peers', peer, certificates);
+    if (hostPortOf(peer)?.port === 0) throw invalid(`${peer} in peers needs a port.`);
+  }
+  const twice = peers.find((peer, at) => peers.indexOf(peer) !== at);
+  if (twice !== undefined) throw invalid(`peers names ${twice} twice.`);
+  if (peers.length > 0 && listen === undefined) {
+    throw invalid('listen is missing: with peers, give the address of this node, too.');
+  }
+  checkAdvertise(options);
+  checkFailoverOptions(options);
+  if (zone !== undefined && !/^[\w.-]{1,64}$/.test(zone)) {
+    throw invalid(
+      `zone is ${JSON.stringify(zone)}; use up to 64 letters, digits, "-", "_" or ".".`,
+    );
+  }
+  if (announce !== undefined && etcdAddressOf(String(announce)) === null) {
+    throw invalid(`announce is ${JSON.stringify(announce)}; write etcd:host:port/prefix.`);
+  }
+  const areShards = Number.isInteger(shards) && Number(shards) >= 1;
+  if (shards !== undefined && !(areShards && shards <= limits.shardsOfClusterMax)) {
+    throw invalid(`shards must be a number from 1 to ${limits.shardsOfClusterMax}.`);
+  }
+  return options;
+}
+
+function checkAdvertise({ advertise, listen, peers = [], certificates }: NodeOptions): void {
+  if (advertise === undefined) return;
+  const parts = typeof advertise === 'string' ? hostPortOf(advertise) : null;
+  if (parts !== null && (isWildcard(parts.host) || parts.port === 0)) {
+    throw invalid(
+      `advertise is ${advertise}; give the host and port at which others call this node.`,
+    );
+  }
+  checkAddress('advertise', advertise, certificates);
+  if (listen === undefined || hostPortOf(listen)?.port === 0) {
+    throw invalid('advertise needs listen, with the port that it leads to.');
+  }
+  if (peers.includes(listen) && !peers.includes(advertise)) {
+    throw invalid(`peers names this node as ${listen}; name it as it is advertised, ${advertise}.`);
+  }
+}
+
+const optionNames: readonly (keyof NodeOptions)[] = [
+  'directory',
+  'listen',
+  'advertise',
+  'peers',
+  'certificates',
+  'zone',
+  'announce',
+  'shards',
+  'engine',
+  'callFailed',
+  'onEvent',
+  ...failoverOptionNames,
+];
+const engineNames: readonly (keyof NodeStoreOptions)[] = [
+  'syncMode',
+  'kernel',
+  'memoryBytes',
+  'cacheBytes',
+  'computeThreads',
+  'segmentBytes',
+  'ringBytes',
+  'snapshotLogBytes',
+  'snapshotSecondsMax',
+  'archive',
+  'archiveKeyFile',
+  'archiveRetentionSeconds',
+  'slo',
+];
+
+/** Checks the types at runtime, for JavaScript callers. */
+function checkShape(options: NodeOptions): void {
+  checkNames('options', options, optionNames);
+  const { certificates, engine = {}, zone } = options;
+  checkNames('engine', engine, engineNames);
+  validateOptions('node', engine);
+  if (certificates !== null && (typeof certificates !== 'string' || certificates === '')) {
+    throw invalid('certificates is missing: give their folder, or null for plaintext on loopback.');
+  }
+  for (const name of ['callFailed', 'onEvent'] as const) {
+    if (options[name] === undefined || typeof options[name] === 'function') continue;
+    throw invalid(`${name} must be a function.`);
+  }
+  if (zone !== undefined && typeof zone !== 'string') throw invalid('zone must be a string.');
+}
+
+function checkNames(what: string, given: unknown, names: readonly string[]): void {
+  if (typeof given !== 'object' || given === null) throw invalid(`${what} must be an object.`);
+  const unknown = Object.entries(given).find(([name, value]) => {
+    return value !== undefined && !names.includes(name);
+  });
+  if (unknown === undefined) return;
+  throw invalid(
+    `${JSON.stringify(unknown[0])} in ${what} is no option of a node; it takes ${names.join(', ')}.`,
+  );
+}
+
+function checkAddress(option: string, address: unknown, certificates: string | null): void {
+  const parts = typeof address === 'string' ? hostPortOf(address) : null;
+  if (parts === null) {
+    throw invalid(`${option}: ${String(address)} is no address; write host:port or [IPv6]:port.`);
+  }
+  if (certificates !== null || isLoopback(parts.host)) return;
+  const advice = 'Give certificates, or use 127.0.0.1.';
+  throw invalid(`${option}: ${String(address)} would be served without encryption. ${advice}`);
+}
+
+function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

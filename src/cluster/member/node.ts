@@ -1,0 +1,116 @@
+/** The process of a node as its owner sees it: the command line, an embedder, tests. */
+
+import type { CallFailure } from '../../network/frames/index.js';
+import type { NodeRecord, ShardRecord } from '../../protocols/metadata/index.js';
+import type { ThemisOptions } from '../../runtime/config/index.js';
+import type { ThemisEvent } from '../../runtime/events/index.js';
+import type { SloOptions, SloReport } from '../../runtime/slo/index.js';
+import type { Health } from '../../store/contract/index.js';
+import type { ReplicaSummary } from '../replica/index.js';
+import type { FailoverOptions } from './failover/failover-options.js';
+
+/** Engine options that a node accepts; the cluster decides the others. */
+export type NodeStoreOptions = Pick<
+  ThemisOptions,
+  | 'syncMode'
+  | 'kernel'
+  | 'memoryBytes'
+  | 'cacheBytes'
+  | 'computeThreads'
+  | 'segmentBytes'
+  | 'ringBytes'
+  | 'snapshotLogBytes'
+  | 'snapshotSecondsMax'
+  | 'archive'
+  | 'archiveKeyFile'
+  | 'archiveRetentionSeconds'
+  | 'slo'
+>;
+
+export interface NodeOptions extends FailoverOptions {
+  /** The node's folder, empty at its first start. It keeps the node's cluster, address and zone. */
+  readonly directory: string;
+  /** `host:port` at which this node serves. Default without `peers`: that of the last start. */
+  readonly listen?: string | undefined;
+  /**
+   * `host:port` at which nodes and clients reach this node: its address in `peers` and in the
+   * cluster. Default: `listen`; if that is 0.0.0.0 or [::], the address of the last start.
+   */
+  readonly advertise?: string | undefined;
+  /**
+   * Addresses of the nodes that found the cluster, the same list in the same order at all of them.
+   * A list without this node makes this node join the cluster of those nodes. Default: this node
+   * founds a cluster alone.
+   */
+  readonly peers?: readonly string[] | undefined;
+  /** Folder with ca.crt, node.crt and node.key. Null: plaintext, on loopback addresses only. */
+  readonly certificates: string | null;
+  /** Replicas, and fragments of large values, are spread over zones. Default: `default`. */
+  readonly zone?: string | undefined;
+  /** Lists the node in etcd while it serves: `etcd:host:port/prefix`, as clients write it. */
+  readonly announce?: string | undefined;
+  /** Number of shards when the cluster is founded. Default 4. */
+  readonly shards?: number | undefined;
+  readonly engine?: NodeStoreOptions | undefined;
+  /** Called for calls that failed because of this node, or were denied; at most ten a second. */
+  readonly callFailed?: ((failure: CallFailure) => void) | undefined;
+  /** Called for each event of this node: elections, joins, certificates, clears, repairs. */
+  readonly onEvent?: ((event: ThemisEvent) => void) | undefined;
+}
+
+export type NodePhase = 'starting' | 'ready' | 'draining' | 'stopped';
+
+/** One condition of a node's health. */
+export interface NodeCheck {
+  readonly name: string;
+  readonly isWell: boolean;
+  /** Why the check fails; empty when it passes. */
+  readonly why: string;
+}
+
+export interface NodeStatus {
+  /** In hexadecimal digits; null before the node belongs to a cluster. */
+  readonly clusterId: string | null;
+  readonly node: number | null;
+  readonly incarnation: number | null;
+  readonly address: string;
+  readonly phase: NodePhase;
+  readonly nodes: readonly NodeRecord[];
+  readonly shards: readonly ShardRecord[];
+  /** The groups' replicas at this node. */
+  readonly groups: readonly ReplicaSummary[];
+}
+
+/** `code` is one of Themis (`THEMIS_INCARNATION_STALE`), or the system's (`EIO`). */
+export type NodeFailure = Error & { readonly code: string };
+
+export interface RunningNode {
+  /** The advertised `host:port`; with the port that the system chose when 0 was asked for. */
+  readonly address: string;
+  readonly phase: NodePhase;
+  /**
+   * Resolves when the node serves its shards, which may be before all of its `checks` pass. Rejects
+   * when it cannot serve, or is stopped before.
+   */
+  whenReady(): Promise<void>;
+  /** Resolves when the node has stopped: with null after `stop`, or with the fatal error. */
+  whenStopped(): Promise<NodeFailure | null>;
+  checks(): readonly NodeCheck[];
+  /**
+   * Asks all nodes, and needs no majority. Throws THEMIS_UNAVAILABLE before the node belongs to a
+   * cluster.
+   */
+  health(): Promise<Health>;
+  status(): NodeStatus;
+  /** In Prometheus' text format. */
+  metrics(): Promise<string>;
+  /** The objectives as this node measures them. Rejects while its folder is not open. */
+  slo(options?: SloOptions): Promise<SloReport>;
+  /**
+   * Transfers this node's leaderships; new calls are redirected to other nodes. Does nothing
+   * before the node is ready.
+   */
+  drain(): Promise<void>;
+  /** Stops at once, which is as safe as a crash. */
+  stop(): Promise<void>;
+}

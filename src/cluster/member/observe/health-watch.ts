@@ -1,0 +1,176 @@
+/** The verdict as one node sees it: it collects the reports of the others, and judges them. */
+
+import { askReports, NodeSessions, type RemoteNode } from '../../../network/session/index.js';
+import {
+  groupOf,
+  type NodeMembership,
+  type NodeRecord,
+} from '../../../protocols/metadata/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { EventRecorder } from '../../../runtime/events/index.js';
+import {
+  type FramePort,
+  type TimerHandle,
+  type Timers,
+  within,
+} from '../../../runtime/io/index.js';
+import {
+  type Health,
+  judge,
+  type NodeReport,
+  type PlacedShard,
+} from '../../../store/contract/index.js';
+import { otherNodes } from '../directory/known-nodes.js';
+import { heldByServer } from '../node-links.js';
+
+export interface HealthWatchDeps {
+  readonly timers: Timers;
+  readonly events: EventRecorder;
+  readonly openSession: (peer: Pick<NodeRecord, 'node' | 'address'>) => FramePort;
+  /** Null until the node has read the directory. */
+  readonly directory: () => NodeMembership | null;
+  readonly report: () => NodeReport;
+  /** Called with each report as it arrives, this node's included. */
+  readonly received: (report: NodeReport) => void;
+}
+
+const levels = { healthy: 'info', degraded: 'warn', failed: 'error' } as const;
+
+/** A caller waits this long for the running round before its own begins. */
+const overtakeMs = 200;
+
+export class HealthWatch {
+  readonly #deps: HealthWatchDeps;
+  readonly #sessions: NodeSessions;
+  /** Null before the first collection. */
+  latest: Health | null = null;
+  #running: Promise<Health | null> | null = null;
+  #next: Promise<Health | null> | null = null;
+  /** The last round that was begun, and the one that `latest` is of. */
+  #begun = 0;
+  #judged = 0;
+  #timer: TimerHandle | null = null;
+  #resume: (() => void) | null = null;
+  #recorded = '';
+  /** This node's, when the sessions were opened. */
+  #incarnation: number | undefined;
+  #isClosed = false;
+
+  constructor(deps: HealthWatchDeps) {
+    this.#deps = deps;
+    this.#sessions = new NodeSessions({ ...deps, hold: heldByServer });
+  }
+
+  /** Collects now, and again after each pause. A pause of null lasts until `resume`. */
+  start(pauseMs: () => number | null): void {
+    this.#resume = null;
+    void this.collect().then(() => {
+      if (this.#isClosed) return;
+      const [ms, again] = [pauseMs(), () => this.start(pauseMs)];
+      if (ms === null) this.#resume = again;
+      else this.#timer = this.#deps.timers.after(ms, again);
+    });
+  }
+
+  get isPaused(): boolean {
+    return this.#resume !== null;
+  }
+
+  resume(): void {
+    this.#resume?.();
+  }
+
+  /**
+   * Judges reports that were requested after this call; concurrent calls share them. Null while
+   * the node has no directory.
+   */
+  collect(): Promise<Health | null> {
+    const slow = this.#running;
+    if (slow === null) return this.#begin();
+    // A round can take 4 s while nodes hang, and two in a row outlast the deadlines of callers.
+    this.#next ??= within(this.#deps.timers, overtakeMs, slow).then(() => {
+      this.#next = null;
+      return this.#running === null || this.#running === slow ? this.#begin() : this.#running;
+    });
+    return this.#next;
+  }
+
+  #begin(): Promise<Health | null> {
+    const running = this.#collect(++this.#begun).finally(() => {
+      if (this.#running === running) this.#running = null;
+    });
+    this.#running = running;
+    return running;
+  }
+
+  /** A session with each other node. */
+  others(): RemoteNode[] {
+    const known = this.#isClosed ? null : this.#deps.directory();
+    // A session names its caller once, and peers refuse that of a fenced incarnation for good.
+    if (known?.self.incarnation !== this.#incarnation) this.#sessions.to([]);
+    this.#incarnation = known?.self.incarnation;
+    return this.#sessions.to(otherNodes(known).filter(({ state }) => state !== 'LEFT'));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#sessions.close();
+  }
+
+  async #collect(round: number): Promise<Health | null> {
+    const { directory, report, received, timers } = this.#deps;
+    const known = directory();
+    if (known === null || this.#isClosed) return null;
+    const self = known.self.node;
+    const records = known.nodes.filter(({ state }) => state !== 'LEFT');
+    const others = this.others();
+    received(report());
+    const answers = await askReports(others, { timers }, received);
+    if (this.#isClosed) return null;
+    if (round < this.#judged) return this.latest;
+    this.#judged = round;
+    const nodes = records.map((record) => {
+      return {
+        ...record,
+        ...(answers.find(({ node }) => node === record.node) ?? { report: report() }),
+      };
+    });
+    this.latest = judge({ kind: 'cluster', nodes, shards: placedShards(known) });
+    this.#record(this.latest, self);
+    return this.latest;
+  }
+
+  #record({ verdict, mayFail, sentence, nodes }: Health, self: number): void {
+    const phase = nodes.find(({ node }) => node === self)?.condition;
+    // A node that starts has not reached the others yet.
+    if (phase === 'starting' || this.#recorded === `${verdict} ${mayFail}`) return;
+    this.#recorded = `${verdict} ${mayFail}`;
+    this.#deps.events.record(levels[verdict], 'health changed', sentence, { verdict, mayFail });
+  }
+}
+
+export function placedShards({
+  shards,
+  slots,
+}: Pick<NodeMembership, 'shards' | 'slots'>): PlacedShard[] {
+  const counts = new Map<number, number>();
+  for (let slot = 0; slots !== null && slot < limits.slots; slot++) {
+    const group = groupOf(slots.ownerOf(slot));
+    counts.set(group, (counts.get(group) ?? 0) + 1);
+  }
+  return shards.map(({ shard, members }) => ({
+    shard,
+    nodes: members,
+    slots: counts.get(shard) ?? 0,
+  }));
+}
+
+export function reportedDirectory(known: NodeMembership | null): NodeReport['directory'] {
+  if (known === null || known.revision === 0) return undefined;
+  return {
+    revision: known.revision,
+    departing: known.nodes.filter(({ state }) => state === 'DRAINING' || state === 'LOST'),
+    placed: known.shards.map(({ shard, members }) => [shard, ...members]),
+  };
+}

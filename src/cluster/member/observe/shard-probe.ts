@@ -1,0 +1,186 @@
+/**
+ * The probe of a node: it writes and reads one reserved key in each shard, through the router that
+ * serves clients, so that an idle cluster that is down burns its error budget.
+ * With many shards it probes the first, a few in rotation, and those in doubt. A calm node leaves
+ * out the rotation in most rounds.
+ * The values in the first shard tell when each node was away: see Absences.
+ */
+
+import {
+  groupOf,
+  type NodeMembership,
+  type SlotMap,
+  slotOf,
+} from '../../../protocols/metadata/index.js';
+import { must } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type Clock, RunDeadline, type Timers } from '../../../runtime/io/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import type { ProbedStates, ShardStates, SloMonitor } from '../../../runtime/slo/index.js';
+import { probeKeysStart } from '../../../storage/state/index.js';
+import type { GroupHealth } from '../../../store/contract/index.js';
+import type { NodeEngine } from '../../replica/index.js';
+import type { RoutedStore } from '../../router/index.js';
+import type { NodePhase } from '../node.js';
+import type { NodeEnvironment } from '../node-links.js';
+import { Absences, type ProbeRecord } from './absences.js';
+
+export interface ShardProbeDeps {
+  readonly kernel: Kernel;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly monitor: Pick<SloMonitor, 'addOutage' | 'objectives' | 'standstill'>;
+  readonly membership: () => NodeMembership;
+  readonly phase: () => NodePhase;
+  /** See NodeRounds. */
+  readonly isCalm: () => boolean;
+  /** The last verdict; null before the first. */
+  readonly health: () => {
+    readonly groups: readonly Pick<GroupHealth, 'group' | 'isWritable'>[];
+  } | null;
+  readonly store: () => Pick<RoutedStore, 'put' | 'get'>;
+}
+
+/** Starts the rounds of a node's objectives, which end with its engine. */
+export function startProbe(
+  { kernel, monitor, health }: NodeEngine,
+  node: { readonly phase: NodePhase; readonly isCalm: boolean },
+  record: { readonly membership: NodeMembership },
+  { clock, timers, owner }: NodeEnvironment,
+  store: ShardProbeDeps['store'],
+): void {
+  // An embedded cluster measures its nodes together, and writes nothing while it is idle.
+  if (owner !== undefined) return;
+  const state = { membership: () => record.membership, phase: () => node.phase, health };
+  const isCalm = () => node.isCalm;
+  monitor.start(new ShardProbe({ kernel, clock, timers, monitor, store, isCalm, ...state }).run);
+}
+
+export class ShardProbe {
+  readonly #deps: ShardProbeDeps;
+  /** Monotonic time at which the monitor began to judge. */
+  readonly #startedMs: number;
+  /** This process founds or joins the cluster. */
+  readonly #isNew: boolean;
+  /** Groups whose probe has not ended; they get no second one. */
+  readonly #pending = new Set<number>();
+  /** Groups whose last probe failed. */
+  #failed: ReadonlySet<number> = new Set();
+  #rotations = 0;
+  /** Rounds since the last rotation. */
+  #calmRounds = 0;
+  #keys: { readonly slots: SlotMap; readonly byGroup: Map<number, Buffer> } | null = null;
+  readonly #absences: Absences;
+
+  constructor(deps: ShardProbeDeps) {
+    this.#deps = deps;
+    const { clock, membership, monitor } = deps;
+    this.#startedMs = clock.monotonicMs();
+    this.#isNew = membership().phase !== 'member';
+    this.#absences = new Absences({
+      clock,
+      node: () => membership().self.node,
+      intervalMs: monitor.objectives.probeSeconds * 1000,
+      startedMs: this.#startedMs,
+      standstill: () => monitor.standstill,
+      found: (fromMs, toMs) => {
+        void monitor.addOutage(membership().slots?.shards.map(groupOf) ?? [], fromMs, toMs);
+      },
+    });
+  }
+
+  /** See ProbeShards. */
+  readonly run = async (): Promise<ProbedStates | null> => {
+    const { membership, phase, clock, timers, monitor } = this.#deps;
+    const { slots, self, phase: stage } = membership();
+    // A cluster that is being founded, and a node that joins, promise nothing yet.
+    if (stage !== 'member' || (this.#isNew && phase() === 'starting')) return new Map();
+    // A node that has just started has no leaders, although the cluster may have.
+    const isLate = clock.monotonicMs() - this.#startedMs > limits.leaderWaitMs;
+    if (phase() === 'starting' || slots === null) return isLate ? null : new Map();
+    if (phase() === 'stopped') return new Map();
+    if (this.#keys?.slots !== slots)
+      this.#keys = { slots, byGroup: this.#keysOf(self.node, slots) };
+    const keys = this.#keys.byGroup;
+    const judged = this.#deps.health()?.groups ?? [];
+    const states = new Map(
+      judged.flatMap(({ group, isWritable }) =>
+        keys.has(group) ? [[group, isWritable] as const] : [],
+      ),
+    );
+    const chosen = this.#choose([...keys.keys()], states, self.node);
+    for (const group of chosen) states.set(group, false);
+    const probes = [...keys]
+      .filter(([group]) => chosen.has(group))
+      .map(async ([group, key]) => {
+        if (!this.#pending.has(group)) states.set(group, await this.#probe(group, key, slots));
+      });
+    const waitMs = Math.min(limits.sloProbeMs, monitor.objectives.probeSeconds * 900);
+    await new Promise<void>((resolve) => {
+      const deadline = new RunDeadline(timers, waitMs, resolve);
+      void Promise.all(probes).then(() => {
+        deadline.cancel();
+        resolve();
+      });
+    });
+    // Its own stop has ended the calls.
+    if (phase() === 'stopped') return new Map();
+    this.#failed = new Set([...chosen].filter((group) => states.get(group) !== true));
+    if (chosen.size === keys.size) return new Map(states);
+    return Object.assign(new Map(states), { probed: chosen });
+  };
+
+  /** `writable`: by the verdict, which stands for the shards that are left out. */
+  #choose(groups: readonly number[], writable: ShardStates, node: number): Set<number> {
+    const doubted = new Set([...this.#failed, ...groups.filter((one) => !writable.get(one))]);
+    const chosen = new Set([1, ...[...doubted].slice(0, limits.sloDoubtedShardsMax)]);
+    if (this.#deps.isCalm() && ++this.#calmRounds < limits.sloCalmRotationRounds) return chosen;
+    this.#calmRounds = 0;
+    const others = groups.filter((group) => group !== 1);
+    const count = Math.min(others.length, limits.sloRotatedShards);
+    const first = (node + this.#rotations++) * count;
+    for (let at = first; at < first + count; at++) {
+      chosen.add(must(others[at % others.length], 'an index is in range'));
+    }
+    return chosen;
+  }
+
+  async #probe(group: number, key: Buffer, slots: SlotMap): Promise<boolean> {
+    const { store, clock } = this.#deps;
+    this.#pending.add(group);
+    try {
+      // The other shards do not wait for the first one.
+      const record =
+        group === 1
+          ? await this.#absences.next(() => this.#records(slots))
+          : { lastMs: Math.round(clock.wallMs()) };
+      const value = Buffer.from(JSON.stringify(record));
+      await store().put(key, value);
+      return (await store().get(key))?.equals(value) === true;
+    } catch {
+      return false; // Every error is a failed probe.
+    } finally {
+      this.#pending.delete(group);
+    }
+  }
+
+  async #records(slots: SlotMap): Promise<Map<number, ProbeRecord | null>> {
+    const { membership, store } = this.#deps;
+    const records = membership().nodes.map(async ({ node }) => {
+      const value = await store().get(must(this.#keysOf(node, slots).get(1), 'shard 1 has slots'));
+      return [node, JSON.parse(value?.toString() ?? 'null') as ProbeRecord | null] as const;
+    });
+    return new Map(await Promise.all(records));
+  }
+
+  /** A key of this node in each group. Keys hash evenly, so some tries a shard find them all. */
+  #keysOf(node: number, slots: SlotMap): Map<number, Buffer> {
+    const keys = new Map<number, Buffer>();
+    for (let n = 0; keys.size < slots.shards.length; n++) {
+      const key = Buffer.concat([probeKeysStart, Buffer.from(`${node}/${n}`)]);
+      const group = groupOf(slots.ownerOf(slotOf(key, this.#deps.kernel)));
+      if (!keys.has(group)) keys.set(group, key);
+    }
+    return keys;
+  }
+}

@@ -1,0 +1,303 @@
+/** Performs the steps of the handshake (handshake.ts) until this node may participate. */
+
+import {
+  type FoundingPlan,
+  foundingTopology,
+  type Introduction,
+  type MetadataCalls,
+  type NodeMembership,
+} from '../../../protocols/metadata/index.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type Clock, pause, type Random, type Timers } from '../../../runtime/io/index.js';
+import { isDamage, type NodeEngine, type NodeFolder } from '../../replica/index.js';
+import type { Gossip } from '../directory/gossip.js';
+import {
+  type HandshakeStep,
+  isAnnounced,
+  isReplaced,
+  newestStarts,
+  nextStep,
+  withLastBoot,
+} from '../directory/handshake.js';
+import type { KnownJournals } from '../directory/known-journals.js';
+import { foundingPlanOf } from '../directory/known-nodes.js';
+import type { MembershipRecord } from '../directory/membership-record.js';
+import type { NodeOptions } from '../node.js';
+import { recoveryAdvice, whyEndLost } from './leaderless.js';
+
+/** Default number of shards of a new cluster. */
+const shardsDefault = 4;
+const clusterIdBytes = 16;
+
+export interface PlaceDeps {
+  readonly address: string;
+  readonly zone: string;
+  readonly options: NodeOptions;
+  readonly folder: NodeFolder;
+  readonly record: MembershipRecord;
+  readonly gossip: Gossip;
+  readonly journals: KnownJournals;
+  readonly callsOf: (address: string) => MetadataCalls;
+  /** The number that this node's certificate names, if it names one. */
+  readonly numberNamed: number | null;
+  readonly openEngine: (membership: NodeMembership) => Promise<NodeEngine>;
+  /** An owner opens the engine, and has checked that its nodes can elect leaders. */
+  readonly isOwned: boolean;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  /** Called with the reason why the node cannot start yet. */
+  readonly waits: (why: string) => void;
+  /** Called with the reason why the node requests a new incarnation. */
+  readonly rejoins: (why: string) => void;
+  readonly isStopped: () => boolean;
+}
+
+export class PlaceFinder {
+  readonly #deps: PlaceDeps;
+  readonly #plan: FoundingPlan | null;
+  #damage: ThemisError | null = null;
+  #takenSinceMs: number | null = null;
+  #hasJoined = false;
+  /** Why the node waits for a leader among the others, or null. */
+  #lostEnd: string | null = null;
+
+  constructor(deps: PlaceDeps) {
+    this.#deps = deps;
+    this.#plan = foundingPlanOf(deps.options, deps.address);
+  }
+
+  /** Resolves with an engine whose start the others have stored; it sends nothing yet. */
+  async find(): Promise<NodeEngine> {
+    const { gossip, record, isStopped } = this.#deps;
+    // A round with all nodes for each step would be most of the work of founding a large cluster.
+    const isAwaited = (answer: Introduction | undefined): boolean =>
+      answer === undefined || (answer.membership === null && record.current !== null);
+    let asksAll = true;
+    for (;;) {
+      await (asksAll ? gossip.round() : gossip.round(limits.peersOfRoundMax, isAwaited));
+      if (isStopped()) throw stopped();
+      const step = nextStep(this.#state());
+      const mayHaveTwin = step.kind === 'taken' || step.kind === 'join';
+      if (!mayHaveTwin) this.#takenSinceMs = null;
+      asksAll = mayHaveTwin || step.kind === 'start';
+      if (step.kind === 'start' && this.#lostEnd !== null && !this.#isAnyLeader) {
+        this.#deps.waits(this.#lostEnd);
+      } else if (step.kind === 'start') {
+        const engine = await this.#open();
+        if (engine !== null) return engine;
+      } else if (await this.#perform(step)) continue;
+      await pause(this.#deps.timers, limits.startGossipMs);
+    }
+  }
+
+  get #isAnyLeader(): boolean {
+    const { gossip, record } = this.#deps;
+    return [...gossip.answers.values()].some(({ membership, led }) => {
+      return membership?.clusterId === record.current?.clusterId && led.length > 0;
+    });
+  }
+
+  #state() {
+    const { address, options, record, folder, gossip } = this.#deps;
+    const { current } = record;
+    const state = {
+      address,
+      given: options.peers ?? [],
+      plan: this.#plan,
+      segmentBytes: options.engine?.segmentBytes,
+      damage: this.#damage,
+      answers: gossip.answers,
+    };
+    if (current === null) return { ...state, own: null };
+    const own = withLastBoot(current, () => folder.lastBoot());
+    if (typeof own !== 'string') return { ...state, own };
+    const message = `${folder.directory}: ${own.replace(/\.$/, '')}.`;
+    const damage = new ThemisError('THEMIS_SUPERBLOCK_CORRUPT', message);
+    return { ...state, own: current, damage };
+  }
+
+  /** False when the node must wait. */
+  async #perform(step: Exclude<HandshakeStep, { kind: 'start' }>): Promise<boolean> {
+    const { record, folder, waits } = this.#deps;
+    switch (step.kind) {
+      case 'wait':
+        waits(step.why);
+        return false;
+      case 'taken':
+        waits(step.why);
+        if (step.isCopy) this.#damage = copied(folder.directory);
+        this.#waitForTwin(step.why);
+        return false;
+      case 'refuse':
+        throw step.error;
+      case 'found':
+        await record.update(() => this.#founded());
+        return true;
+      case 'adopt':
+        await record.update(() => this.#adopted(step.from));
+        return true;
+      case 'enter':
+        if (record.membership.phase === 'joining') folder.clear();
+        await record.update((own) => own && { ...own, phase: 'entering' });
+        return true;
+      case 'join': {
+        // A drive that damages new files at once would use up one incarnation after the other.
+        const { damage } = this.#state();
+        if (this.#hasJoined && damage !== null) throw damage;
+        this.#deps.rejoins(step.why);
+        if (record.current !== null) folder.requireClearable(step.why);
+        return this.#join(step.why);
+      }
+    }
+  }
+
+  #founded(): NodeMembership {
+    const { options, random } = this.#deps;
+    const { peers, shards } = must(this.#plan, 'a node that founds a cluster has a plan');
+    const id = new Uint8Array(clusterIdBytes);
+    random.stream('cluster id').fill(id);
+    const count = shards ?? shardsDefault;
+    return {
+      ...foundingTopology(peers, count),
+      clusterId: Buffer.from(id).toString('hex'),
+      phase: 'founding',
+      self: { node: 1, incarnation: 1, boot: 0 },
+      groups: count + 1,
+      founders: peers.length,
+      segmentBytes: options.engine?.segmentBytes ?? limits.segmentBytes,
+      revision: 0,
+      starts: [],
+    };
+  }
+
+  #adopted(from: NodeMembership): NodeMembership {
+    const { address } = this.#deps;
+    const own = from.nodes.find((node) => node.address === address);
+    const { node } = must(own, 'nodes that found a cluster have the same list');
+    return { ...from, phase: 'founding', self: { node, incarnation: 1, boot: 0 }, starts: [] };
+  }
+
+  /** Asks each node in order until the metadata leader assigns this node a name. */
+  async #join(why: string): Promise<boolean> {
+    const { callsOf, address, zone, record, numberNamed, waits } = this.#deps;
+    const named = numberNamed === null ? null : { node: numberNamed, incarnation: 0 };
+    const former = record.current?.self ?? named;
+    let answer = why;
+    for (const peer of this.#knownAddresses()) {
+      try {
+        const membership = await callsOf(peer).join({ address, zone, former });
+        await record.update(() => membership);
+        this.#damage = null;
+        this.#lostEnd = null;
+        this.#hasJoined = true;
+        return true;
+      } catch (error) {
+        if (!isThemisError(error)) throw error;
+        if (error.code === 'THEMIS_CONFIG_INVALID') throw error;
+        if (error.code === 'LEVEL_LOCKED') this.#waitForTwin(error.message);
+        if (error.code !== 'THEMIS_NOT_LEADER') answer = `${why}; ${peer}: ${error.message}`;
+      }
+    }
+    const reason = answer.replace(/\.$/, '');
+    const advice = record.current === null ? '' : `; ${recoveryAdvice}`;
+    waits(`waiting for a majority of the metadata shard to admit it (${reason})${advice}`);
+    return false;
+  }
+
+  /** Nodes that answered, then the nodes that they list: any may lead the metadata shard. */
+  #knownAddresses(): ReadonlySet<string> {
+    const { gossip, address } = this.#deps;
+    const nodes = [...gossip.answers.values()].flatMap(({ membership }) => membership?.nodes ?? []);
+    const others = nodes.filter((node) => node.state !== 'LEFT' && node.address !== address);
+    return new Set([...gossip.answers.keys(), ...others.map((node) => node.address)]);
+  }
+
+  /** Opens the folder and announces this start; null when the answers changed the next step. */
+  async #open(): Promise<NodeEngine | null> {
+    const { address, zone, record, gossip, openEngine, waits, isStopped } = this.#deps;
+    const { own } = this.#state();
+    waits('it reads its log');
+    let engine: NodeEngine;
+    try {
+      engine = await openEngine(must(own, 'a node that starts has a name'));
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      this.#damage = error;
+      return null;
+    }
+    if (this.#holdsBack(engine)) {
+      await engine.stop();
+      return null;
+    }
+    try {
+      const { boot, segmentBytes } = engine.node.report;
+      await record.update((now) => {
+        if (now === null || isStopped()) return now;
+        const self = { ...now.self, boot };
+        const starts = newestStarts(now.starts, [{ ...self, address }]);
+        return { ...now, self, starts, segmentBytes, zone };
+      });
+      while (!isStopped() && !isReplaced(record.membership)) {
+        await gossip.round();
+        if (!isStopped() && isAnnounced(record.membership, gossip.answers)) return engine;
+        waits('too few nodes have stored its start');
+        await pause(this.#deps.timers, limits.startGossipMs);
+      }
+    } catch (error) {
+      await engine.stop();
+      throw error;
+    }
+    await engine.stop();
+    return null;
+  }
+
+  /**
+   * Whether the node must not participate with this folder, or not yet. Its first record would make
+   * the loss of its log's end final, and no election needs a replica whose end is unknown.
+   */
+  #holdsBack(engine: NodeEngine): boolean {
+    const { record, folder, isOwned } = this.#deps;
+    this.#damage = this.#whyCopy(engine);
+    if (this.#damage !== null || isOwned) return this.#damage !== null;
+    if (record.membership.nodes.length === 1) this.#damage = engine.whyHelpless(folder.directory);
+    const isWaiting = engine.isEndLost && !this.#isAnyLeader;
+    this.#lostEnd = isWaiting ? whyEndLost(folder.directory, engine) : null;
+    return this.#damage !== null || isWaiting;
+  }
+
+  /** Why the folder is a stale copy, or null. Called before this start is announced. */
+  #whyCopy(engine: NodeEngine): ThemisError | null {
+    const { record, journals, folder } = this.#deps;
+    const { self, groups } = record.membership;
+    const known = journals.recordsOf(self);
+    const records = engine.journalled(groups);
+    // The groups handle records that damage hides.
+    if (records >= known || engine.isDamaged) return null;
+    const message =
+      `${folder.directory} is an older copy: its journals have had ${records} records, and those ` +
+      `of node ${self.node} ${known}.`;
+    return new ThemisError('THEMIS_FOLDER_INVALID', message);
+  }
+
+  #waitForTwin(why: string): void {
+    const nowMs = this.#deps.clock.monotonicMs();
+    this.#takenSinceMs ??= nowMs;
+    if (nowMs - this.#takenSinceMs < limits.duplicateNodeWaitMs) return;
+    throw new ThemisError(
+      'LEVEL_LOCKED',
+      `${why} Stop that one first, or start this one with an empty folder and another address.`,
+    );
+  }
+}
+
+/** This copy lacks the running process's later records, even after that process exits. */
+function copied(directory: string): ThemisError {
+  const message = `${directory} is a copy of the folder of a running node.`;
+  return new ThemisError('THEMIS_FOLDER_INVALID', message);
+}
+
+function stopped(): ThemisError {
+  return new ThemisError('THEMIS_CLOSED', 'The node was stopped while it started.');
+}

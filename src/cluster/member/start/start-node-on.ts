@@ -1,0 +1,102 @@
+/**
+ * The process of a node, and what it owns:
+ *
+ *   folder     locked; stores the node's identity
+ *   links      serves other nodes and clients; answers `introduce` as soon as it listens
+ *   place      finds the node's name and its start (find-place.ts)
+ *   engine     participates in the groups, and reconciles their members
+ *   gossip     spreads the newest starts and the directory, which the metadata leader updates
+ */
+
+import { resolve } from 'node:path';
+import { hostPortOf, isThemisError, isWildcard, ThemisError } from '../../../runtime/base/index.js';
+import { EventFile } from '../../../runtime/events/index.js';
+import { NodeFolder } from '../../replica/index.js';
+import type { NodeOptions } from '../node.js';
+import type { NodeEnvironment } from '../node-links.js';
+import { refuseGivenUpMajority } from './given-up-majority.js';
+import { NodeProcess } from './node-process.js';
+import { refuseRecovering } from './recovery-mark.js';
+import { refuseTakenAddress } from './taken-address.js';
+
+/** Takes validated options. Throws when the node cannot listen; `whenReady` has later errors. */
+export async function startNodeOn(
+  options: NodeOptions,
+  environment: NodeEnvironment,
+): Promise<NodeProcess> {
+  const directory = resolve(options.directory);
+  const folder = await NodeFolder.open(directory, environment.machine).catch((error: unknown) => {
+    throw isStoreWithReplicas(error, directory, environment) ? storeWithReplicas(directory) : error;
+  });
+  try {
+    refuseRecovering(environment.machine.fileSystem, directory);
+    const membership = await folder.read();
+    if (membership?.replicas !== undefined && environment.owner === undefined) {
+      const advice = 'Open the store that contains it, or links to it.';
+      const message = `${directory} is one node of a store with replicas. ${advice}`;
+      throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+    }
+    const known = membership?.nodes.find(({ node }) => node === membership.self.node);
+    const listen = options.listen ?? known?.address;
+    if (listen === undefined) {
+      const message = `${directory} is empty: a first start needs the option listen.`;
+      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    }
+    const advertised = options.advertise ?? addressBehind(listen, known?.address);
+    if (membership === null) checkSpare(options, advertised ?? listen);
+    const callsOf = (address: string) => environment.links.callsOf(address);
+    if (advertised !== null && advertised !== listen) {
+      await refuseTakenAddress(advertised, membership, callsOf);
+    }
+    if (membership !== null && environment.owner === undefined) {
+      await refuseGivenUpMajority(advertised ?? listen, membership, callsOf);
+    }
+    const { events: log, machine, timers, isObserved = false } = environment;
+    const deps = { log, files: machine.files, timers };
+    const eventFile = isObserved ? await EventFile.open(directory, deps) : null;
+    const node = new NodeProcess({
+      options,
+      zone: options.zone ?? membership?.zone ?? known?.zone ?? 'default',
+      folder,
+      membership,
+      environment,
+      eventFile,
+    });
+    await node.begin(listen, advertised);
+    return node;
+  } catch (error) {
+    await folder.close();
+    throw error;
+  }
+}
+
+function isStoreWithReplicas(error: unknown, directory: string, { machine }: NodeEnvironment) {
+  // Only the refusal of a folder's contents has no cause: after the others it may be unreadable.
+  if (!isThemisError(error, 'THEMIS_FOLDER_INVALID') || error.cause !== undefined) return false;
+  if (machine.fileSystem.stat(directory)?.kind !== 'directory') return false;
+  const names = machine.fileSystem.list(directory);
+  return names.includes('cluster') && names.some((name) => /^node-\d+$/.test(name));
+}
+
+function storeWithReplicas(directory: string): ThemisError {
+  const message =
+    `${directory} is a store with replicas, not the folder of a node. Use it with open, or start ` +
+    'the node on an empty folder and restore a backup of the store into its cluster.';
+  return new ThemisError('THEMIS_FOLDER_INVALID', message);
+}
+
+function checkSpare({ spare, peers = [] }: NodeOptions, address: string): void {
+  if (spare !== true || (peers.length > 0 && !peers.includes(address))) return;
+  const message = 'A spare founds no cluster: give peers that name other nodes, and not this one.';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** Null if others can call the node at `listen`; for a wildcard, the address of the last start. */
+function addressBehind(listen: string, last: string | undefined): string | null {
+  const own = hostPortOf(listen);
+  if (own === null || !isWildcard(own.host)) return null;
+  if (last !== undefined && hostPortOf(last)?.port === own.port) return last;
+  const advice = 'give advertise (--advertise), the host:port at which others reach this node';
+  const message = `listen is ${listen}, which other machines cannot call; ${advice}.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

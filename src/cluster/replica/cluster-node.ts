@@ -1,0 +1,420 @@
+/**
+ * The storage of a node: its one log, and a host for each group. It is opened first and started
+ * later, because it may vote only after the other nodes have stored its start.
+ */
+
+import {
+  ConsensusMeter,
+  type ConsensusMetrics,
+  type ConsensusTiming,
+  logStart,
+  type MemberName,
+  type Membership,
+  type RecoveredGroup,
+} from '../../protocols/consensus/index.js';
+import {
+  generationOf,
+  generationsMax,
+  groupOf,
+  type NodeBoot,
+  type SlotMap,
+} from '../../protocols/metadata/index.js';
+import type { TransactionPeer } from '../../protocols/transaction/index.js';
+import { assert, isThemisError, must, ThemisError, type Undo } from '../../runtime/base/index.js';
+import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
+import { type Network, pause, systemFailure, type Transport } from '../../runtime/io/index.js';
+import type { CallMeter } from '../../runtime/slo/index.js';
+import type { MetricsArena } from '../../runtime/telemetry/index.js';
+import type { ShardRepair } from '../../storage/blob/index.js';
+import { giveUpSegments, type Log } from '../../storage/wal/index.js';
+import type { FragmentNode, ShardService } from '../../store/contract/index.js';
+import {
+  type Backend,
+  type EngineMetrics,
+  firstGroup,
+  type LogReport,
+  SpaceRelief,
+  stateDirectory,
+} from '../../store/core/index.js';
+import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
+import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
+import { shardFolder } from './node-folder.js';
+import { ReplicationMeter } from './replication-meter.js';
+import { portsOf } from './sealed-file.js';
+import { DiskRoom, type PeerDisks } from './shards/disk-room.js';
+import type { ReplicaHost } from './shards/replica-host.js';
+import { ReplicaNode } from './shards/replica-node.js';
+import { ReplicaService } from './shards/replica-service.js';
+import type { ForcedGroup } from './unsafe-recover.js';
+import type { LargeValues } from './values/cluster-values.js';
+import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkeep.js';
+
+/** Heartbeats for which the other states wait for one that found no space. */
+const reopenLooksMax = 50;
+
+export interface ClusterNodeOptions {
+  readonly backend: Backend;
+  readonly options: ValidatedOptions;
+  readonly self: MemberName;
+  readonly directory: string;
+  /** Groups that must have a journal here; a missing one is damage. 0 before the first start. */
+  readonly completeGroups: number;
+  readonly clusterId: Uint8Array;
+  readonly groups: number;
+  /** This node's previous start. */
+  readonly lastBoot: NodeBoot;
+  readonly network: Network;
+  /** Fragments of large values at the other nodes of the cluster. */
+  readonly others: () => readonly FragmentNode[];
+  /** The nodes of the directory, for their zones. Absent: all are in one zone. */
+  readonly records?: (() => readonly { node: number; zone: string }[]) | undefined;
+  /** See LogStart. */
+  readonly newSegmentBytes?: number | undefined;
+  /** See LogStart. Default limits.nodeReserveBytes. */
+  readonly reserveBytes?: number | undefined;
+  /** Absent: the disks of other nodes count as having room. */
+  readonly disks?: PeerDisks | undefined;
+  /** Election timeouts for this network. Default: consensusTiming. */
+  readonly timing: ConsensusTiming | undefined;
+  readonly metrics: EngineMetrics;
+  /** The arena of `metrics`, which includes the counters of the log thread. */
+  readonly arena: MetricsArena;
+  readonly consensus: ConsensusMetrics;
+  readonly calls: CallMeter;
+  /** See NodeTelemetry. */
+  readonly timedAt: 'replicas' | 'database';
+  /** The shards of the cluster, for transactions over several. */
+  readonly peerOf: (shard: number) => TransactionPeer;
+  /** The newest slot map that the node knows. */
+  readonly slots: () => SlotMap | null;
+  /** Members, the role or the service of a group changed at this node. */
+  readonly changed: (host: ReplicaHost) => void;
+  /** Called when a failure stops the node. */
+  readonly failed: (node: ClusterNode, error: ThemisError) => void;
+}
+
+/** The result of opening a node's folder. */
+export interface OpenedNode {
+  readonly options: ClusterNodeOptions;
+  readonly log: Log;
+  readonly undo: Undo;
+  readonly report: LogReport;
+  readonly largeValues: LargeValues;
+  readonly hosts: readonly ReplicaHost[];
+  /** Opens the host of an additional group. */
+  readonly openHost: (group: number) => Promise<ReplicaHost>;
+  readonly recovered: ReadonlyMap<number, RecoveredGroup>;
+  /** How long the open took. */
+  readonly openMs: number;
+  /** Where the logs ended when the node was closed, or null. */
+  readonly ends: readonly LogEnd[] | null;
+}
+
+export class ClusterNode {
+  readonly self: MemberName;
+  readonly largeValues: LargeValues;
+  readonly report: LogReport;
+  readonly replication: ReplicationMeter;
+  readonly openMs: number;
+  readonly #hosts: ReplicaHost[];
+  /** By the number of the shard. */
+  readonly #services = new Map<number, ShardService>();
+  readonly #openHost: OpenedNode['openHost'];
+  readonly #options: ClusterNodeOptions;
+  readonly #log: Log;
+  readonly #undo: Undo;
+  readonly #recovered: Map<number, RecoveredGroup>;
+  readonly #ends: readonly LogEnd[] | null;
+  #replicaNode: ReplicaNode | null = null;
+  #isStarted = false;
+  #transport: Transport | null = null;
+  #failure: ThemisError | null = null;
+
+  constructor(parts: OpenedNode) {
+    this.self = parts.options.self;
+    this.#options = parts.options;
+    this.#log = parts.log;
+    this.#undo = parts.undo;
+    this.#recovered = new Map(parts.recovered);
+    this.#ends = parts.ends;
+    this.report = parts.report;
+    this.largeValues = parts.largeValues;
+    this.#hosts = [...parts.hosts];
+    this.#openHost = parts.openHost;
+    this.openMs = parts.openMs;
+    const { consensus, calls, timedAt } = parts.options;
+    this.replication = new ReplicationMeter({
+      node: this.self.node,
+      next: new ConsensusMeter(consensus),
+      elected: (ms, isWinner) => {
+        // The nodes of an embedded cluster share a meter, which counts an election once.
+        if (isWinner || timedAt === 'replicas') calls.elected(ms);
+      },
+    });
+  }
+
+  /** Every group, by number. */
+  get hosts(): readonly ReplicaHost[] {
+    return this.#hosts;
+  }
+
+  /** A shard as routers call it; undefined for one that is not here. */
+  serviceOf(shard: number): ShardService | undefined {
+    const [host, generation] = [this.#hosts[groupOf(shard)], generationOf(shard)];
+    if (host === undefined || generation > generationsMax) return undefined;
+    const service = this.#services.get(shard);
+    if (service !== undefined) return service;
+    const made = new ReplicaService(host, this.self.node, generation, this.#options);
+    this.#services.set(shard, made);
+    return made;
+  }
+
+  /** Joins the next group with these initial members; resolves when that is durable. */
+  async addGroup(membership: Membership): Promise<void> {
+    assert(this.#isStarted, 'a group is added after `start` has hosted the others');
+    const group = this.#hosts.length;
+    // An earlier process may have exited after creating the journal, before recording the group.
+    const recovered = this.#recovered.get(group) ?? firstGroup(membership);
+    const host = await this.#openHost(group);
+    try {
+      const node = must(this.#replicaNode, 'a node that runs has replicas');
+      const join = await host.open(node, recovered);
+      join();
+    } catch (error) {
+      await host.close();
+      throw error;
+    }
+    this.#hosts.push(host);
+    await host.node.whenJournalled(group);
+  }
+
+  /** Committed entries that the states here lack. */
+  get applyLag(): number {
+    return this.hosts.reduce((sum, { group, appliedIndex }) => {
+      const committed = this.#replicaNode?.replica(group)?.commitIndex ?? 0;
+      return sum + Math.max(0, committed - appliedIndex);
+    }, 0);
+  }
+
+  /** Room in use of the ring of its log. */
+  get ringUsedBytes(): number {
+    return this.#log.usedBytes;
+  }
+
+  get computeQueued(): number {
+    return this.#options.backend.computeQueued;
+  }
+
+  /** Of the shards that are led here and have large values. */
+  get redundancies(): ShardRepair[] {
+    return this.hosts.flatMap(({ replica }) => replica?.valueRepair?.repair ?? []);
+  }
+
+  /**
+   * A group as recovered from this node's journal; null when the node never participated. After
+   * `start` its replica has the entries, and this has none.
+   */
+  recovered(group: number): RecoveredGroup | null {
+    return this.#recovered.get(group) ?? null;
+  }
+
+  /** This node never accepted an entry of the group after this one. */
+  logEnd(group: number): LogEnd {
+    const replica = this.#replicaNode?.replica(group);
+    const recovered = this.#recovered.get(group);
+    let last: LogEnd = logStart;
+    if (replica !== undefined) last = replica.nameAt(replica.nextIndex - 1) ?? unknownEnd;
+    else if (recovered !== undefined) last = lastOf(recovered);
+    if (replica?.isEndKnown ?? recovered?.tailKnown ?? true) return last;
+    const hidden = this.#ends?.[group] ?? unknownEnd;
+    return endsAfter(hidden, last) ? hidden : last;
+  }
+
+  /** False when damage may hide entries at the end of a log. */
+  get areEndsKnown(): boolean {
+    return [...this.#recovered.values()].every(({ tailKnown }) => tailKnown);
+  }
+
+  /** Makes the log's missing files superseded if they return. Returns a failure to store that. */
+  giveUpMissing(): ThemisError | null {
+    const { backend, directory } = this.#options;
+    try {
+      giveUpSegments(backend.fileSystem, directory, this.report.missing);
+      return null;
+    } catch (error) {
+      const failure = systemFailure(`Writing to the log of ${directory}`, error);
+      if (isThemisError(failure)) return failure;
+      throw error;
+    }
+  }
+
+  /** Stores the log ends, for a later open that finds the logs damaged. */
+  writeLogEnds(): void {
+    const { backend, directory, clusterId } = this.#options;
+    const start = { clusterId, ...this.self, boot: this.report.boot };
+    const ends = this.hosts.map(({ group }) => this.logEnd(group));
+    try {
+      writeLogEnds(portsOf(backend), directory, start, ends);
+    } catch (error) {
+      // Without the file, a damaged log counts as having an unknown end.
+      if (!isThemisError(systemFailure('Writing the ends of the logs', error))) throw error;
+    }
+  }
+
+  /** Starts the upkeep of local fragments. `unnamed` queries the leaders of all shards. */
+  keepFragments(unnamed: FragmentUpkeepDeps['unnamed']): void {
+    const { backend, options, metrics } = this.#options;
+    const { clock, timers } = backend;
+    const { fragments } = this.largeValues;
+    const { scrubBytesPerSecond } = options;
+    const deps = { fragments, unnamed, clock, timers, scrubBytesPerSecond };
+    const upkeep = new FragmentUpkeep({ ...deps, metrics: metrics.repair });
+    upkeep.start();
+    this.#undo.add(() => upkeep.stop());
+  }
+
+  /** Problems of its replicas and its device, in sentences. */
+  get findings(): string[] {
+    const parts = [...this.hosts, this.largeValues.fragments];
+    return [...new Set(parts.flatMap(({ findings }) => findings))];
+  }
+
+  get replicaNode(): ReplicaNode | null {
+    return this.#replicaNode;
+  }
+
+  get isRunning(): boolean {
+    return this.#replicaNode?.isRunning === true;
+  }
+
+  /** The failure that stopped the node, or null. */
+  get failure(): ThemisError | null {
+    return this.#failure;
+  }
+
+  /**
+   * Starts participating. `membershipOf` returns the initial members of a group without a journal;
+   * `forced` has the state from which the surviving nodes continue (unsafe-recover.ts).
+   */
+  async start(
+    membershipOf: (group: number) => Membership,
+    forced: ReadonlyMap<number, ForcedGroup> = new Map(),
+  ): Promise<void> {
+    const { backend, clusterId, network, options, timing } = this.#options;
+    const { clock, timers, random } = backend;
+    // New records would contradict those in the missing files; others only continue them.
+    const failure = this.areEndsKnown && forced.size === 0 ? null : this.giveUpMissing();
+    if (failure !== null) throw failure;
+    const transport = network.connect(this.self.node);
+    this.#transport = transport;
+    this.#replicaNode = new ReplicaNode({
+      self: this.self,
+      clusterId,
+      boot: this.report.boot,
+      ballotCeiling: this.report.ballotCeiling,
+      log: this.#log,
+      kernel: backend.kernel.kernel,
+      clock,
+      timers,
+      random,
+      transport,
+      timing,
+      room: this.#createRoom(),
+      keptBytesMax: keptBytesMaxOf(options),
+      blockBytesMax: blockBytesMaxOf(this.report),
+      logSegmentsMax: Math.ceil(limits.groupsSnapshotLogBytes / this.report.segmentBytes),
+      observer: this.replication,
+      endOfTurn: (task) => backend.endOfTurn(task),
+      failed: (error) => {
+        this.#failure = error;
+        this.#options.failed(this, error);
+      },
+    });
+    const joins: (() => void)[] = [];
+    for (const host of this.hosts) {
+      const { group } = host;
+      const force = forced.get(group);
+      const known = force?.recovered ?? this.#recovered.get(group);
+      const recovered = known ?? firstGroup(membershipOf(group));
+      joins.push(await host.open(this.#replicaNode, recovered, force?.records));
+      const own = this.#recovered.get(group);
+      if (own !== undefined) this.#recovered.set(group, { ...own, blocks: [] });
+    }
+    await this.largeValues.fragments.admit();
+    // Opening states keeps the disk busy: a node that led meanwhile would lose its groups again.
+    for (const join of joins) join();
+    this.#isStarted = true;
+  }
+
+  /** Resolves when every group's journal is durable here. */
+  async whenJournalled(): Promise<void> {
+    for (const { node, group } of this.hosts) await node.whenJournalled(group);
+  }
+
+  /** Stops like a killed process from the other nodes' view, then releases resources. */
+  async stop(): Promise<void> {
+    const hasRun = this.#replicaNode !== null && this.#failure === null;
+    this.#replicaNode?.stop();
+    this.#replicaNode?.room?.close();
+    this.#transport?.close();
+    this.#failure ??= new ThemisError('THEMIS_CLOSED', `Node ${this.self.node} was stopped.`);
+    try {
+      for (const host of this.hosts) await host.close();
+      if (hasRun) this.writeLogEnds();
+    } finally {
+      await this.#undo.run();
+    }
+  }
+
+  /** One state after the other, since each needs space before it frees some. */
+  async #freeSpace(): Promise<boolean> {
+    const { backend, directory, metrics } = this.#options;
+    const paths = this.hosts.map(({ group }) => stateDirectory(shardFolder(directory, group)));
+    let isComplete = true;
+    for (const host of this.hosts) {
+      try {
+        if ((await host.replica?.freeSpace(paths)) === false) isComplete = false;
+      } catch (error) {
+        metrics.countFailure(error);
+        // The tables of a compaction that failed fill the disk until its state is opened again.
+        for (let looks = 0; looks < reopenLooksMax; looks++) {
+          if (!this.isRunning || !host.isRestoring) break;
+          await pause(backend.timers, limits.heartbeatMs);
+        }
+      }
+    }
+    return isComplete;
+  }
+
+  #createRoom(): DiskRoom {
+    const { backend, metrics, disks } = this.#options;
+    const { clock, timers, events } = backend;
+    const relief = new SpaceRelief({
+      clock,
+      timers,
+      isFull: () => this.isRunning && this.#log.isFull,
+      committedIndex: () => this.hosts.reduce((sum, host) => sum + host.appliedIndex, 0),
+      free: () => this.#freeSpace(),
+      failed: metrics.countFailure,
+    });
+    this.#undo.add(() => relief.close());
+    return new DiskRoom({
+      node: this.self.node,
+      log: this.#log,
+      timers,
+      events,
+      peers: disks,
+      groups: () => this.hosts.length,
+      membersOf: (group) => this.#replicaNode?.replica(group)?.membership.members ?? [],
+      hears: (node) => this.#replicaNode?.hears(node) === true,
+      relieve: () => relief.start(),
+      shed: () => {
+        for (const host of this.hosts) host.shedJournal();
+      },
+    });
+  }
+}
+
+function lastOf({ blocks, baseIndex: index, baseBallot: ballot }: RecoveredGroup): LogEnd {
+  return blocks.at(-1)?.last ?? { index, ballot };
+}

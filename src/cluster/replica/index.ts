@@ -1,0 +1,37 @@
+/**
+ * replica: one node: its folder and its log, its replicas (shards/) and large values (values/).
+ * Invariants: a node sends no promise or acknowledgement before its log has synced it.
+ */
+export { ClusterNode } from './cluster-node.js';
+export { refuseForks } from './forked-logs.js';
+export {
+  canContinue,
+  forcedGroups,
+  haveAll,
+  type SurvivingGroup,
+  survivingGroup,
+} from './group-verdict.js';
+export { readLogEnds } from './log-ends.js';
+export {
+  checkRemains,
+  isAway,
+  lastBootOf,
+  type MissingNode,
+  requireMovable,
+  setAside,
+} from './lost-nodes.js';
+export {
+  NodeEngine,
+  type NodeEngineDeps,
+  type ReplicaSummary,
+} from './node-engine.js';
+export { NodeFolder, readNodeFile, shardFolder } from './node-folder.js';
+export { type NodeMachine, nodeMachine } from './node-machine.js';
+export { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
+export { observeNodes } from './observe-nodes.js';
+export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file.js';
+export type { LogState } from './shards/fitness.js';
+export { isDamage, ReplicaHost } from './shards/replica-host.js';
+export { ShardReplica } from './shards/shard-replica.js';
+export { tooWideFor } from './values/cluster-code.js';
+export { hasDevices } from './values/local-fragments.js';

@@ -1,0 +1,35 @@
+/** How much of the log of a group fits into memory, a command and a record. */
+import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.js';
+import type { LogReport } from '../../store/core/index.js';
+
+/** For members that lag by less than two snapshots. */
+export function keptBytesMaxOf({ snapshotLogBytes, segmentBytes }: ValidatedOptions): number {
+  const most = Math.min(limits.groupEntriesBytesMax, 2 * snapshotLogBytes);
+  return Math.max(most, segmentBytes ?? limits.segmentBytes);
+}
+
+/** Applied entries that one of `groups` groups keeps from the log when the node starts. */
+export function recoveredBytesMaxOf({ entriesBytes }: MemoryPlan, groups: number): number {
+  return entriesBytes / 4 / Math.max(1, groups);
+}
+
+/** Upper bound on the bytes of a journal record besides its commands. */
+const blockOverheadBytes = 1024;
+
+/** Bytes of commands that one record of the journal can carry. */
+function recordBytesMaxOf({ batchBytesMax }: LogReport): number {
+  return batchBytesMax - blockOverheadBytes;
+}
+
+export function commandBytesMaxOf(report: LogReport): number {
+  return Math.min(limits.commandBytesMax, recordBytesMaxOf(report));
+}
+
+export function blockBytesMaxOf(report: LogReport): number {
+  return Math.min(limits.acceptBytesMax, recordBytesMaxOf(report));
+}
+
+/** Maximum log bytes between two snapshots of a group, on a node with `groups` groups. */
+export function groupSnapshotLogBytesMax(groups: number): number {
+  return Math.max(limits.groupEntriesBytesMax / 2, limits.groupsSnapshotLogBytes / groups);
+}

@@ -1,0 +1,113 @@
+/**
+ * Moves the groups that this node leads to their target members, one change at a time. Retries a
+ * change that is refused, or that a lost leader leaves unfinished.
+ */
+
+import type { MemberName, MembershipChange } from '../../protocols/consensus/index.js';
+import { isThemisError, Waiters } from '../../runtime/base/index.js';
+import { type TimerHandle, type Timers, within } from '../../runtime/io/index.js';
+import { changesTo } from './membership-plan.js';
+import type { ReplicaNode } from './shards/replica-node.js';
+
+/** Delay before an unfinished change is retried. */
+const changeRetryMs = 100;
+/** Time for a leader to get the directory before it gives way: its copy may be the old one. */
+const leaveDelayMs = 200;
+
+export interface MembershipReconcilerDeps {
+  readonly timers: Timers;
+  /** The node that leads a group, if it is one of this process. */
+  readonly leaderOf: (group: number) => ReplicaNode | null;
+  /** The target members; null while they are unknown. */
+  readonly wanted: (group: number) => readonly MemberName[] | null;
+}
+
+export class MembershipReconciler {
+  readonly #deps: MembershipReconcilerDeps;
+  readonly #changing = new Map<number, Promise<void>>();
+  readonly #retries = new Map<number, TimerHandle>();
+  /** Consecutive refusals by group; each one advances to the next candidate change. */
+  readonly #refused = new Map<number, number>();
+  readonly #closing = new Waiters();
+  #isClosed = false;
+
+  constructor(deps: MembershipReconcilerDeps) {
+    this.#deps = deps;
+  }
+
+  /** Call when a group's members, leader or target members may have changed. */
+  changed(group: number): void {
+    if (this.#isClosed || this.#changing.has(group)) return;
+    const { leaderOf, wanted } = this.#deps;
+    const leader = leaderOf(group);
+    const membership = leader?.replica(group)?.membership;
+    if (leader === null || membership === undefined) return;
+    const members = wanted(group);
+    if (members === null) return;
+    const changes = changesTo(members, membership);
+    if (changes.length === 0) return;
+    const change = changes[(this.#refused.get(group) ?? 0) % changes.length];
+    if (change === undefined) return;
+    this.#changing.set(group, this.#change(leader, group, change));
+  }
+
+  /** Whether a change of the group's members is not committed yet. */
+  isChanging(group: number): boolean {
+    return this.#changing.has(group);
+  }
+
+  /** Starts no further change. */
+  close(): void {
+    this.#isClosed = true;
+    this.#closing.wake();
+    for (const timer of this.#retries.values()) timer.cancel();
+  }
+
+  /** Resolves when no change is under way: at the latest when the leader was stopped. */
+  async settled(): Promise<void> {
+    await Promise.all(this.#changing.values());
+  }
+
+  async #change(leader: ReplicaNode, group: number, change: MembershipChange): Promise<void> {
+    const { self } = leader;
+    let isDone = true;
+    try {
+      // Another leader removes this one, so that no call waits for an election.
+      if (change.type === 'remove' && change.node === self.node) {
+        isDone = await this.#leave(leader, group);
+      } else await leader.changeMembership(group, change);
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      isDone = false;
+    }
+    this.#changing.delete(group);
+    this.#refused.set(group, isDone ? 0 : (this.#refused.get(group) ?? 0) + 1);
+    if (this.#isClosed) return;
+    if (isDone) this.changed(group);
+    else this.#retryLater(group);
+  }
+
+  /** A new member with an old directory and the one that it replaces would pass the lead around. */
+  async #leave(leader: ReplicaNode, group: number): Promise<boolean> {
+    const { timers, wanted, leaderOf } = this.#deps;
+    await within(timers, leaveDelayMs, this.#closing.wait());
+    if (this.#isClosed || leaderOf(group) !== leader) return true;
+    return wanted(group)?.some(({ node }) => node === leader.self.node) || handOver(leader, group);
+  }
+
+  #retryLater(group: number): void {
+    this.#retries.get(group)?.cancel();
+    const again = (): void => this.changed(group);
+    this.#retries.set(group, this.#deps.timers.after(changeRetryMs, again));
+  }
+}
+
+/** Transfers a group that this node leads to another voter; false when none accepts. */
+export async function handOver(leader: ReplicaNode, group: number): Promise<boolean> {
+  const members = leader.replica(group)?.membership.members ?? [];
+  for (const { node, role } of members) {
+    if (role !== 'voter' || node === leader.self.node) continue;
+    if (await leader.transfer(group, node)) return true;
+  }
+  return false;
+}

@@ -1,0 +1,438 @@
+/**
+ * The engine of a node: its folder, its groups and their members. It reaches other nodes through
+ * the network only.
+ */
+
+import type { ConsensusTiming, MemberName, Membership } from '../../protocols/consensus/index.js';
+import {
+  ClusterDirectory,
+  foundingMembers,
+  type GroupMembers,
+  type NodeBoot,
+  type NodeMembership,
+  type SlotMap,
+  type ValueRisk,
+} from '../../protocols/metadata/index.js';
+import type { TransactionPeer } from '../../protocols/transaction/index.js';
+import type { ThemisError } from '../../runtime/base/index.js';
+import { limits, type ThemisOptions } from '../../runtime/config/index.js';
+import type { EventLog } from '../../runtime/events/index.js';
+import { type Network, systemFailure } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import type { SloMonitor } from '../../runtime/slo/index.js';
+import type { ShardHealthReport } from '../../storage/blob/index.js';
+import {
+  createLeases,
+  type FragmentNode,
+  type Health,
+  type ShardService,
+  type SnapshotLeases,
+} from '../../store/contract/index.js';
+import {
+  type Backend,
+  type EngineMetrics,
+  firstMembership,
+  type Metrics,
+} from '../../store/core/index.js';
+import type { ClusterNode } from './cluster-node.js';
+import { whyHelpless } from './lone-verdict.js';
+import { handOver, MembershipReconciler } from './membership-reconciler.js';
+import { metadataStoreOn } from './metadata-port.js';
+import type { EngineMachine, NodeMachine } from './node-machine.js';
+import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
+import { observeNodes } from './observe-nodes.js';
+import { openClusterNode } from './open-cluster-node.js';
+import type { PeerDisks } from './shards/disk-room.js';
+import type { LogState } from './shards/fitness.js';
+import type { ReplicaHost } from './shards/replica-host.js';
+import type { ReplicaNode } from './shards/replica-node.js';
+import type { ForcedGroup } from './unsafe-recover.js';
+import type { LargeValues } from './values/cluster-values.js';
+
+export interface NodeEngineDeps {
+  /** Locked by the caller as long as the engine runs (node-folder.ts). */
+  readonly directory: string;
+  readonly machine: NodeMachine;
+  readonly options: ThemisOptions;
+  /** The membership in the folder; `self.boot` is the last start. */
+  readonly membership: NodeMembership;
+  readonly network: Network;
+  /** See ClusterNodeOptions. */
+  readonly others: () => readonly FragmentNode[];
+  /** See ClusterNodeOptions. */
+  readonly records?: (() => NodeMembership['nodes']) | undefined;
+  /** See ClusterNodeOptions. */
+  readonly disks?: PeerDisks;
+  /** See ClusterNodeOptions. */
+  readonly reserveBytes?: number;
+  /** The target members of a group; null while they are unknown. */
+  readonly wanted: (group: number) => readonly MemberName[] | null;
+  /** The shards of the cluster, for transactions over several. */
+  readonly peerOf: (shard: number) => TransactionPeer;
+  /** The newest slot map that the node knows. */
+  readonly slots: () => SlotMap | null;
+  /** Absent: nobody reads the events of this engine. */
+  readonly events?: EventLog;
+  /** Default: consensusTiming. */
+  readonly timing?: ConsensusTiming;
+  /** Absent: the node has its own. */
+  readonly telemetry?: NodeTelemetry;
+  /** Members, the leader or the service of a group changed. */
+  readonly changed: (group: number) => void;
+  /** Called when a failure stops the engine. */
+  readonly failed: (error: ThemisError) => void;
+}
+
+/** One group's replica at this node. */
+export interface ReplicaSummary extends GroupMembers {
+  readonly role: 'leader' | 'candidate' | 'follower' | 'learner' | 'none';
+  readonly leader: number | null;
+  readonly committed: number;
+  readonly applied: number;
+  /** It leads, and answers calls. */
+  readonly isServing: boolean;
+}
+
+export class NodeEngine {
+  readonly node: ClusterNode;
+  readonly #membership: NodeMembership;
+  /** Leases on the snapshots that this node's callers have open, over all shards. */
+  readonly leases: SnapshotLeases;
+  /** The last verdict, for metrics and objectives; set by the node. */
+  health: () => Health | null = () => null;
+  readonly arena: NodeTelemetry['arena'];
+  /** Counts the sagas that clients report. */
+  readonly sagaMeter: EngineMetrics['sagas'];
+  readonly #reconciler: MembershipReconciler;
+  readonly #metrics: Metrics;
+  readonly #machine: EngineMachine;
+  /** Every group has its replica. */
+  #isHosted = false;
+  #directory: { readonly ballot: number; readonly records: ClusterDirectory } | null = null;
+
+  /** Opens the folder and sends nothing yet. `isDamage` classifies its errors. */
+  static async open(options: NodeEngineDeps): Promise<NodeEngine> {
+    const { directory, membership } = options;
+    const { snapshotSecondsMax = limits.nodeSnapshotSeconds } = options.options;
+    const machine = options.machine.engine(directory, { ...options.options, snapshotSecondsMax });
+    const { clusterId, self, groups, phase } = membership;
+    const telemetry = options.telemetry ?? nodeTelemetry(groups, machine.own, 'replicas');
+    let engine: NodeEngine | null = null;
+    try {
+      const node = await openClusterNode({
+        backend: { ...withoutLock(machine.member()), events: options.events ?? machine.own.events },
+        options: machine.options,
+        newSegmentBytes: membership.segmentBytes,
+        self: { node: self.node, incarnation: self.incarnation },
+        directory,
+        completeGroups: phase === 'member' ? groups : 0,
+        clusterId: Buffer.from(clusterId, 'hex'),
+        groups,
+        lastBoot: storedStart(membership),
+        network: options.network,
+        others: options.others,
+        records: options.records,
+        disks: options.disks,
+        reserveBytes: options.reserveBytes,
+        ...telemetry,
+        timing: options.timing,
+        peerOf: options.peerOf,
+        slots: options.slots,
+        changed: ({ group }) => {
+          engine?.reconcile(group);
+          options.changed(group);
+        },
+        failed: (_, error) => options.failed(error),
+      });
+      engine = new NodeEngine(node, options, machine, telemetry);
+      return engine;
+    } catch (error) {
+      await machine.own.close();
+      throw systemFailure(`Opening ${directory}`, error);
+    }
+  }
+
+  private constructor(
+    node: ClusterNode,
+    { membership, wanted, events }: NodeEngineDeps,
+    machine: EngineMachine,
+    telemetry: NodeTelemetry,
+  ) {
+    this.node = node;
+    this.#membership = membership;
+    this.#machine = machine;
+    this.arena = telemetry.arena;
+    const { timers } = machine.own;
+    this.leases = createLeases(machine.own, machine.options, telemetry.metrics);
+    this.sagaMeter = telemetry.metrics.sagas;
+    this.#reconciler = new MembershipReconciler({
+      timers,
+      leaderOf: (group) => (this.#isServing(group) ? node.replicaNode : null),
+      wanted,
+    });
+    this.#metrics = observeNodes({
+      ...{ node: node.self.node, nodes: () => [node], telemetry, leases: this.leases },
+      health: () => this.health(),
+      ...{ backend: machine.own, events, options: machine.options },
+    });
+  }
+
+  /** See ClusterNode. */
+  keepFragments(unnamed: (values: readonly number[]) => Promise<readonly number[]>): void {
+    this.node.keepFragments(unnamed);
+  }
+
+  /** Redundancy of the large values of the shards that this node leads. */
+  get valueReports(): ShardHealthReport[] {
+    return this.node.redundancies.map(({ report }) => report);
+  }
+
+  /** Of the shards that this node leads. */
+  get valueRisks(): ValueRisk[] {
+    return this.node.hosts.slice(1).flatMap(({ replica }) => replica?.valueRepair?.risk ?? []);
+  }
+
+  get logState(): LogState {
+    return this.#running?.fitness.logState(this.#machine.own.clock.monotonicMs()) ?? 'ok';
+  }
+
+  get largeValues(): LargeValues {
+    return this.node.largeValues;
+  }
+
+  /** Durable records ever written to the first `groups` journals; a crash never lowers it. */
+  journalled(groups: number): number {
+    let records = 0;
+    for (let group = 0; group < groups; group++) {
+      const durable = this.node.replicaNode?.durableRecords(group);
+      records += durable ?? this.node.recovered(group)?.sequence ?? 0;
+    }
+    return records;
+  }
+
+  get isDiskFull(): boolean {
+    return this.#running?.room?.isFull === true;
+  }
+
+  get isLogExhausted(): boolean {
+    return this.#running?.room?.isExhausted === true;
+  }
+
+  /** Damage hides a part of its log. */
+  get isDamaged(): boolean {
+    return this.node.report.damages.length > 0;
+  }
+
+  /** The end of a journal may lie in a part of the log that can still be put back. */
+  get isEndLost(): boolean {
+    const { report, areEndsKnown } = this.node;
+    return report.tail.isEndHidden === true || (report.missing.length > 0 && !areEndsKnown);
+  }
+
+  /** Before `start`: why the node can never serve without other nodes, or null. */
+  whyHelpless(directory: string): ThemisError | null {
+    return whyHelpless(this.node, this.#machine.own, directory);
+  }
+
+  get isRunning(): boolean {
+    return this.node.isRunning;
+  }
+
+  /** Starts participating. Resolves when every group has its journal. `forced`: see ClusterNode. */
+  async start(forced?: ReadonlyMap<number, ForcedGroup>): Promise<void> {
+    await this.node.start((group) => this.#firstMembers(group), forced);
+    this.#isHosted = true;
+    await this.node.whenJournalled();
+  }
+
+  /** Whether a node's heartbeats arrive. True for this node once it participates. */
+  hears(node: number): boolean {
+    return this.#running?.hears(node) === true;
+  }
+
+  /** Whether heartbeats pass both ways. Each node sends them over connections that it has opened. */
+  isLinked(node: number): boolean {
+    return this.#running?.isLinked(node) === true;
+  }
+
+  committed(group: number): number {
+    return this.#running?.replica(group)?.commitIndex ?? 0;
+  }
+
+  groups(): ReplicaSummary[] {
+    return this.node.hosts.map((host) => this.#summaryOf(host));
+  }
+
+  /** Without the groups that have no replica here; `only` selects one. */
+  openGroups(only?: number): ReplicaSummary[] {
+    const hosts = only === undefined ? this.node.hosts : this.node.hosts.slice(only, only + 1);
+    return hosts.filter(({ isDormant }) => !isDormant).map((host) => this.#summaryOf(host));
+  }
+
+  #summaryOf(host: ReplicaHost): ReplicaSummary {
+    const { group } = host;
+    const replica = this.#running?.replica(group);
+    const members = replica?.membership.members ?? [];
+    const isMember = members.some(({ node }) => node === this.node.self.node);
+    return {
+      group,
+      epoch: replica?.membership.epoch ?? 0,
+      role: isMember ? (replica?.role.kind ?? 'none') : 'none',
+      leader: replica?.leader ?? null,
+      voters: members.filter(({ role }) => role === 'voter').map(nameOf),
+      learners: members.filter(({ role }) => role === 'learner').map(nameOf),
+      committed: replica?.commitIndex ?? 0,
+      applied: host.appliedIndex,
+      isServing: host.isServing,
+    };
+  }
+
+  /** A group as routers call it; undefined without a replica. */
+  serviceOf(group: number): ShardService | undefined {
+    return this.node.serviceOf(group);
+  }
+
+  /** Takes a snapshot of every local state. */
+  async takeSnapshot(): Promise<void> {
+    for (const { replica } of this.node.hosts) await replica?.checkpoint.take();
+  }
+
+  /** Checksums in use. */
+  get kernel(): Kernel {
+    return this.#machine.own.kernel.kernel;
+  }
+
+  /** Members of the groups that this node leads and that have no change in progress. */
+  led(): GroupMembers[] {
+    return this.node.hosts
+      .filter(({ group, isServing }) => isServing && !this.#reconciler.isChanging(group))
+      .map((host) => this.#summaryOf(host))
+      .map(({ group, epoch, voters, learners }) => ({ group, epoch, voters, learners }));
+  }
+
+  /** Deletes the data of replicas that their groups' leaders have removed. */
+  async retire(led: readonly GroupMembers[]): Promise<void> {
+    const { self } = this.node;
+    const gone = led.filter(({ group, voters, learners }) => {
+      if (this.node.hosts[group]?.isDormant === true) return false;
+      return [...voters, ...learners].every(({ node }) => node !== self.node);
+    });
+    await Promise.all(gone.map(({ group, epoch }) => this.node.hosts[group]?.retire(epoch)));
+  }
+
+  /** Problems of unhealthy replicas, as sentences. */
+  findings(): string[] {
+    return this.#isHosted ? this.node.findings : [];
+  }
+
+  /** The cluster's directory, while this node leads the metadata shard; updates need no more. */
+  async directory(): Promise<ClusterDirectory | null> {
+    const replica = this.node.hosts[0]?.replica ?? null;
+    if (replica === null || !this.#isServing(0)) return null;
+    await replica.confirm();
+    const { ballot } = replica.store;
+    // One instance serializes its updates, so it is reused while the ballot is unchanged.
+    if (this.#directory?.ballot !== ballot) {
+      this.#directory = { ballot, records: new ClusterDirectory(metadataStoreOn(replica.store)) };
+    }
+    return this.#directory.records;
+  }
+
+  /** The ballot under which this node serves the metadata shard; null while it does not. */
+  get metadataBallot(): number | null {
+    return (this.#isServing(0) && this.node.hosts[0]?.replica?.store.ballot) || null;
+  }
+
+  /** Groups that have a journal here, the metadata shard included. */
+  get groupCount(): number {
+    return this.node.hosts.length;
+  }
+
+  /** Joins the next group; resolves when that is durable. */
+  addGroup(founders: readonly MemberName[]): Promise<void> {
+    return this.node.addGroup(firstMembership(founders));
+  }
+
+  /** Call when a group's target members may have changed. */
+  reconcile(group: number): void {
+    this.#reconciler.changed(group);
+  }
+
+  /** Transfers the leadership of a group; false when the voter does not accept. */
+  async handOver(group: number, to: number): Promise<boolean> {
+    return (await this.#running?.transfer(group, to)) === true;
+  }
+
+  /** Transfers all groups to other voters, and leads no more if each has one that can. */
+  async resign(): Promise<void> {
+    const running = this.#running;
+    if (running === null) return;
+    const led = this.groups().filter((one) => one.isServing && this.#hasSuccessor(one));
+    await Promise.all(led.map(({ group }) => handOver(running, group)));
+    running.fitness.hasResigned = true;
+    this.leadIfNeeded();
+  }
+
+  /** Takes a resignation back when a group has no other voter that can lead. */
+  leadIfNeeded(): void {
+    if (this.#running?.fitness.hasResigned !== true) return;
+    const { self } = this.node;
+    const voting = this.groups().filter(({ voters }) => voters.some((v) => v.node === self.node));
+    this.#running.fitness.hasResigned = voting.every((one) => this.#hasSuccessor(one));
+  }
+
+  #hasSuccessor({ voters }: ReplicaSummary): boolean {
+    return voters.some(({ node }) => node !== this.node.self.node && this.#running?.canLead(node));
+  }
+
+  get monitor(): SloMonitor {
+    return this.#metrics.monitor;
+  }
+
+  metricsText(): Promise<string> {
+    return this.#metrics.metricsText();
+  }
+
+  async stop(): Promise<void> {
+    this.#reconciler.close();
+    try {
+      await Promise.all([this.#metrics.close(), this.node.stop()]);
+      await this.#reconciler.settled();
+    } finally {
+      await this.#machine.own.close();
+    }
+  }
+
+  get #running(): ReplicaNode | null {
+    return this.node.isRunning ? this.node.replicaNode : null;
+  }
+
+  #isServing(group: number): boolean {
+    return this.node.hosts[group]?.isServing === true;
+  }
+
+  /** A group's initial members. They include this node only if it founded the cluster. */
+  #firstMembers(group: number): Membership {
+    const record = this.#membership.shards.find(({ shard }) => shard === group);
+    if (record?.founders !== undefined) return firstMembership(record.founders);
+    const { founders, replicas } = this.#membership;
+    const members = foundingMembers(group, founders, replicas);
+    return firstMembership(members.map((node) => ({ node, incarnation: 1 })));
+  }
+}
+
+/** The last start in which the node may have voted. An open that was refused stored none. */
+function storedStart({ self, starts }: NodeMembership): NodeBoot {
+  const isOwn = ({ node, incarnation }: MemberName) => {
+    return node === self.node && incarnation === self.incarnation;
+  };
+  return starts.find(isOwn) ?? self;
+}
+
+function nameOf({ node, incarnation }: MemberName): MemberName {
+  return { node, incarnation };
+}
+
+function withoutLock(backend: Backend): Backend {
+  return { ...backend, lock: async () => async () => undefined };
+}

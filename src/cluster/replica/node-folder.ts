@@ -1,0 +1,254 @@
+/**
+ * The folder of a node. Beside the files of every store (folder.ts) it holds `shards/group-<g>/`
+ * for each state, and the file `node`: the node's name, and its copy of the cluster's directory.
+ *
+ *   offset  size  field
+ *        0    16  magic "THEMISND", format version 1, checksum algorithm
+ *       16     4  length of the text, little-endian
+ *       20     n  NodeMembership as JSON; the slot map in base64, and from the first start on
+ *                 `nodeId`: that of the folder's identity, in hexadecimal
+ *                 zeros up to a whole number of blocks of 4 KiB
+ *  end - 4     4  CRC32C of everything before
+ *
+ * It is written aside, synced and renamed, so that a crash leaves the old one or the new one.
+ */
+
+import { type NodeMembership, SlotMap } from '../../protocols/metadata/index.js';
+import { isThemisError, messageOf, ThemisError, viewOf } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { readDamaged, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
+import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
+import { removeUnusedTables } from '../../storage/state/index.js';
+import {
+  prepareSnapshots,
+  releaseReserve,
+  spendReserve,
+  superblockPath,
+} from '../../storage/wal/index.js';
+import {
+  identityIn,
+  identityName,
+  nodeFileName,
+  prepareFolder,
+  rejoinAdvice,
+  stateDirectory,
+} from '../../store/core/index.js';
+import { lastBootOf, requireMovable, setAside } from './lost-nodes.js';
+import type { NodeMachine } from './node-machine.js';
+import { type ClusterPorts, portsOf } from './sealed-file.js';
+
+const format: BlockFormat = { magic: 'THEMISND', version: 1 };
+const textOffset = 20;
+const crcBytes = 4;
+
+interface NodeFile {
+  readonly membership: NodeMembership;
+  /** Earlier releases wrote none. */
+  readonly nodeId: string | undefined;
+}
+
+export function shardFolder(nodeDirectory: string, group: number): string {
+  return `${nodeDirectory}/shards/group-${group}`;
+}
+
+/**
+ * Reads the file `node` of a folder that is not locked; null when it is missing or damaged. Throws
+ * THEMIS_FORMAT_NEWER and the system's errors.
+ */
+export function readNodeFile(ports: ClusterPorts, directory: string): NodeMembership | null {
+  const path = `${directory}/${nodeFileName}`;
+  const found = ports.fileSystem.stat(path);
+  if (found?.kind !== 'file' || found.bytes > limits.nodeFileBytesMax) return null;
+  const file = ports.fileSystem.open(path, { access: 'read' });
+  try {
+    const block = new Uint8Array(found.bytes);
+    if (!readDamaged(file, block, block.length, 0)) return null;
+    return decodeMembership(path, block, ports.kernel).membership;
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_FOLDER_INVALID')) return null;
+    throw error;
+  } finally {
+    file.close();
+  }
+}
+
+export class NodeFolder {
+  readonly directory: string;
+  readonly #machine: NodeMachine;
+  readonly #unlock: () => Promise<void>;
+  #nodeId: string | undefined;
+
+  /** Creates the folder if it is missing. Throws LEVEL_LOCKED, THEMIS_FOLDER_INVALID, THEMIS_IO. */
+  static async open(directory: string, machine: NodeMachine): Promise<NodeFolder> {
+    try {
+      prepareFolder(machine, { location: directory, createIfMissing: true, errorIfExists: false });
+    } catch (error) {
+      throw systemFailure(`Opening ${directory}`, error);
+    }
+    const unlock = await machine.lock(directory);
+    try {
+      removeLeftovers(portsOf(machine), directory);
+      // A start writes the file `node` before it opens the log. A reserve serves that in parts.
+      if (!spendReserve(machine.fileSystem, directory, 0))
+        releaseReserve(machine.fileSystem, directory);
+    } catch (error) {
+      await unlock();
+      throw systemFailure(`Opening ${directory}`, error);
+    }
+    return new NodeFolder(directory, machine, unlock);
+  }
+
+  /** Frees all that a closed folder keeps back or has left over. Throws like `open`. */
+  static async releaseReserve(directory: string, machine: NodeMachine): Promise<void> {
+    const folder = await NodeFolder.open(directory, machine);
+    try {
+      releaseReserve(machine.fileSystem, directory, Number.POSITIVE_INFINITY);
+    } finally {
+      await folder.close();
+    }
+  }
+
+  private constructor(directory: string, machine: NodeMachine, unlock: () => Promise<void>) {
+    this.directory = directory;
+    this.#machine = machine;
+    this.#unlock = unlock;
+  }
+
+  /** Null for a new folder. Throws THEMIS_FOLDER_INVALID, _FOREIGN, THEMIS_FORMAT_NEWER, _IO. */
+  async read(): Promise<NodeMembership | null> {
+    const path = this.#path;
+    const { files, fileSystem, kernel } = this.#machine;
+    const block = await files.read(path, limits.nodeFileBytesMax).catch((error: unknown) => {
+      throw systemFailure(`Reading ${path}`, error);
+    });
+    if (block !== null) return this.#own(decodeMembership(path, block, kernel.kernel));
+    if (fileSystem.stat(`${this.directory}/${identityName}`) === null) return null;
+    const message =
+      `${this.directory} holds data, but no file ${nodeFileName}: it is a store of open, ` +
+      'which themis restore --endpoints copies into a cluster, or a ' +
+      `node that has lost this file. ${rejoinAdvice}`;
+    throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+  }
+
+  /** Resolves when the file is durable. A failure is typed, and leaves the old file. */
+  async write(membership: NodeMembership): Promise<void> {
+    const { files, fileSystem, kernel } = this.#machine;
+    const block = encodeMembership({ membership, nodeId: this.#identity() }, kernel.kernel);
+    try {
+      await files.replace(this.#path, block).catch((error: unknown) => {
+        // Other nodes cannot start before this file has their start.
+        const isFull = isThemisError(systemFailure('Writing', error), 'THEMIS_DISK_FULL');
+        if (!isFull || !spendReserve(fileSystem, this.directory, 2 * block.length)) throw error;
+        return files.replace(this.#path, block);
+      });
+    } catch (error) {
+      throw systemFailure(`Writing ${this.#path}`, error);
+    }
+  }
+
+  /** See lastBootOf. Throws THEMIS_IO. */
+  lastBoot(): number | string {
+    try {
+      return lastBootOf(portsOf(this.#machine), this.directory);
+    } catch (error) {
+      throw systemFailure(`Reading ${superblockPath(this.directory)}`, error);
+    }
+  }
+
+  /** See requireMovable. Also throws THEMIS_IO. */
+  requireClearable(why: string): void {
+    try {
+      requireMovable(this.#machine, this.directory, why);
+    } catch (error) {
+      throw systemFailure(`Reading ${this.directory}`, error);
+    }
+  }
+
+  /** See setAside. Also throws THEMIS_IO and THEMIS_DISK_FULL. */
+  clear(): void {
+    this.#nodeId = undefined;
+    try {
+      setAside(this.#machine, this.directory);
+    } catch (error) {
+      throw systemFailure(`Moving old data of ${this.directory} aside`, error);
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#unlock();
+  }
+
+  /** With the file of another node, this log would vote under that node's name. */
+  #own({ membership, nodeId }: NodeFile): NodeMembership {
+    if (nodeId === undefined || nodeId === (this.#identity() ?? nodeId)) return membership;
+    const message =
+      `${this.#path} is of node ${membership.self.node}, and ${identityName} beside it of ` +
+      `another node or incarnation. Put the folder's own files back. ${rejoinAdvice}`;
+    throw new ThemisError('THEMIS_FOLDER_FOREIGN', message);
+  }
+
+  /** Undefined while the folder has no sound identity. */
+  #identity(): string | undefined {
+    const { fileSystem, kernel } = this.#machine;
+    try {
+      const found = this.#nodeId ? null : identityIn(fileSystem, this.directory, kernel.kernel);
+      if (found !== null) this.#nodeId = Buffer.from(found.nodeId).toString('hex');
+      return this.#nodeId;
+    } catch (error) {
+      throw systemFailure(`Reading ${this.directory}/${identityName}`, error);
+    }
+  }
+
+  get #path(): string {
+    return `${this.directory}/${nodeFileName}`;
+  }
+}
+
+/**
+ * Each state cleans its folder when it is opened. On a full disk that is too late: the files that
+ * one has left may take the space that the states before it need.
+ */
+function removeLeftovers({ fileSystem, kernel }: ClusterPorts, directory: string): void {
+  for (let group = 0; fileSystem.stat(shardFolder(directory, group)) !== null; group++) {
+    const space = fileSystem.space(directory);
+    if (space.freeBytes >= stateSpaceOf(space)) return;
+    const folder = shardFolder(directory, group);
+    removeUnusedTables(fileSystem, stateDirectory(folder), kernel);
+    prepareSnapshots(fileSystem, folder);
+  }
+}
+
+function encodeMembership({ membership, nodeId }: NodeFile, kernel: Kernel): Uint8Array {
+  const { slots } = membership;
+  const map = slots === null ? null : Buffer.from(slots.encode()).toString('base64');
+  const text = Buffer.from(JSON.stringify({ ...membership, slots: map, nodeId }));
+  const blocks = Math.ceil((textOffset + text.length + crcBytes) / limits.blockBytes);
+  const block = new Uint8Array(blocks * limits.blockBytes);
+  viewOf(block).setUint32(16, text.length, true);
+  block.set(text, textOffset);
+  sealBlock(kernel, block, format);
+  return block;
+}
+
+function decodeMembership(path: string, block: Uint8Array, kernel: Kernel): NodeFile {
+  const seal =
+    block.length < limits.blockBytes
+      ? ({ kind: 'bad' } as const)
+      : checkSeal(kernel, block, format);
+  if (seal.kind === 'newer') {
+    const message = `${path} has format ${seal.version}; start it with the newer Themis.`;
+    throw new ThemisError('THEMIS_FORMAT_NEWER', message);
+  }
+  try {
+    if (seal.kind === 'bad')
+      throw new ThemisError('THEMIS_FOLDER_INVALID', 'its checksum is wrong');
+    const length = viewOf(block).getUint32(16, true);
+    const text = Buffer.from(block.subarray(textOffset, textOffset + length)).toString();
+    const { slots, nodeId, ...rest } = JSON.parse(text);
+    const map = slots === null ? null : SlotMap.decode(Buffer.from(slots, 'base64'));
+    return { membership: { ...rest, slots: map }, nodeId };
+  } catch (error) {
+    const message = `${path} is damaged (${messageOf(error)}). ${rejoinAdvice}`;
+    throw new ThemisError('THEMIS_FOLDER_INVALID', message, error);
+  }
+}

@@ -1,0 +1,64 @@
+/** The files, the clock and the threads that a node uses in a process of its own. */
+import {
+  planMemory,
+  type ThemisOptions,
+  type ValidatedOptions,
+} from '../../runtime/config/index.js';
+import {
+  type BackgroundFiles,
+  type Clock,
+  type FileSystem,
+  type HostMeter,
+  nodeBackgroundFiles,
+  nodeClock,
+  nodeHostMeter,
+  type Random,
+  systemRandom,
+} from '../../runtime/io/index.js';
+import { type LoadedKernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.js';
+import {
+  acquireFolderLock,
+  type ClusterBackends,
+  createClusterBackends,
+  databaseOptions,
+} from '../../store/core/index.js';
+
+export interface NodeMachine {
+  readonly fileSystem: FileSystem;
+  readonly files: BackgroundFiles;
+  readonly kernel: LoadedKernel;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Absent in a simulation. */
+  readonly host?: HostMeter;
+  /** Throws LEVEL_LOCKED. The returned function releases the lock. */
+  lock(directory: string): Promise<() => Promise<void>>;
+  /** Throws THEMIS_CONFIG_INVALID. */
+  engine(directory: string, options: ThemisOptions): EngineMachine;
+}
+
+export interface EngineMachine extends Omit<ClusterBackends, 'network'> {
+  readonly options: ValidatedOptions;
+}
+
+/** This machine. `kernelName`: the kernel to force, or undefined for the best. */
+export function nodeMachine(kernelName: string | undefined): NodeMachine {
+  return {
+    fileSystem: loadFileSystem(kernelName),
+    files: nodeBackgroundFiles(),
+    kernel: loadKernel({ force: kernelName }),
+    clock: nodeClock(),
+    random: systemRandom(),
+    host: nodeHostMeter(),
+    lock: async (directory) => {
+      const lock = await acquireFolderLock(directory, kernelName);
+      return () => lock.release();
+    },
+    engine: (directory, given) => {
+      const options = databaseOptions(directory, given);
+      const { kernel, coder, computeThreads, deviceThreads } = options;
+      const threads = { kernel, coder, computeThreads, deviceThreads, memory: planMemory(options) };
+      return { ...createClusterBackends(threads), options };
+    },
+  };
+}

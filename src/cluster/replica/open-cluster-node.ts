@@ -1,0 +1,291 @@
+/** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
+
+import type { RecoveredGroup } from '../../protocols/consensus/index.js';
+import { ThemisError, Undo } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { MetricsArena } from '../../runtime/telemetry/index.js';
+import {
+  type Identity,
+  type LogWriterStatus,
+  segmentName,
+  spendReserve,
+  withWholeReserve,
+} from '../../storage/wal/index.js';
+import { type FragmentNode, unpackPage } from '../../store/contract/index.js';
+import {
+  type Backend,
+  type ComputeTarget,
+  damageText,
+  defineMetrics,
+  isEmptyFolder,
+  type LogReport,
+  openFolder,
+  prepareFolder,
+  reviveGroup,
+} from '../../store/core/index.js';
+import { ClusterNode, type ClusterNodeOptions, type OpenedNode } from './cluster-node.js';
+import { readLogEnds } from './log-ends.js';
+import {
+  blockBytesMaxOf,
+  commandBytesMaxOf,
+  groupSnapshotLogBytesMax,
+  recoveredBytesMaxOf,
+} from './log-limits.js';
+import { shardFolder } from './node-folder.js';
+import { portsOf } from './sealed-file.js';
+import { NodeMemory } from './shards/node-memory.js';
+import { hasEntries, ReplicaHost } from './shards/replica-host.js';
+import { makeFolder, type PreparedReplica, prepareReplicaState } from './shards/replica-state.js';
+import { ClusterValues, type LargeValues } from './values/cluster-values.js';
+import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
+
+/**
+ * Opens the folder of a node, its states and its log. Throws errors for which `isDamage` is true,
+ * also when a journal has lost this node's promises.
+ */
+export async function openClusterNode(options: ClusterNodeOptions): Promise<ClusterNode> {
+  const undo = new Undo();
+  undo.add(() => options.backend.close());
+  try {
+    return await openNode(options, undo);
+  } catch (error) {
+    await undo.runAfterFailure();
+    throw error;
+  }
+}
+
+async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<ClusterNode> {
+  const { backend, directory, clusterId } = options;
+  const beganMs = backend.clock.monotonicMs();
+  const folder = { location: directory, createIfMissing: true, errorIfExists: false };
+  prepareFolder(backend, folder);
+  undo.add(await backend.lock(directory));
+  const { nodeId, clusterId: found } = openFolder(backend, folder, clusterId);
+  const identity: Identity = { clusterId: found, nodeId };
+  backend.warmNodeLog?.(directory);
+  const { prepared, log, ...started } = await withWholeReserve(
+    backend.fileSystem,
+    directory,
+    async () => {
+      const prepared = await prepareShards(options, identity);
+      return { prepared, ...(await startLog(options, identity, prepared)) };
+    },
+  );
+  undo.add(() => log.close());
+  const recovered = recoveredGroups(options, started.report);
+  // The report stays as long as the node, and would retain the entries.
+  const report = { ...started.report, journals: [] };
+  const hosts: ReplicaHost[] = [];
+  const hasSnapshot = (group: number): boolean => (hosts[group]?.replica?.liveSnapshots ?? 0) > 0;
+  const largeValues = await openValues(options, { identity, hasSnapshot }, undo);
+  const shared = { values: largeValues.values, memory: new NodeMemory(backend.memory) };
+  log.limitMemory(backend.memory.logRingBytes, backend.discard);
+  const openHost = async (group: number): Promise<ReplicaHost> => {
+    const setting = settingOf(options, identity, group);
+    const journal = recovered.get(group);
+    const found = prepared[group] ?? null;
+    if (found === null) refuseMissingState(setting, journal);
+    // If the log begins after the state's applied index, a snapshot covers the gap.
+    const isWhole = found && found.prepared.meta.appliedIndex >= (journal?.baseIndex ?? 0);
+    const whole =
+      found === null || isWhole || journal === undefined || !hasEntries(journal)
+        ? found
+        : await prepareReplicaState(backend, setting, journal.baseIndex);
+    return createHost(options, shared, { setting, prepared: whole }, group, { log, report });
+  };
+  for (const group of prepared.keys()) hosts.push(await openHost(group));
+  const lastStart = { clusterId, ...options.self, ...options.lastBoot };
+  const ends = readLogEnds(portsOf(backend), directory, lastStart);
+  return new ClusterNode({
+    options,
+    log,
+    undo,
+    report,
+    largeValues,
+    hosts,
+    openHost,
+    recovered,
+    ends,
+    openMs: backend.clock.monotonicMs() - beganMs,
+  });
+}
+
+/** Makes no folder in the place of one that may be put back. */
+function refuseMissingState({ directory }: ComputeTarget, journal?: RecoveredGroup): void {
+  if (journal === undefined || journal.baseIndex === 0) return;
+  const message =
+    `${directory} is missing or has no state and no sound snapshot, and the log begins after ` +
+    `entry ${journal.baseIndex}. Put the missing files back or mount their drive, and start again.`;
+  throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
+}
+
+/** Recovers the groups from their journals. Throws THEMIS_LOG_CORRUPT when one is lost. */
+function recoveredGroups(
+  { directory, completeGroups }: ClusterNodeOptions,
+  { journals, damages, tail }: LogReport,
+): Map<number, RecoveredGroup> {
+  const refusal = (why: string): ThemisError => {
+    const where = damages.map((damage) => `${damageText(damage)}.`);
+    const { sequence } = tail.sealed[0] ?? tail;
+    // An earlier release did not store where the log begins.
+    if (where.length === 0 && sequence > 1) {
+      where.push(`Files before ${segmentName(sequence)} may be missing.`);
+    }
+    return new ThemisError('THEMIS_LOG_CORRUPT', [why, ...where].join(' '));
+  };
+  const found = new Map<number, RecoveredGroup>();
+  for (const { group, recovered, lost } of journals) {
+    if (lost !== null) throw refusal(lost);
+    if (recovered !== null) found.set(group, reviveGroup(recovered));
+    else if (group < completeGroups) {
+      throw refusal(`The log of ${directory} has lost the journal of group ${group}.`);
+    }
+  }
+  return found;
+}
+
+async function openValues(
+  { backend, options, self, directory, others, records }: ClusterNodeOptions,
+  { identity, hasSnapshot }: Pick<LocalFragmentsDeps, 'identity' | 'hasSnapshot'>,
+  undo: Undo,
+): Promise<LargeValues> {
+  const { node } = self;
+  const { clusterId } = identity;
+  const kernelName = options.kernel;
+  const deps = { backend, node, identity, directory, kernelName, hasSnapshot };
+  const fragments = new LocalFragments(deps);
+  undo.add(() => fragments.close());
+  // The node serves without fragments; calls that need them receive the error.
+  await fragments.openIfUsed().catch(() => null);
+  const nodes = (): readonly FragmentNode[] => [fragments, ...others()];
+  const zones = () => new Map(records?.().map((record) => [record.node, record.zone]));
+  const values = new ClusterValues({ backend, options, clusterId, node, nodes, zones });
+  undo.add(() => values.close());
+  return { fragments, values };
+}
+
+/** By group; null for one that has neither state nor snapshot here. */
+async function prepareShards(
+  options: ClusterNodeOptions,
+  identity: Identity,
+): Promise<(PreparedReplica | null)[]> {
+  const { backend, directory } = options;
+  const prepared: (PreparedReplica | null)[] = [];
+  makeFolder(backend, `${directory}/shards`);
+  for (let group = 0; group < options.groups; group++) {
+    const setting = settingOf(options, identity, group);
+    prepared.push(
+      (await hasData(backend, setting)) ? await prepareReplicaState(backend, setting, 0) : null,
+    );
+  }
+  return prepared;
+}
+
+async function hasData(backend: Backend, setting: ComputeTarget): Promise<boolean> {
+  const { fileSystem } = backend;
+  if (fileSystem.stat(setting.directory) === null) return false;
+  const isFilled = (name: string) => !isEmptyFolder(fileSystem, `${setting.directory}/${name}`);
+  if (fileSystem.list(setting.directory).some(isFilled)) return true;
+  return (await backend.compute('audit-state', setting)).kind !== 'absent';
+}
+
+function settingOf(
+  { options, directory }: ClusterNodeOptions,
+  identity: Identity,
+  group: number,
+): ComputeTarget {
+  const { kernel } = options;
+  return { directory: shardFolder(directory, group), kernel, identity: { ...identity, group } };
+}
+
+/** Reads a group's journal from the log of a running node, from the newest snapshot on. */
+async function readJournal(
+  { backend, options, directory }: ClusterNodeOptions,
+  { identity }: ComputeTarget,
+  group: number,
+): Promise<RecoveredGroup> {
+  const known = { group, appliedIndex: 0, snapshot: null };
+  const [journal] = await backend.compute('read-journals', {
+    ...{ directory, identity, kernel: options.kernel, syncMode: 'direct', acceptLoss: false },
+    appliedIndex: 0,
+    journals: { groups: [known], skipsOthers: true, keptBytesMax: Number.POSITIVE_INFINITY },
+  });
+  const { recovered = null, lost = null } = journal ?? {};
+  if (recovered !== null) return reviveGroup(recovered);
+  throw new ThemisError('THEMIS_LOG_CORRUPT', lost ?? `Group ${group} has no journal.`);
+}
+
+function startLog(
+  { backend, options, directory, arena, reserveBytes, newSegmentBytes }: ClusterNodeOptions,
+  identity: Identity,
+  prepared: readonly (PreparedReplica | null)[],
+) {
+  const ring = new Uint8Array(new SharedArrayBuffer(options.ringBytes));
+  // A lane has one writer, and the logs of several nodes may each have their own thread.
+  const metrics = new MetricsArena();
+  defineMetrics(metrics);
+  arena.include(metrics);
+  const groups = prepared.map((replica, group) => {
+    return { group, appliedIndex: replica?.prepared.meta.appliedIndex ?? 0, snapshot: null };
+  });
+  return backend.startLog(
+    {
+      directory,
+      identity,
+      syncMode: options.syncMode === 'auto' ? 'direct' : options.syncMode,
+      segmentBytes: options.segmentBytes,
+      newSegmentBytes,
+      historyBytes: options.snapshotLogBytes,
+      reserveBytes: reserveBytes ?? limits.nodeReserveBytes,
+      acceptLoss: false,
+      appliedIndex: 0,
+      journals: {
+        groups,
+        keptBytesMax: recoveredBytesMaxOf(backend.memory, prepared.filter(Boolean).length),
+      },
+    },
+    { ring, metrics },
+  );
+}
+
+function createHost(
+  node: ClusterNodeOptions,
+  shared: { readonly values: ClusterValues; readonly memory: NodeMemory },
+  { setting, prepared }: { setting: ComputeTarget; prepared: PreparedReplica | null },
+  group: number,
+  { log, report }: Pick<OpenedNode, 'log' | 'report'>,
+): ReplicaHost {
+  const { backend, metrics, options, groups, changed, peerOf, slots } = node;
+  return new ReplicaHost(
+    {
+      backend,
+      group,
+      setting,
+      readJournal: () => readJournal(node, setting, group),
+      readJournalChanges: async (query) => {
+        const { position: limit } = await log.status<LogWriterStatus>();
+        const place = { directory: node.directory, segmentBytes: report.segmentBytes, limit };
+        const argument = { ...setting, ...query, stream: group, log: place };
+        return unpackPage(await backend.compute('read-journal-changes', argument));
+      },
+      spendReserve: () =>
+        void spendReserve(
+          backend.fileSystem,
+          node.directory,
+          limits.reserveStepBytes,
+          limits.reserveStepBytes,
+        ),
+      metrics,
+      ...shared,
+      changed,
+      peerOf,
+      slots,
+      isReadOnly: options.readOnly,
+      commandBytesMax: commandBytesMaxOf(report),
+      blockBytesMax: blockBytesMaxOf(report),
+      ringBytes: options.ringBytes,
+      snapshotLogBytes: Math.min(options.snapshotLogBytes, groupSnapshotLogBytesMax(groups)),
+    },
+    prepared,
+  );
+}

@@ -1,0 +1,58 @@
+/** Files of one sealed block, which are replaced atomically. */
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type FileSystem, readDamaged, writeWhole } from '../../runtime/io/index.js';
+import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
+import type { Backend } from '../../store/core/index.js';
+
+export interface ClusterPorts {
+  readonly fileSystem: FileSystem;
+  readonly kernel: Kernel;
+}
+
+export function portsOf({ fileSystem, kernel }: Pick<Backend, 'fileSystem' | 'kernel'>) {
+  return { fileSystem, kernel: kernel.kernel };
+}
+
+/** Null when the file is missing, damaged, or of an older format. Throws THEMIS_FORMAT_NEWER. */
+export function readBlock(
+  { fileSystem, kernel }: ClusterPorts,
+  path: string,
+  format: BlockFormat,
+): Uint8Array | null {
+  if (fileSystem.stat(path)?.kind !== 'file') return null;
+  const file = fileSystem.open(path, { access: 'read' });
+  try {
+    const block = new Uint8Array(limits.blockBytes);
+    if (!readDamaged(file, block, block.length, 0)) return null;
+    const seal = checkSeal(kernel, block, format);
+    if (seal.kind === 'sound') return block;
+    if (seal.kind === 'bad') return null;
+    const message = `${path} has format ${seal.version}; open it with the newer Themis.`;
+    throw new ThemisError('THEMIS_FORMAT_NEWER', message);
+  } finally {
+    file.close();
+  }
+}
+
+/** Seals a block and atomically replaces the file with it. */
+export function writeBlock(
+  { fileSystem: fs, kernel }: ClusterPorts,
+  directory: string,
+  name: string,
+  block: Uint8Array,
+  format: BlockFormat,
+): void {
+  sealBlock(kernel, block, format);
+  const partial = `${directory}/${name}.partial`;
+  if (fs.stat(partial) !== null) fs.unlink(partial);
+  const file = fs.open(partial, { access: 'read-write', create: true });
+  try {
+    writeWhole(file, block, block.length, 0);
+    file.sync();
+  } finally {
+    file.close();
+  }
+  fs.rename(partial, `${directory}/${name}`);
+  fs.syncDirectory(directory);
+}

@@ -1,0 +1,126 @@
+/**
+ * Decides whether this node may lead: its log makes progress, its disk has room, and its event loop
+ * runs. A leader that only appears alive stops every write of its groups (Huang et al., Gray
+ * Failure, HotOS '17). Pure: the driver passes in events and the time.
+ */
+import { limits } from '../../../runtime/config/index.js';
+import { SlowDisk } from './slow-disk.js';
+
+export interface FitnessBounds {
+  /** The oldest record that is not durable may be this old, in milliseconds. */
+  readonly logStallMs: number;
+  /** A timer may come this late, in milliseconds. */
+  readonly loopStallMs: number;
+  /** The node does not lead for this long after a stall, in milliseconds. */
+  readonly recoveryMs: number;
+}
+
+export const fitnessBounds: FitnessBounds = {
+  logStallMs: limits.logStallMs,
+  loopStallMs: limits.loopStallMs,
+  recoveryMs: limits.unfitMs,
+};
+
+export type LogState = 'ok' | 'slow' | 'hung' | 'full';
+
+export class Fitness {
+  /** The node is about to stop, and others can lead. */
+  hasResigned = false;
+  readonly #bounds: FitnessBounds;
+  readonly #isDiskFull: () => boolean;
+  /** Start of the current wait for the log; null while every record is durable. */
+  #waitingSinceMs: number | null = null;
+  /** From when the current stall is the disk's fault; null until `checked` has seen it. */
+  #hungAtMs: number | null = null;
+  /** Delay of the event loop during the current wait. */
+  #lateMs = 0;
+  #isFull = false;
+  #unfitUntilMs = Number.NEGATIVE_INFINITY;
+  readonly #disk = new SlowDisk();
+  /** The current wait began with an append to an idle log. */
+  #wasIdle = true;
+
+  /** `isDiskFull` also holds while the log still takes deletes; such a node may lead. */
+  constructor(bounds: FitnessBounds, isDiskFull = () => false) {
+    this.#isDiskFull = isDiskFull;
+    this.#bounds = bounds;
+  }
+
+  appended(nowMs: number): void {
+    this.#waitingSinceMs ??= nowMs;
+  }
+
+  /** A batch became durable; `hasMore` if further records are waiting. */
+  durable(nowMs: number, hasMore: boolean): void {
+    if (this.#stalls(nowMs)) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
+    if (this.#waitingSinceMs !== null) {
+      // A busy processor prolongs the wait for a write, and says nothing about the disk.
+      const waitMs = Math.max(0, nowMs - this.#waitingSinceMs - this.#lateMs);
+      this.#disk.waited(waitMs, this.#wasIdle, nowMs);
+    }
+    this.#wasIdle = !hasMore;
+    this.#waitingSinceMs = hasMore ? nowMs : null;
+    this.#hungAtMs = null;
+    this.#lateMs = 0;
+    this.#isFull = false;
+  }
+
+  /** The log refuses records because its disk has no room. */
+  full(): void {
+    this.#isFull = true;
+  }
+
+  /** A timer fired `byMs` milliseconds late. */
+  late(byMs: number, nowMs: number): void {
+    if (this.#waitingSinceMs !== null && byMs > 0) this.#lateMs += byMs;
+    if (byMs > this.#bounds.loopStallMs) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
+  }
+
+  /** `isNeeded`: it leads whatever its log does. */
+  isFit(nowMs: number, isNeeded = false): boolean {
+    if (this.hasResigned) return false;
+    if (isNeeded) return true;
+    return !this.#isFull && nowMs >= this.#unfitUntilMs && !this.#stalls(nowMs);
+  }
+
+  /** A slow node stays fit: it may lead when the others are no better. */
+  logState(nowMs: number): LogState {
+    if (this.#isFull) return 'full';
+    if (this.#hangs(nowMs)) return 'hung';
+    return this.#disk.isSlow(nowMs) ? 'slow' : 'ok';
+  }
+
+  /** Why the log is stuck, as a phrase that follows the node's name; or null. */
+  finding(nowMs: number): string | null {
+    if (this.#isFull) return 'its drive has no space for the log. Free some; it then catches up';
+    if (this.#isDiskFull()) return 'its drive is full. Delete entries, or free some space';
+    return this.#hangs(nowMs) ? 'its log waits for a drive that does not answer' : null;
+  }
+
+  /** The next time at which `isFit` may change without an event. */
+  get checkAtMs(): number {
+    const waitingSinceMs = this.#hungAtMs === null ? this.#waitingSinceMs : null;
+    const stallAtMs = (waitingSinceMs ?? Number.POSITIVE_INFINITY) + this.#bounds.logStallMs;
+    return this.#unfitUntilMs === Number.NEGATIVE_INFINITY
+      ? stallAtMs
+      : Math.min(stallAtMs, this.#unfitUntilMs);
+  }
+
+  /** Called at or after `checkAtMs`. */
+  checked(nowMs: number): void {
+    // If the process stood still, so did the thread that writes: it gets that time again.
+    const excusedMs = Math.min(this.#lateMs, this.#bounds.logStallMs);
+    if (this.#stalls(nowMs)) this.#hungAtMs ??= nowMs + excusedMs;
+    if (nowMs >= this.#unfitUntilMs) this.#unfitUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
+  #hangs(nowMs: number): boolean {
+    return this.#hungAtMs !== null && nowMs >= this.#hungAtMs;
+  }
+
+  #stalls(nowMs: number): boolean {
+    if (this.#waitingSinceMs === null) return false;
+    // The same sum as in checkAtMs: a subtraction could round the other way.
+    return nowMs >= this.#waitingSinceMs + this.#bounds.logStallMs;
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * Appends the journals of all groups to the node's log, in the order in which the replicas wrote
+ * them. Records wait here while the ring is full, or while the ballot ceiling is raised for a
+ * promise.
+ */
+
+import {
+  type Ballot,
+  ceilingFor,
+  type JournalRecord,
+  recordBytes,
+  writeRecord,
+} from '../../../protocols/consensus/index.js';
+import { isThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import type { Log } from '../../../storage/wal/index.js';
+
+export interface JournalQueueOptions {
+  readonly log: Log;
+  readonly kernel: Kernel;
+  /** Ballots below it may be promised. */
+  readonly ballotCeiling: Ballot;
+  /** Bytes that may wait before the node refuses new entries. */
+  readonly waitingBytesMax?: number | undefined;
+  /** The disk has no room for the log. */
+  readonly full: () => void;
+  /** Whether records may use the space that is kept back for deletes. Default: never. */
+  readonly usesReserve?: () => boolean;
+  /** The log has failed. */
+  readonly failed: (error: unknown) => void;
+}
+
+interface QueuedRecord {
+  readonly stream: number;
+  readonly sequence: number;
+  readonly record: JournalRecord;
+  readonly bytes: number;
+}
+
+export class JournalQueue {
+  readonly #options: JournalQueueOptions;
+  readonly #waitingBytesMax: number;
+  #waiting: QueuedRecord[] = [];
+  #waitingBytes = 0;
+  #ballotCeiling: Ballot;
+  #raising = false;
+  #isEnded = false;
+
+  constructor(options: JournalQueueOptions) {
+    this.#options = options;
+    this.#waitingBytesMax = options.waitingBytesMax ?? limits.journalWaitingBytesMax;
+    this.#ballotCeiling = options.ballotCeiling;
+  }
+
+  /** Whether the node must refuse new entries. */
+  get isFull(): boolean {
+    return this.#waitingBytes >= this.#waitingBytesMax;
+  }
+
+  get isWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  append(stream: number, sequence: number, record: JournalRecord): void {
+    const bytes = recordBytes(record);
+    if (this.#waiting.length === 0 && this.#write({ stream, sequence, record, bytes })) return;
+    this.#waiting.push({ stream, sequence, record, bytes });
+    this.#waitingBytes += bytes;
+  }
+
+  /** Appends waiting records in order, as far as the ring has room. */
+  flush(): void {
+    let written = 0;
+    for (const waiting of this.#waiting) {
+      if (!this.#write(waiting)) break;
+      this.#waitingBytes -= waiting.bytes;
+      written++;
+    }
+    if (written > 0) this.#waiting.splice(0, written);
+  }
+
+  /** Stops appending. */
+  end(): void {
+    this.#isEnded = true;
+    this.#waiting = [];
+    this.#waitingBytes = 0;
+  }
+
+  #write({ stream, sequence, record, bytes }: QueuedRecord): boolean {
+    if (this.#isEnded) return true;
+    if (this.#raising || this.#mustRaise(record)) return false;
+    const { log, kernel } = this.#options;
+    const offset = this.#reserve(bytes);
+    if (offset < 0) return false;
+    writeRecord(record, log.memory, offset, kernel);
+    log.append(stream, sequence, ballotOf(record), bytes);
+    return true;
+  }
+
+  #reserve(bytes: number): number {
+    try {
+      return this.#options.log.reserve(bytes, this.#options.usesReserve?.());
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_DISK_FULL')) this.#options.full();
+      else this.#fail(error);
+      return -1;
+    }
+  }
+
+  /**
+   * Whether the record promises a ballot beyond the superblock's ceiling; if so, starts to raise
+   * it.
+   */
+  #mustRaise(record: JournalRecord): boolean {
+    if (record.type !== 'promise' && record.type !== 'base') return false;
+    if (record.promised < this.#ballotCeiling) return false;
+    this.#raising = true;
+    this.#raise(record.promised).catch((error: unknown) => this.#fail(error));
+    return true;
+  }
+
+  async #raise(ballot: Ballot): Promise<void> {
+    this.#ballotCeiling = await this.#options.log.raiseBallotCeiling(ceilingFor(ballot));
+    this.#raising = false;
+    this.flush();
+  }
+
+  #fail(error: unknown): void {
+    if (this.#isEnded) return;
+    this.end();
+    this.#options.failed(error);
+  }
+}
+
+/** The ballot in the header of the log record, for diagnosis only. */
+function ballotOf(record: JournalRecord): Ballot {
+  switch (record.type) {
+    case 'promise':
+    case 'base':
+      return record.promised;
+    case 'accept':
+    case 'repair':
+      return record.block.lastBallot;
+  }
+}

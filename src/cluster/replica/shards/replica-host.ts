@@ -1,0 +1,499 @@
+/**
+ * Hosts one group on one node: owns its folder and its current replica, and replaces the replica
+ * when a snapshot is installed or the state fails. It is the group's listener at the node's driver.
+ *
+ * Where the group has no replica, the host is *dormant*: it has the journal and its promises, and
+ * no open state. The first entries or snapshot from a leader open one.
+ */
+
+import {
+  type EntryBlock,
+  GroupLog,
+  type GroupRole,
+  type JournalRecord,
+  type MemberName,
+  type Membership,
+  type PaxosGroup,
+  type RecoveredGroup,
+  SessionTable,
+  type SnapshotPart,
+  type SnapshotProgress,
+} from '../../../protocols/consensus/index.js';
+import { isThemisError, must, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import { groupName } from '../../../store/contract/index.js';
+import { type Backend, firstRecord } from '../../../store/core/index.js';
+import type { ClusterValues } from '../values/cluster-values.js';
+import type { GroupListener } from './group-listener.js';
+import type { ReplicaHostOptions } from './replica-host-options.js';
+import type { ReplicaNode } from './replica-node.js';
+import { ReplicaSnapshots } from './replica-snapshots.js';
+import { openReplicaState, type PreparedReplica, prepareReplicaState } from './replica-state.js';
+import { ShardReplica } from './shard-replica.js';
+import type { InstalledSnapshot } from './snapshot-receiver.js';
+import { SnapshotTransfers } from './snapshot-transfers.js';
+import { awaitSpace } from './space-wait.js';
+import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failure.js';
+
+export class ReplicaHost implements GroupListener {
+  readonly #options: ReplicaHostOptions<ReplicaHost>;
+  readonly #transfers: SnapshotTransfers;
+  /** Null until the group has a folder here. */
+  #prepared: PreparedReplica | null;
+  #dormancy: 'dormant' | 'waking' | null = null;
+  #node: ReplicaNode | null = null;
+  #replica: ShardReplica | null = null;
+  /** Of the replica that was opened last. */
+  #snapshots: ReplicaSnapshots | null = null;
+  /** Serializes installs, restores and retirements. */
+  readonly #changes = new SerialQueue();
+  readonly #failure: StateFailure;
+  /** The last commit that the driver has delivered. */
+  #committedIndex = 0;
+  /** The sessions of all entries up to `#committedIndex`, at least. */
+  #sessions = new SessionTable();
+  #isClosed = false;
+
+  constructor(options: ReplicaHostOptions<ReplicaHost>, prepared: PreparedReplica | null) {
+    this.#options = options;
+    this.#prepared = prepared;
+    this.#failure = new StateFailure(options.backend.timers);
+    this.#noteDamage();
+    this.#transfers = new SnapshotTransfers(options, {
+      node: () => this.node,
+      newest: (from) => this.#newestSnapshot(from),
+      sessions: () => this.#encodedSessions(),
+      heldIndex: () => this.#heldIndex,
+      install: (snapshot) => this.#change(() => this.#install(snapshot)),
+    });
+  }
+
+  get group(): number {
+    return this.#options.group;
+  }
+
+  get backend(): Backend {
+    return this.#options.backend;
+  }
+
+  get values(): ClusterValues {
+    return this.#options.values;
+  }
+
+  get node(): ReplicaNode {
+    return must(this.#node, 'the slot is hosted');
+  }
+
+  /** Null while it is dormant or a snapshot is installed, and before the node runs. */
+  get replica(): ShardReplica | null {
+    return this.#replica;
+  }
+
+  get isDormant(): boolean {
+    return this.#dormancy !== null;
+  }
+
+  /** The last known leader. */
+  get leader(): number | null {
+    return this.#node?.isRunning === true ? (this.#node.replica(this.group)?.leader ?? null) : null;
+  }
+
+  get appliedIndex(): number {
+    return this.#replica?.appliedIndex ?? this.openedEnd.index;
+  }
+
+  /**
+   * The last entry that both the state and the log have. After a crash during an install the state
+   * is ahead of the log. A failed state can use any snapshot that the log continues.
+   */
+  get #heldIndex(): number {
+    if (this.#failure.isActive) return Math.max(0, (this.#paxos?.firstIndex ?? 0) - 2);
+    return Math.min(this.appliedIndex, this.node.replica(this.group)?.wholeCommit ?? 0);
+  }
+
+  /** The last entry that the state had when it was opened. */
+  get openedEnd(): { readonly index: number; readonly ballot: number } {
+    const meta = this.#prepared?.prepared.meta;
+    return { index: meta?.appliedIndex ?? 0, ballot: meta?.appliedBallot ?? 0 };
+  }
+
+  get isServing(): boolean {
+    return this.#replica?.isServing === true;
+  }
+
+  get isRestoring(): boolean {
+    return this.#failure.isActive || this.#replica === null;
+  }
+
+  get isBusy(): boolean {
+    if (this.#replica !== null) return this.#replica.log.isFlooded;
+    // A new leader serves no read before a quorum has accepted its first entry.
+    return !(this.#failure.lacksSpace && this.node.room?.isStarved(this.group) === true);
+  }
+
+  /** Problems of this replica, in sentences. */
+  get findings(): readonly string[] {
+    const { node } = this.node.self;
+    const where = `Node ${node}, ${groupName(this.group)}`;
+    const findings = this.#failure.findings(node, where);
+    const snapshot = this.#replica?.checkpoint.failure ?? null;
+    if (snapshot !== null) findings.push(`${where}: the last snapshot failed. ${snapshot.message}`);
+    return findings;
+  }
+
+  /**
+   * Opens the state; the returned function joins the group. Both throw THEMIS_CLOSED if the node is
+   * stopped meanwhile.
+   */
+  async open(
+    node: ReplicaNode,
+    recovered: RecoveredGroup,
+    records: readonly JournalRecord[] = [],
+  ): Promise<() => void> {
+    this.#node = node;
+    this.#committedIndex = recovered.baseIndex;
+    this.#sessions = SessionTable.decode(recovered.sessions, this.#kernel);
+    const isEmpty = !hasEntries(recovered) && records.length === 0 && this.appliedIndex === 0;
+    if (isEmpty && !isIn(recovered.membership, node.self)) this.#dormancy = 'dormant';
+    await this.#changes.take(async () => {
+      if (this.#isClosed || this.isDormant) return;
+      const prepared = this.#prepared ?? (await this.#prepare(recovered.baseIndex));
+      this.#replica = await this.#open(prepared);
+    });
+    const requireRunning = (): void => {
+      if (this.#isClosed || !node.isRunning) throw stoppedError();
+    };
+    requireRunning();
+    return () => {
+      requireRunning();
+      node.addGroup({ group: this.group, recovered, listener: this, records });
+    };
+  }
+
+  committed(blocks: readonly EntryBlock[], index: number): void {
+    this.#committedIndex = index;
+    this.#sessions.committed(blocks);
+    if (this.#replica !== null) this.#snapshots?.committed(blocks, index);
+  }
+
+  stateDiverged(index: number): void {
+    if (this.#replica === null || this.#failure.isActive || this.#isClosed) return;
+    this.#options.metrics.stateDivergences.inc();
+    this.#failure.diverged(index);
+    this.#stopServing();
+  }
+
+  role(role: GroupRole): void {
+    this.#replica?.roleChanged(role);
+    this.#options.changed(this);
+  }
+
+  proposalsLost(): void {
+    this.#replica?.leadershipLost();
+  }
+
+  membership(_membership: Membership, _isCommitted: boolean): void {
+    this.#options.changed(this);
+  }
+
+  entriesDropped(): void {
+    this.#wake();
+  }
+
+  sendSnapshot(to: number): void {
+    this.#transfers.sender.send(to);
+  }
+
+  snapshotPart(from: MemberName, message: SnapshotPart & { readonly ballot: number }): void {
+    // The leader repeats a part that gets no answer.
+    if (this.isDormant) this.#wake();
+    else this.#transfers.receiver.part(from, message);
+  }
+
+  snapshotProgress(from: MemberName, message: SnapshotProgress): void {
+    this.#transfers.sender.progress(from, message);
+  }
+
+  compactionWanted(): void {
+    this.#replica?.checkpoint.want();
+    this.#replica?.checkpoint.committed();
+  }
+
+  /** Deletes on a full disk need the space of the journal. */
+  shedJournal(): void {
+    const replica = this.#replica;
+    const isSound = () => replica !== null && replica === this.#replica && !this.#failure.isActive;
+    if (isSound()) this.#snapshots?.shed(isSound);
+  }
+
+  /** The driver reports the error itself to the node's owner. */
+  failed(): void {
+    this.#replica?.leadershipLost();
+    this.#options.changed(this);
+  }
+
+  /** Closes the state, after the node was stopped. */
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#failure.cancelRetry();
+    this.#transfers.close();
+    await this.#changes.ended();
+    this.#snapshots?.close();
+    await this.#replica?.close();
+    this.#replica = null;
+  }
+
+  /**
+   * Deletes the data of a replica that the membership of this epoch removed. A crash leaves at most
+   * a state that is ahead of its log, which the next call deletes.
+   */
+  retire(epoch: number): Promise<void> {
+    return this.#change(() => this.#retire(epoch));
+  }
+
+  async #retire(epoch: number): Promise<void> {
+    const replica = this.#paxos;
+    if (replica === undefined || this.#isClosed || this.appliedIndex === 0) return;
+    // The group has added it again since.
+    if (replica.membership.epoch >= epoch && isIn(replica.membership, this.node.self)) return;
+    const { backend, setting } = this.#options;
+    const emptied = replica.emptied(epoch);
+    const records = [firstRecord(emptied)];
+    this.node.addGroup({ group: this.group, recovered: emptied, listener: this, records });
+    this.#committedIndex = 0;
+    this.#sessions = new SessionTable();
+    await this.node.whenJournalled(this.group);
+    await this.#closeReplica();
+    const why = 'The replica moved to another node.';
+    await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong: true });
+    const prepared = await this.#prepare(0, { isEmptied: true });
+    // The group may have added it again meanwhile.
+    if (this.#paxos?.nextIndex !== 1) return this.#serve(await this.#open(prepared));
+    this.#dormancy = 'dormant';
+    this.#failure.end();
+    this.#options.changed(this);
+  }
+
+  #wake(): void {
+    if (this.#dormancy !== 'dormant') return;
+    this.#dormancy = 'waking';
+    const open = async (): Promise<void> => {
+      try {
+        if (!this.#isClosed && this.isDormant) await this.#serve(await this.#reopen(0));
+      } finally {
+        this.#dormancy = null;
+      }
+    };
+    this.#changes.take(open).catch((error: unknown) => this.#restoreLater(error));
+  }
+
+  async #open(prepared: PreparedReplica): Promise<ShardReplica> {
+    const { backend, group, ringBytes } = this.#options;
+    const state = await openReplicaState(backend, prepared, group, ringBytes);
+    return new ShardReplica({
+      ...this.#options,
+      node: this.node,
+      state,
+      checkpoint: (replica) => {
+        this.#snapshots = new ReplicaSnapshots({
+          ...this.#options,
+          node: this.node,
+          log: replica.log,
+          state: state.client,
+          found: prepared.survey.snapshots,
+          journalBase: this.#paxos?.journalBase ?? this.#committedIndex,
+          sessions: () => this.#encodedSessions(),
+          stateFailed: (error) => replica.stateFailed(error),
+        });
+        return this.#snapshots.checkpoint;
+      },
+      sessions: this.#sessions,
+      serves: () => this.#options.changed(this),
+      stateFailed: (replica, error) => this.#stateFailed(replica, error),
+    });
+  }
+
+  /** Undefined once the node has stopped. */
+  get #paxos(): PaxosGroup | undefined {
+    return this.node.isRunning ? this.node.replica(this.group) : undefined;
+  }
+
+  get #kernel(): Kernel {
+    return this.#options.backend.kernel.kernel;
+  }
+
+  #encodedSessions(): Uint8Array {
+    return this.#sessions.encode(this.#kernel);
+  }
+
+  async #newestSnapshot(from: number): Promise<number> {
+    const replica = this.#replica;
+    if (replica === null) return 0;
+    if (replica.checkpoint.index < Math.max(from, 1)) await replica.checkpoint.take();
+    return replica.checkpoint.index;
+  }
+
+  /**
+   * Replaces the state, one change at a time. A change that fails leaves no state, so a restore
+   * follows: the group may need this replica again.
+   */
+  async #change(replace: () => Promise<void>): Promise<void> {
+    try {
+      await this.#changes.take(replace);
+    } catch (error) {
+      this.#restoreLater(error);
+      throw error;
+    }
+  }
+
+  /** Rebuilds the state from the snapshot; the group then continues after it. */
+  async #install({ index, sessions, ...rest }: InstalledSnapshot): Promise<void> {
+    if (this.#isClosed || !this.node.isRunning || index <= this.#heldIndex) return;
+    // The rebuild would prefer the wrong snapshots; the leader offers this one again.
+    if (this.#failure.areSnapshotsWrong) throw wrongSnapshotsFirst();
+    this.node.stateUsable(this.group, false);
+    // A log that extends past the snapshot has newer sessions.
+    if (index > this.#committedIndex) this.#sessions = SessionTable.decode(sessions, this.#kernel);
+    const replica = await this.#reopen(index);
+    if (!this.#isClosed && this.node.isRunning) {
+      const event = { type: 'snapshotInstalled', index, ...rest } as const;
+      this.#committedIndex = Math.max(this.#committedIndex, index);
+      const counted = this.#encodedSessions();
+      this.node.snapshotInstalled(this.group, { ...event, sessions: counted });
+    }
+    await this.#serve(replica);
+  }
+
+  /** The other replicas keep serving while this state is restored. */
+  #stateFailed(replica: ShardReplica, error: ThemisError): void {
+    if (replica !== this.#replica || this.#isClosed) return;
+    if (this.#failure.isActive && (replica.isStalled || this.#failure.damage !== null)) return;
+    this.#failure.begin(error);
+    const restore = () => this.#stopServing();
+    const isCurrent = () => replica === this.#replica && !this.#isClosed;
+    if (!replica.isStalled) restore();
+    else awaitSpace({ ...this.#options, replica, failure: this.#failure, isCurrent, restore });
+  }
+
+  #stopServing(): void {
+    this.node.stateUsable(this.group, false);
+    this.#options.changed(this);
+    this.#restoreSoon();
+  }
+
+  #restoreLater(error: unknown): void {
+    if (this.#isClosed || !this.node.isRunning) return;
+    this.#failure.restoreFailed(error);
+    if (this.#failure.lacksSpace) this.#options.spendReserve?.();
+    this.#restoreSoon();
+  }
+
+  #restoreSoon(): void {
+    this.#failure.retryLater(() => {
+      this.#changes
+        .take(() => this.#restore())
+        .catch((error: unknown) => {
+          if (isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) this.#transfers.request();
+          this.#restoreLater(error);
+        });
+    });
+  }
+
+  /** Reopens or rebuilds the state. */
+  async #restore(): Promise<void> {
+    const group = this.#paxos;
+    if (!this.#failure.isActive || this.#isClosed || group === undefined) return;
+    const { backend, setting } = this.#options;
+    const { damage: why, areSnapshotsWrong } = this.#failure;
+    // First, because the replica may be writing a snapshot.
+    await this.#closeReplica();
+    if (why !== null) await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong });
+    this.#failure.snapshotsRemoved();
+    try {
+      await this.#serve(await this.#reopen(group.firstIndex - 1));
+    } catch (error) {
+      const isAlone = group.membership.members.length === 1;
+      if (!isAlone || !isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
+      // No other member can send a snapshot, so replay the journal on disk.
+      const { baseIndex: index, baseBallot: ballot, ...rest } = await this.#options.readJournal();
+      const log = new GroupLog({ index, ballot, chain: rest.baseChain }, rest.blocks);
+      await this.#serve(await this.#reopen(index), log);
+    }
+  }
+
+  async #reopen(logStart: number): Promise<ShardReplica> {
+    await this.#closeReplica();
+    return this.#open(await this.#prepare(logStart));
+  }
+
+  async #prepare(logStart: number, { isEmptied = false } = {}): Promise<PreparedReplica> {
+    const { backend, setting } = this.#options;
+    this.#prepared = await prepareReplicaState(backend, setting, logStart);
+    if (!isEmptied) this.#noteDamage();
+    return this.#prepared;
+  }
+
+  /** A snapshot that replaces a sound state does not count. */
+  #noteDamage(): void {
+    const { rebuilt, wasDamaged } = this.#prepared?.prepared ?? {};
+    if (!rebuilt || (wasDamaged !== true && this.#failure.damage === null)) return;
+    this.#options.metrics.stateRebuilds.inc();
+    this.#failure.foundDamaged(rebuilt.why);
+  }
+
+  async #closeReplica(): Promise<void> {
+    const before = this.#replica;
+    this.#replica = null;
+    this.#snapshots?.close();
+    // A state that failed may fail to close, too; its failure is among the findings.
+    await before?.close().catch(() => undefined);
+  }
+
+  /**
+   * Applies the entries that were committed meanwhile, and serves again. Throws if the log lacks
+   * some.
+   */
+  async #serve(replica: ShardReplica, log?: Pick<GroupLog, 'blocksBetween'>): Promise<void> {
+    const group = this.#paxos;
+    const next = replica.appliedIndex + 1;
+    const committed = this.#committedIndex;
+    const blocks = next > committed ? [] : ((log ?? group)?.blocksBetween(next, committed) ?? []);
+    const isWhole = blocks[0]?.firstIndex === next && blocks.at(-1)?.lastIndex === committed;
+    if (next <= committed && !isWhole && group !== undefined) {
+      await replica.close();
+      throw entryTruncated(next);
+    }
+    this.#replica = replica;
+    this.#dormancy = null;
+    if (group === undefined || this.#isClosed) return;
+    if (blocks.length > 0) replica.committed(blocks, committed);
+    this.#failure.end();
+    this.node.stateUsable(this.group, true);
+    this.#options.changed(this);
+  }
+}
+
+export function hasEntries({ baseIndex, blocks }: RecoveredGroup): boolean {
+  return baseIndex > 0 || blocks.length > 0;
+}
+
+function isIn({ members }: Membership, { node }: MemberName): boolean {
+  return members.some((member) => member.node === node);
+}
+
+function stoppedError(): ThemisError {
+  return new ThemisError('THEMIS_CLOSED', 'The node was stopped while it started.');
+}
+
+/** Whether an error means that the data in a node's folder is unusable. */
+export function isDamage(error: unknown): error is ThemisError {
+  return (
+    isThemisError(error, 'THEMIS_FOLDER_INVALID') ||
+    isThemisError(error, 'THEMIS_SUPERBLOCK_CORRUPT') ||
+    isThemisError(error, 'THEMIS_LOG_CORRUPT') ||
+    isThemisError(error, 'THEMIS_LOG_UNKNOWN') ||
+    isThemisError(error, 'THEMIS_INCARNATION_STALE') ||
+    isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')
+  );
+}

@@ -1,0 +1,455 @@
+/**
+ * The driver of one node: performs the effects of its replicas over one log, one transport and one
+ * timer. Everything is injected, so that the same code runs in production and in the simulator.
+ *
+ * Invariants: records of a group reach the log in the order in which its replica wrote them, and
+ * are confirmed to it only when durable; the ballot ceiling is raised before a promise passes it;
+ * nothing is sent after a failure or `stop`.
+ */
+
+import {
+  areConnected,
+  type EntryDraft,
+  type EntryName,
+  type Envelope,
+  type GroupEvent,
+  type GroupMessage,
+  type MemberName,
+  type MembershipChange,
+  type NodeEffect,
+  type NodeEvent,
+  type NodeGroupEffect,
+  PaxosGroup,
+  PaxosNode,
+  type RecoveredGroup,
+} from '../../../protocols/consensus/index.js';
+import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { queueMicrotask, type TimerHandle } from '../../../runtime/io/index.js';
+import { firstRecord } from '../../../store/core/index.js';
+import type { DiskRoom } from './disk-room.js';
+import { Fitness, fitnessBounds } from './fitness.js';
+import { HostedReplica } from './hosted-replica.js';
+import { Inbox } from './inbox.js';
+import { JournalQueue } from './journal-queue.js';
+import { Outbox } from './outbox.js';
+import { watchPinnedSegments } from './pinned-segments.js';
+import type { HostedGroup, ReplicaNodeOptions } from './replica-node-options.js';
+import { diverged, Requests, stopped } from './replica-requests.js';
+
+export class ReplicaNode {
+  readonly #options: ReplicaNodeOptions;
+  readonly #node: PaxosNode<PaxosGroup>;
+  readonly #journal: JournalQueue;
+  readonly #inbox: Inbox;
+  readonly #outbox: Outbox;
+  readonly #pinnedCheck: TimerHandle;
+  readonly fitness: Fitness;
+  readonly #hosted = new Map<number, HostedReplica>();
+  /** By group. A replica that replaces another one counts its first records too early. */
+  readonly #durableRecords = new Map<number, number>();
+  #events: NodeEvent[] = [];
+  #stepping = false;
+  #timer: { readonly atMs: number; readonly handle: TimerHandle } | null = null;
+  #retry: TimerHandle | null = null;
+  #state: 'running' | 'stopped' = 'running';
+  #readIds = 0;
+  /** Rises whenever records become durable. */
+  syncs = 0;
+
+  constructor(options: ReplicaNodeOptions) {
+    this.#options = options;
+    const { self, boot, connectivity: timing, observer, log, kernel, ballotCeiling } = options;
+    this.#node = new PaxosNode<PaxosGroup>({ self, boot, timing, observer });
+    this.fitness = new Fitness(
+      options.fitness ?? fitnessBounds,
+      () => options.room?.isFull === true,
+    );
+    this.#journal = new JournalQueue({
+      log,
+      kernel,
+      ballotCeiling,
+      waitingBytesMax: options.journalWaitingBytesMax,
+      full: () => this.#logIsFull(),
+      usesReserve: () => options.room?.usesReserve === true,
+      failed: (error) => this.#fail(error),
+    });
+    const { transport, clusterId, endOfTurn = queueMicrotask } = options;
+    this.#outbox = new Outbox({ transport, clusterId, kernel, endOfTurn });
+    log.listener = {
+      durable: (stream, index, position) => this.#durable(stream, index, position),
+      failed: (error) => this.#fail(error),
+    };
+    this.#inbox = new Inbox(options, (envelope) => this.#receive(envelope));
+    this.#pinnedCheck = watchPinnedSegments(options, {
+      hosted: (group) => (this.isRunning ? this.#hosted.get(group) : undefined),
+      rebase: (group, bytesMax) => this.#stepGroup(group, { type: 'rebase', bytesMax }),
+    });
+  }
+
+  get self(): MemberName {
+    return this.#options.self;
+  }
+
+  get room(): DiskRoom | undefined {
+    return this.#options.room;
+  }
+
+  get isRunning(): boolean {
+    return this.#state === 'running';
+  }
+
+  hears(node: number): boolean {
+    return this.#node.view.hears(node);
+  }
+
+  isLinked(node: number): boolean {
+    return areConnected(this.#node.view, this.#options.self.node, node);
+  }
+
+  /** Whether another node is heard, and says that it may lead. */
+  canLead(node: number): boolean {
+    return this.hears(node) && this.#node.view.isFit(node);
+  }
+
+  /** Rises when a peer comes, goes, restarts or changes its fitness, as any peer sees it. */
+  get viewVersion(): number {
+    return this.#node.view.version;
+  }
+
+  /** Packets that were damaged, or of another cluster or version. */
+  get rejectedPackets(): number {
+    return this.#inbox.rejectedPackets;
+  }
+
+  replica(group: number): PaxosGroup | undefined {
+    return this.#node.group(group);
+  }
+
+  /** Number of durable records in a group's journal; undefined until the group is hosted. */
+  durableRecords(group: number): number | undefined {
+    return this.#durableRecords.get(group);
+  }
+
+  /** Hosts a replica, replacing an existing one. A new journal begins with its membership. */
+  addGroup({ group, recovered, listener, priority = 0, records = [] }: HostedGroup): PaxosGroup {
+    assert(this.isRunning, 'a node that runs hosts groups');
+    const { self, random, kernel, timing, keptBytesMax, blockBytesMax } = this.#options;
+    this.#node.removeGroup(group);
+    this.#hosted.get(group)?.requests.fail(stopped());
+    if (!this.#durableRecords.has(group)) this.#durableRecords.set(group, recovered.sequence);
+    let started = recovered.sequence === 0 ? this.#begin(group, recovered) : recovered;
+    for (const record of records) {
+      started = { ...started, sequence: started.sequence + 1 };
+      this.#append(group, started.sequence, record);
+    }
+    const replica = this.#node.addGroup(
+      group,
+      (view) =>
+        new PaxosGroup({
+          group,
+          self,
+          priority,
+          view,
+          random: random.stream(`election ${self.node} ${group}`),
+          recovered: started,
+          kernel,
+          timing,
+          keptBytesMax,
+          blockBytesMax,
+        }),
+    );
+    const requests = new Requests(recovered.sequence > 0 && records.length === 0);
+    this.#hosted.set(group, new HostedReplica({ group, replica, listener, requests }, started));
+    this.#step({ type: 'group', group, event: { type: 'tick' } });
+    return replica;
+  }
+
+  /** Resolves when the group's journal is durable. */
+  whenJournalled(group: number): Promise<void> {
+    return this.#hostedOf(group).requests.whenJournalled();
+  }
+
+  /**
+   * Proposes drafts in order; returns the index of the first. The caller has checked `canPropose`.
+   */
+  propose(group: number, drafts: readonly EntryDraft[]): number {
+    const { replica } = this.#hostedOf(group);
+    const first = replica.nextIndex;
+    this.#stepGroup(group, { type: 'propose', drafts });
+    return first;
+  }
+
+  /** Whether too many records wait for the log to accept proposals. */
+  get isOverloaded(): boolean {
+    return this.#journal.isFull;
+  }
+
+  /**
+   * The index that a linearizable read must see applied. Rejects with THEMIS_NOT_LEADER unless this
+   * replica can confirm its leadership.
+   */
+  readIndex(group: number): Promise<number> {
+    const hosted = this.#hosted.get(group);
+    if (hosted === undefined || !this.isRunning) return Promise.reject(stopped());
+    const id = ++this.#readIds;
+    return new Promise((resolve, reject) => {
+      hosted.requests.reads.set(id, { resolve, reject });
+      this.#stepGroup(group, { type: 'read', id });
+    });
+  }
+
+  /** Transfers leadership; resolves with whether that succeeded. */
+  async transfer(group: number, to: number): Promise<boolean> {
+    const hosted = this.#hostedOf(group);
+    return new Promise((resolve) => {
+      hosted.requests.transfers.push(resolve);
+      this.#stepGroup(group, { type: 'transfer', to });
+    });
+  }
+
+  /** Resolves when the change is committed; rejects with THEMIS_UNAVAILABLE when it is refused. */
+  async changeMembership(group: number, change: MembershipChange): Promise<void> {
+    const hosted = this.#hostedOf(group);
+    return new Promise((resolve, reject) => {
+      hosted.requests.changes.push({ resolve, reject });
+      this.#stepGroup(group, { type: 'changeMembership', change });
+    });
+  }
+
+  /** The state, or its snapshot, is durable: the log may be truncated. */
+  compact(group: number, snapshot: EntryName, sessions: Uint8Array): void {
+    const { index, ballot: entryBallot, chain } = snapshot;
+    this.#stepGroup(group, { type: 'compact', index, entryBallot, chain, sessions });
+  }
+
+  snapshotInstalled(
+    group: number,
+    event: Extract<GroupEvent, { type: 'snapshotInstalled' }>,
+  ): void {
+    const hosted = this.#hostedOf(group);
+    hosted.skipTo(event.index);
+    this.#stepGroup(group, event);
+  }
+
+  snapshotEnded(group: number, to: number, installed: boolean): void {
+    this.#stepGroup(group, { type: 'snapshotEnded', to, installed });
+  }
+
+  /** A replica leads only while its state is usable. */
+  stateUsable(group: number, isUsable: boolean): void {
+    this.#stepGroup(group, { type: 'stateUsable', isUsable });
+  }
+
+  stateHash(group: number, index: number, hash: bigint): void {
+    this.#step({ type: 'stateHash', group, index, hash });
+  }
+
+  /** Sends a message outside the protocol's steps: a part of a snapshot, or its answer. */
+  send(to: number, message: GroupMessage): void {
+    const { replica } = this.#hostedOf(message.group);
+    const toIncarnation = this.#node.incarnationOf(to, replica);
+    this.#outbox.add(to, [{ from: this.#options.self, to, toIncarnation, message }]);
+  }
+
+  /** The owner closes the log and the transport. */
+  stop(): void {
+    this.#end(stopped());
+  }
+
+  #hostedOf(group: number): HostedReplica {
+    const hosted = this.#hosted.get(group);
+    if (hosted === undefined || !this.isRunning) throw stopped();
+    return hosted;
+  }
+
+  /** Appends the first record of a journal. */
+  #begin(group: number, recovered: RecoveredGroup): RecoveredGroup {
+    this.#append(group, 1, firstRecord(recovered));
+    return { ...recovered, sequence: 1 };
+  }
+
+  #stepGroup(group: number, event: GroupEvent): void {
+    this.#step({ type: 'group', group, event });
+  }
+
+  /** Steps the core. Events that its effects cause are queued and stepped in order. */
+  #step(event: NodeEvent): void {
+    if (!this.isRunning) return;
+    if (this.#stepping) {
+      this.#events.push(event);
+      return;
+    }
+    this.#stepping = true;
+    try {
+      this.#stepAll(event);
+    } catch (error) {
+      this.#fail(error);
+    } finally {
+      this.#stepping = false;
+    }
+    this.#setTimer();
+  }
+
+  #stepAll(first: NodeEvent): void {
+    this.#stepOne(first);
+    while (this.#events.length > 0) {
+      const events = this.#events;
+      this.#events = [];
+      for (const event of events) this.#stepOne(event);
+    }
+  }
+
+  #stepOne(event: NodeEvent): void {
+    if (!this.isRunning) return;
+    const effects: NodeEffect[] = [];
+    this.#node.step(event, this.#options.clock.monotonicMs(), effects);
+    for (const effect of effects) this.#perform(effect);
+  }
+
+  #perform(effect: NodeEffect): void {
+    switch (effect.type) {
+      case 'send':
+        this.#outbox.add(effect.to, effect.envelopes);
+        break;
+      case 'group':
+        this.#performOf(this.#hostedOf(effect.group), effect.effect);
+        break;
+      case 'memberDiverged': // That member detects the divergence itself.
+        break;
+    }
+  }
+
+  #performOf(hosted: HostedReplica, effect: NodeGroupEffect): void {
+    const { group } = hosted;
+    switch (effect.type) {
+      case 'append':
+        hosted.appends++;
+        this.#append(group, effect.sequence, effect.record);
+        break;
+      case 'truncateJournal':
+        this.#truncate(group, effect.sequence);
+        break;
+      case 'diverged':
+        this.#fail(diverged(group, effect.index, effect.why));
+        break;
+      default:
+        hosted.deliver(effect);
+    }
+  }
+
+  #append(...record: Parameters<JournalQueue['append']>): void {
+    this.fitness.appended(this.#options.clock.monotonicMs());
+    this.#journal.append(...record);
+  }
+
+  #truncate(group: number, sequence: number): void {
+    const done = this.#options.log.truncate(group, sequence);
+    // A closed log needs no truncation; any other error fails the node.
+    done.catch((error: unknown) => {
+      if (!isThemisError(error, 'THEMIS_CLOSED')) this.#fail(error);
+    });
+  }
+
+  #durable(group: number, sequence: number, position: number): void {
+    const { log, clock } = this.#options;
+    log.release(position);
+    this.syncs++;
+    this.#durableRecords.set(group, sequence);
+    if (!this.isRunning) return;
+    this.#journal.flush();
+    this.fitness.durable(clock.monotonicMs(), log.inFlight > 0 || this.#journal.isWaiting);
+    const hosted = this.#hosted.get(group);
+    if (hosted === undefined) return;
+    if (sequence >= hosted.firstSequence) hosted.requests.journalled();
+    this.#stepGroup(group, { type: 'durable', sequence });
+  }
+
+  #logIsFull(): void {
+    this.fitness.full();
+    if (this.#retry !== null) return;
+    this.#retry = this.#options.timers.after(limits.heartbeatMs, () => {
+      this.#retry = null;
+      if (this.isRunning) this.#journal.flush();
+    });
+    this.#updateFitness();
+  }
+
+  #receive(envelope: Envelope): void {
+    const { message } = envelope;
+    if (this.#hasRoomFor(envelope)) this.#step({ type: 'receive', envelope });
+    else if (message.type === 'accept' && this.#isNewLeader(message)) {
+      // A replica that has lost its state takes no entries, but must know whom to ask for one.
+      const announcement = { ...envelope, message: { ...message, block: null } };
+      this.#step({ type: 'receive', envelope: announcement });
+    }
+  }
+
+  #isNewLeader({ group, ballot }: { readonly group: number; readonly ballot: number }): boolean {
+    const replica = this.replica(group);
+    return replica !== undefined && (replica.leader === null || replica.followedBallot < ballot);
+  }
+
+  /** Drops entries for which there is no room; the leader sends them again. */
+  #hasRoomFor({ message }: Envelope): boolean {
+    if (message.type !== 'accept' || message.block === null) return true;
+    const listener = this.#hosted.get(message.group)?.listener;
+    const isBusy = listener?.isBusy === true;
+    if (isBusy) listener.entriesDropped?.();
+    return !isBusy && !this.#journal.isFull && this.room?.declines(message.group) !== true;
+  }
+
+  /** Sets the timer for the next deadline. A timer that fires too early is set again. */
+  #setTimer(): void {
+    if (!this.isRunning) return;
+    const atMs = Math.min(this.#node.wakeAtMs, this.fitness.checkAtMs);
+    if (atMs === Number.POSITIVE_INFINITY || (this.#timer !== null && this.#timer.atMs <= atMs))
+      return;
+    this.#timer?.handle.cancel();
+    const nowMs = this.#options.clock.monotonicMs();
+    const delayMs = Math.max(0, Math.ceil(atMs - nowMs));
+    const handle = this.#options.timers.after(delayMs, () => this.#wake());
+    this.#timer = { atMs: Math.max(atMs, nowMs), handle };
+  }
+
+  #wake(): void {
+    const timer = this.#timer;
+    this.#timer = null;
+    if (timer === null || !this.isRunning) return;
+    const nowMs = this.#options.clock.monotonicMs();
+    this.fitness.late(nowMs - timer.atMs, nowMs);
+    this.#updateFitness();
+    this.#step({ type: 'tick' });
+  }
+
+  #updateFitness(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    // Where no quorum has room, another leader would do no better, and none might be elected.
+    const fit = this.fitness.isFit(nowMs, this.room?.usesReserve);
+    this.fitness.checked(nowMs);
+    if (fit !== this.#node.view.fit) this.#step({ type: 'fitness', fit });
+  }
+
+  #fail(error: unknown): void {
+    if (!this.isRunning) return;
+    const failure = isThemisError(error)
+      ? error
+      : new ThemisError('THEMIS_LOG_FAILED', `The node failed (${messageOf(error)}).`, error);
+    this.#end(failure);
+    for (const { listener } of this.#hosted.values()) listener.failed(failure);
+    this.#options.failed?.(failure);
+  }
+
+  #end(why: ThemisError): void {
+    if (!this.isRunning) return;
+    this.#state = 'stopped';
+    this.#events = [];
+    this.#timer?.handle.cancel();
+    this.#retry?.cancel();
+    this.#pinnedCheck.cancel();
+    this.#journal.end();
+    this.#inbox.close();
+    this.#outbox.close();
+    for (const { requests } of this.#hosted.values()) requests.fail(why);
+  }
+}

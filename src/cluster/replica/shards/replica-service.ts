@@ -1,0 +1,480 @@
+/** The ShardService of a replica in this process. */
+
+import { shardNumber } from '../../../protocols/metadata/index.js';
+import type { ShardCommits, TransactionShard } from '../../../protocols/transaction/index.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { kinds } from '../../../runtime/slo/index.js';
+import {
+  isProbeKey,
+  isUserRead,
+  isUserWrite,
+  type KeyRange,
+  readBy,
+  type StoreCursor,
+  transactionKeysStart,
+} from '../../../storage/state/index.js';
+import {
+  type ChangeFeed,
+  type ChangePage,
+  ChangePageBuilder,
+  committing,
+  HoldingCursor,
+  nothingRepaired,
+  notLeader,
+  type OpenedRange,
+  type PausedShard,
+  type PendingVersion,
+  type RangeRequest,
+  type ReadPoint,
+  type RepairPlace,
+  type RepairStep,
+  type RepairStepReport,
+  type ReplicaPromise,
+  type ScanPoint,
+  type SessionPlace,
+  type SessionWrite,
+  type ShardService,
+  type SlotMoves,
+  type StoreSpace,
+  type ValueService,
+  type ValueStat,
+} from '../../../store/contract/index.js';
+import { recordedClear, type Store } from '../../../store/core/index.js';
+import { openRange } from './open-range.js';
+import { ReplicaCommits } from './replica-commits.js';
+import type { ReplicaHost } from './replica-host.js';
+import { ServedCallMeter, type ServedCallMeterDeps } from './served-call-meter.js';
+import type { ShardReplica } from './shard-replica.js';
+
+export class ReplicaService implements ShardService {
+  readonly node: number;
+  readonly isRemote = false;
+  readonly coordinator = null;
+  readonly #host: ReplicaHost;
+  readonly #generation: number;
+  readonly commits: ShardCommits;
+  /** The replicas that pin each version; a rebuild of the state replaces the replica. */
+  readonly #held = new Map<number, ShardReplica[]>();
+  readonly #calls: ServedCallMeter;
+
+  /** `generation` is the shard's generation in the callers' slot map. */
+  constructor(host: ReplicaHost, node: number, generation = 0, meter?: ServedCallMeterDeps) {
+    this.#calls = new ServedCallMeter(host.group, meter);
+    this.#host = host;
+    this.node = node;
+    this.#generation = generation;
+    this.commits = new ReplicaCommits({
+      shard: () => this.#serving().store.transactionShard,
+      ownShard: () => this.transactionShard(),
+      atLeader: (work) => this.#atLeader(({ store }) => work(store.transactionShard)),
+      counted: (keys, read) => this.#calls.tracked(keys, read),
+    });
+  }
+
+  get group(): number {
+    return shardNumber(this.#host.group, this.#generation);
+  }
+
+  get version(): number | null {
+    return this.#host.isServing ? (this.#host.replica?.store.committedIndex ?? null) : null;
+  }
+
+  attachSession(client: number | null): Promise<SessionPlace> {
+    return this.#atLeader((replica) => replica.attachSession(client));
+  }
+
+  write(write: SessionWrite): Promise<void> {
+    const isCall = isUserWrite(write.operations);
+    try {
+      const replica = this.#owning();
+      if (!isCall) return replica.write(write);
+      return this.#calls.end(kinds.write, this.#calls.begin(kinds.write), replica.write(write));
+    } catch (error) {
+      if (isCall) this.#calls.refused(kinds.write, error);
+      return Promise.reject(error);
+    }
+  }
+
+  getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
+    const isRedirected = at.kind === 'newest' && !this.#host.isServing;
+    if (isRedirected || !isUserRead(keys)) return this.#getMany(keys, at);
+    return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), this.#getMany(keys, at));
+  }
+
+  #getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
+    if (at.kind !== 'held') {
+      const read = (store: Store) => valuesOf(store, keys);
+      if (at.kind !== 'newest') return this.#readApplied(at.from, read);
+      // A read without keys probes for the leader.
+      if (keys.length === 0) return this.#read(read);
+      return keys.length === 1 ? this.#readOwned(read, keys) : this.#readTogether(read, keys);
+    }
+    const holder = this.#holderOf(at.version);
+    return this.#ofHolder(holder, () => valuesOf(holder.store, keys, at.version));
+  }
+
+  confirm(): Promise<number> {
+    return this.#atLeader(async (replica) => {
+      if (replica.barriers.hasLocks) await replica.barriers.allUnlocked();
+      return replica.confirm();
+    });
+  }
+
+  getSync(key: Uint8Array, held: number | null): Buffer | undefined {
+    if (held === null) {
+      const { store, barriers } = this.#owning();
+      return store.getSync(key, barriers.decidedVersion(key));
+    }
+    const holder = this.#holderOf(held);
+    try {
+      return holder.store.getSync(key, held);
+    } catch (error) {
+      throw this.#failureOf(holder, error);
+    }
+  }
+
+  iterate(range: KeyRange, at: ScanPoint): StoreCursor {
+    return this.#calls.scanned(range, this.#iterate(range, at));
+  }
+
+  #iterate(range: KeyRange, at: ScanPoint): StoreCursor {
+    if (at.kind === 'settled' && this.#owning().barriers.isCommittingIn(range)) throw committing();
+    if (at.kind !== 'held') return this.#iterateNewest(this.#owning(), range);
+    const holder = this.#holderOf(at.version);
+    try {
+      const cursor = holder.store.iterate(range, at.version);
+      return readBy(cursor, (count) => this.#ofHolder(holder, () => cursor.nextv(count)));
+    } catch (error) {
+      throw this.#failureOf(holder, error);
+    }
+  }
+
+  openRange(request: RangeRequest): Promise<OpenedRange> {
+    return this.#atLeader(async (replica) => {
+      this.#check(replica.territory.generation);
+      const { cursor, ...opened } = await openRange(replica, request);
+      if (cursor === null) return { ...opened, cursor };
+      const own = readBy(cursor, (count) => this.#ofHolder(replica, () => cursor.nextv(count)));
+      return { ...opened, cursor: this.#calls.scanned(request.range, own) };
+    });
+  }
+
+  async promised(): Promise<ReplicaPromise> {
+    const node = this.#host.replica?.node;
+    const replica = node?.isRunning === true ? node.replica(this.#host.group) : undefined;
+    if (node === undefined || replica === undefined) throw notLeader(null);
+    return { incarnation: node.self.incarnation, ballot: replica.promised };
+  }
+
+  hold(): number | PendingVersion {
+    const replica = this.#owning();
+    const { version, committed } = replica.barriers.readVersion();
+    this.#hold(replica, version);
+    if (committed === null) return version;
+    const held = committed.then(
+      () => version,
+      (error: unknown) => {
+        this.release(version);
+        throw this.#leaderError(replica, error);
+      },
+    );
+    return Object.assign(held, { proposed: version });
+  }
+
+  release(version: number): void {
+    const holders = this.#held.get(version) ?? [];
+    holders.shift()?.store.releaseSnapshot(version);
+    if (holders.length === 0) this.#held.delete(version);
+  }
+
+  async pause(limitMs: number, range?: KeyRange): Promise<PausedShard> {
+    const replica = this.#owning();
+    const { barriers } = replica;
+    const hasTransactions =
+      range === undefined ? barriers.hasTransactions : barriers.isCommittingIn(range);
+    const { version, end } = barriers.pause(Math.min(limitMs, limits.shardPauseMsMax));
+    try {
+      this.#hold(replica, version);
+    } catch (error) {
+      end();
+      throw error;
+    }
+    const resume = async (): Promise<void> => {
+      try {
+        if (!end()) throw pauseOver(limitMs);
+        // The confirmation proves that no other leader has acknowledged a write meanwhile.
+        await Promise.all([barriers.whenCommitted(version), replica.confirm()]);
+      } catch (error) {
+        throw this.#leaderError(replica, error);
+      }
+    };
+    const close = (): void => {
+      end();
+      this.release(version);
+    };
+    return { version, hasTransactions, resume, close };
+  }
+
+  mark(): Promise<number> {
+    return this.#atLeader(async (replica) => {
+      // Orders the mark after all transactions that other shards have committed.
+      if (replica.barriers.hasLocks) await replica.barriers.allUnlocked();
+      this.#check(replica.territory.generation);
+      replica.barriers.readVersion();
+      return replica.store.mark();
+    });
+  }
+
+  clear(upTo: number, what: KeyRange | readonly Uint8Array[]): Promise<number> {
+    const { backend, group: shard } = this.#host;
+    return this.#readOwned((store) => {
+      const clear = () => store.clearUpTo(what, upTo);
+      return this.#calls.cleared(recordedClear(backend, { shard, what }, clear));
+    });
+  }
+
+  stat(key: Uint8Array): Promise<ValueStat | undefined> {
+    const read = () => this.#readOwned((store) => store.stat(key), [key]);
+    if (!this.#host.isServing) return read();
+    return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), read());
+  }
+
+  get values(): ValueService {
+    return this.#host.values;
+  }
+
+  unnamedValues(values: readonly number[]): Promise<number[]> {
+    return this.#atLeader(async (replica) => {
+      const unnamed = await replica.unnamedValues(values);
+      this.#check(replica.territory.generation);
+      return unnamed;
+    });
+  }
+
+  repairValues(step: RepairStep, at: RepairPlace): Promise<RepairStepReport> {
+    return this.#atLeader(async (replica) => {
+      return replica.valueRepair?.step(step, at) ?? nothingRepaired;
+    });
+  }
+
+  /** Every node compacts its own state. */
+  get space(): StoreSpace {
+    return {
+      approximateSize: (start, end) => this.#read(({ space }) => space.approximateSize(start, end)),
+      compact: async (start, end) => this.#host.replica?.store.space.compact(start, end),
+      totals: () => this.#read(({ space }) => space.totals()),
+    };
+  }
+
+  async changes(): Promise<ChangeFeed> {
+    const replica = this.#owning();
+    const { feed } = replica.store;
+    const owned = async <T>(work: () => Promise<T>): Promise<T> => {
+      if (this.#owning() !== replica) throw notLeader(this.#host.leader);
+      return this.#atLeader(work);
+    };
+    return {
+      version: feed.version,
+      read: (place, range) => owned(() => feed.read(place, range)),
+      areGone: (keys) => owned(() => feed.areGone(keys)),
+      follow: () => {
+        const follower = feed.follow();
+        return { ...follower, next: (edit) => owned(() => follower.next(edit)) };
+      },
+    };
+  }
+
+  async history(after: number, range: KeyRange): Promise<ChangePage> {
+    const { replica } = this.#host;
+    if (replica?.isReadable !== true) throw lagging(this.#host.leader);
+    return replica.store.feed.read({ after, position: null }, range);
+  }
+
+  async origin(): Promise<number | null> {
+    return this.#owning().territory.origin;
+  }
+
+  transactionShard(): TransactionShard {
+    const { transactionShard } = this.#owning().store;
+    this.#calls.count();
+    return transactionShard;
+  }
+
+  get moves(): SlotMoves {
+    return {
+      end: (generation, slots) => {
+        return this.#atLeader(({ territory }) => territory.end(generation, slots));
+      },
+      entries: (after, slots) => {
+        return this.#atLeader(({ territory }) => territory.entries(new Set(slots), after));
+      },
+      changes: (after) =>
+        this.#atLeader(async ({ store }) => {
+          const feed = await store.changes(movedKeys);
+          const { version } = feed;
+          if (after !== null) return feed.read({ after, position: null }, movedKeys);
+          return new ChangePageBuilder(movedKeys, version).build(null);
+        }),
+      clear: (after) => this.#atLeader(({ territory }) => territory.clear(after)),
+    };
+  }
+
+  #hold(replica: ShardReplica, version: number): void {
+    replica.store.acquireSnapshot(version);
+    const holders = this.#held.get(version);
+    if (holders === undefined) this.#held.set(version, [replica]);
+    else holders.push(replica);
+  }
+
+  #serving(): ShardReplica {
+    const { replica, isServing } = this.#host;
+    if (replica !== null && isServing) return replica;
+    throw notLeader(this.#host.leader);
+  }
+
+  /** The serving replica, if the shard still has the slots of this generation. */
+  #owning(): ShardReplica {
+    const replica = this.#serving();
+    this.#check(replica.territory.generation);
+    return replica;
+  }
+
+  /** Throws THEMIS_SLOT_MOVED, or THEMIS_NOT_LEADER at a replica that was cut off. */
+  #check(generation: number): void {
+    if (generation === this.#generation) return;
+    if (generation < this.#generation) throw notLeader(null);
+    const message = `Shard ${this.#host.group} has given slots away; read the slot map again.`;
+    throw new ThemisError('THEMIS_SLOT_MOVED', message);
+  }
+
+  /** Reads, and checks that the shard owned the keys until the read ended. */
+  #readOwned<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[] = []): Promise<T> {
+    return this.#atLeader(async (replica) => {
+      this.#check(replica.territory.generation);
+      const result = await this.#read(work, keys);
+      this.#check(replica.territory.generation);
+      return result;
+    });
+  }
+
+  /** Reads several keys at one moment, while the replica confirms its leadership. */
+  #readTogether<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[]): Promise<T> {
+    return this.#atLeader(async (replica) => {
+      this.#check(replica.territory.generation);
+      const read = () => Promise.all([work(replica.store), replica.confirm()]);
+      const { barriers } = replica;
+      if (barriers.isBehindCut) await barriers.caughtUp(keys);
+      const [result] = await (barriers.hasLocks ? barriers.whileUnlocked(keys, read) : read());
+      this.#check(replica.territory.generation);
+      return result;
+    });
+  }
+
+  /** Reads committed data after the replica has confirmed its leadership. */
+  #read<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[] = []): Promise<T> {
+    return this.#atLeader(async (replica) => {
+      if (replica.barriers.isBehindCut) await replica.barriers.caughtUp(keys);
+      if (replica.barriers.hasLocks) await replica.barriers.unlocked(keys);
+      await replica.confirm();
+      if (!replica.barriers.isCommitting(keys)) return work(replica.store);
+      // The key was locked during the confirmation, perhaps just before its value expired.
+      const result = await work(replica.store);
+      if ((Array.isArray(result) ? result[0] : result) !== undefined) return result;
+      await replica.barriers.unlocked(keys);
+      return work(replica.store);
+    });
+  }
+
+  async #readApplied<T>(from: number, work: (store: Store) => Promise<T>): Promise<T> {
+    const { replica } = this.#host;
+    if (replica?.has(from) !== true) throw lagging(this.#host.leader);
+    try {
+      const result = await work(replica.store);
+      // Checked after the read: keys of slots that moved away may have been deleted.
+      this.#check(await replica.territory.appliedGeneration());
+      return result;
+    } catch (error) {
+      throw isThemisError(error) && !replica.isReadable ? lagging(this.#host.leader) : error;
+    }
+  }
+
+  async #atLeader<T>(work: (replica: ShardReplica) => Promise<T>): Promise<T> {
+    const replica = this.#serving();
+    try {
+      return await work(replica);
+    } catch (error) {
+      throw this.#leaderError(replica, error);
+    }
+  }
+
+  /** After a replica has stopped serving, any error becomes a retry at the next leader. */
+  #leaderError(replica: ShardReplica, error: unknown): unknown {
+    return isThemisError(error) && !replica.isServing ? notLeader(this.#host.leader) : error;
+  }
+
+  /** Scans the current version, which may be outdated by the time it is read. */
+  #iterateNewest(replica: ShardReplica, range: KeyRange): StoreCursor {
+    const { store } = replica;
+    const { version, committed } = replica.barriers.readVersion();
+    store.acquireSnapshot(version);
+    const release = (): void => store.releaseSnapshot(version);
+    const cursor = new HoldingCursor(store.iterate(range, version), release);
+    const confirmed = (committed ?? Promise.resolve()).then(() => replica.confirm());
+    confirmed.catch(() => undefined); // Awaited by the first read.
+    return readBy(cursor, async (count) => {
+      try {
+        await confirmed;
+        return await cursor.nextv(count);
+      } catch (error) {
+        throw this.#leaderError(replica, error);
+      }
+    });
+  }
+
+  #holderOf(version: number): ShardReplica {
+    return must(this.#held.get(version)?.at(-1), 'the version is held');
+  }
+
+  async #ofHolder<T>(holder: ShardReplica, work: () => Promise<T>): Promise<T> {
+    try {
+      return await work();
+    } catch (error) {
+      throw this.#failureOf(holder, error);
+    }
+  }
+
+  /** A pinned version is lost with the state that has it. */
+  #failureOf(holder: ShardReplica, error: unknown): unknown {
+    if (!isThemisError(error) || holder.isReadable) return error;
+    const message = `Node ${this.node}, which held this snapshot, had to close its state. Take a new one.`;
+    return new ThemisError('THEMIS_UNAVAILABLE', message, error);
+  }
+}
+
+/** Records of transactions stay with the shard that has them. */
+const movedKeys = { lt: transactionKeysStart };
+
+function pauseOver(limitMs: number): ThemisError {
+  const message =
+    `It took more than ${limitMs} ms to take a version of every shard, and others do ` +
+    'not wait for longer. Take a new snapshot.';
+  return new ThemisError('THEMIS_UNAVAILABLE', message);
+}
+
+function lagging(leader: number | null): ThemisError {
+  const message = 'This replica has not applied what the read asks for; the leader has.';
+  return new ThemisError('THEMIS_NOT_LEADER', message, undefined, { leader: leader ?? undefined });
+}
+
+/** Without keys it only confirms the leadership. */
+async function valuesOf(
+  store: Store,
+  keys: readonly Uint8Array[],
+  version?: number,
+): Promise<(Buffer | undefined)[]> {
+  const [first, ...others] = keys;
+  if (first === undefined) return [];
+  if (others.length === 0 && isProbeKey(first)) return [await store.getRecord(first)];
+  return others.length === 0 ? [await store.get(first, version)] : store.getMany(keys, version);
+}

@@ -1,0 +1,266 @@
+/**
+ * Snapshots of a replica's state. They let it truncate its log, and they show whether the members
+ * of its group have the same state: no checksum covers a defect of the applier, or a record that
+ * LevelDB lost.
+ *
+ *   leader         proposes a mark when a snapshot is due
+ *   every member   takes a snapshot of the state at exactly the mark, and sends its hash
+ *   a member that differs from a quorum rebuilds its state (state-hashes.ts, replica-host.ts)
+ *
+ * Snapshots are hashed as they are written, so a comparison costs an entry and a few messages.
+ */
+
+import { type EntryBlock, markIn, splitAt, stateMark } from '../../../protocols/consensus/index.js';
+import { isThemisError, type ThemisError } from '../../../runtime/base/index.js';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import {
+  type Backend,
+  Checkpoint,
+  type CheckpointResult,
+  type ComputeTarget,
+  type EngineMetrics,
+  type SnapshotSurvey,
+  type StateClient,
+} from '../../../store/core/index.js';
+import type { NodeMemory } from './node-memory.js';
+import type { ReplicaNode } from './replica-node.js';
+import type { ShardLog } from './shard-log.js';
+import type { SnapshotTaker } from './snapshot-turns.js';
+
+export interface ReplicaSnapshotsDeps {
+  readonly backend: Backend;
+  readonly group: number;
+  readonly node: ReplicaNode;
+  readonly log: ShardLog;
+  readonly state: StateClient;
+  readonly setting: ComputeTarget;
+  /** The snapshots on disk when the state was opened. */
+  readonly found: SnapshotSurvey['snapshots'];
+  /** Index of the journal's base at that time. */
+  readonly journalBase: number;
+  readonly snapshotLogBytes: number;
+  readonly metrics: EngineMetrics;
+  readonly memory: Pick<NodeMemory, 'snapshotTurns'>;
+  /** The encoded session table. */
+  readonly sessions: () => Uint8Array;
+  /** Called when a snapshot, which reads the whole state, finds a damaged record. */
+  readonly stateFailed: (error: ThemisError) => void;
+}
+
+/** A follower waits one more snapshot interval for the leader's mark. */
+const followerIntervals = 2;
+
+export class ReplicaSnapshots implements SnapshotTaker {
+  readonly checkpoint: Checkpoint;
+  readonly #deps: ReplicaSnapshotsDeps;
+  /** The state waits at a mark for the snapshot that is being taken. */
+  #held: HeldState | null = null;
+  /** Index of the newest mark that was proposed here. */
+  #markIndex = 0;
+  #isMarking = false;
+  /** Bytes of log when the next snapshot was first due. */
+  #waitsFromBytes: number | null = null;
+  /** Committed blocks among which the snapshot that is being written ends. */
+  #since: EntryBlock[] = [];
+  /** Of that snapshot (see HeldState); null once `#since` is complete. */
+  #begun: Int32Array | null = null;
+
+  constructor(deps: ReplicaSnapshotsDeps) {
+    const { backend, log, state, setting, metrics, found, snapshotLogBytes } = deps;
+    this.#deps = deps;
+    this.checkpoint = new Checkpoint({
+      snapshotLogBytes,
+      snapshots: found,
+      loggedBytes: 0,
+      // The journal on disk may begin before its base in memory; `shed` leaves no snapshot.
+      logStart: found.length === 0 ? deps.journalBase : 0,
+      whenApplied: () => state.whenApplied(log.committedIndex),
+      write: () => this.#write(),
+      prune: async (kept) => {
+        await backend.compute('prune-snapshots', { ...setting, kept });
+      },
+      syncState: () => state.sync(),
+      // `#compact` truncates the journal, up to the newest snapshot: other members hold copies.
+      truncateLog: async () => undefined,
+      logBytes: () => log.takenBytes,
+      taken: ({ index }) => {
+        metrics.snapshotsTaken.inc();
+        this.#compact(index);
+        deps.memory.snapshotTurns.ended();
+      },
+      spaceLeft: () => deps.node.room?.spaceLeft ?? Number.POSITIVE_INFINITY,
+      due: () => this.#due(),
+    });
+  }
+
+  get isBusy(): boolean {
+    const { log } = this.#deps;
+    return this.checkpoint.isRunning || (log.ballot !== 0 && this.#markIndex > log.committedIndex);
+  }
+
+  retry(): void {
+    this.checkpoint.committed();
+  }
+
+  /** Passes committed entries to the log, and holds the state at a mark. */
+  committed(blocks: readonly EntryBlock[], index: number): void {
+    const mark = markIn(blocks);
+    if (mark === 0) this.#feed(blocks, index);
+    else {
+      const [before, later] = splitAt(blocks, mark);
+      this.#feed(before, mark);
+      this.#reached(mark, before);
+      if (later.length > 0) this.#feed(later, index);
+    }
+  }
+
+  /**
+   * See Checkpoint.shed. The entries stay in memory for members that lag; one that needs more gets
+   * a snapshot once that fits.
+   */
+  shed(isSound: () => boolean): void {
+    const { node, group, log, sessions } = this.#deps;
+    const replica = node.isRunning ? node.replica(group) : undefined;
+    // Now, because the entry may be evicted while the state syncs.
+    const name = replica?.nameAt(Math.min(log.committedIndex, replica.wholeCommit)) ?? null;
+    if (name === null || name.index <= this.checkpoint.index) return;
+    this.checkpoint.shed(name.index, () => {
+      if (!node.isRunning || node.replica(group) !== replica || !isSound()) return false;
+      node.compact(group, name, sessions());
+      return true;
+    });
+  }
+
+  close(): void {
+    this.#deps.memory.snapshotTurns.leave(this);
+    this.#held?.release();
+  }
+
+  #feed(blocks: readonly EntryBlock[], index: number): void {
+    if (this.#begun !== null && blocks.length > 0) {
+      this.#since.push(...blocks);
+      if (Atomics.load(this.#begun, 0) === 1) this.#begun = null;
+    }
+    this.#deps.log.groupCommitted(blocks, index);
+  }
+
+  #due(): void {
+    const { log, backend, memory } = this.#deps;
+    if (log.ballot === 0) {
+      if (!this.checkpoint.isDue(followerIntervals) || !this.#hasTurn()) return;
+      this.checkpoint.begin();
+      memory.snapshotTurns.began(this);
+    } else if (!this.#isMarking && this.#markIndex < log.committedIndex) {
+      this.#isMarking = true;
+      // A replica accepts no proposal during a step.
+      backend.endOfTurn(() => this.#mark());
+    }
+  }
+
+  /** A group waits for other snapshots until its log has grown by half an interval. */
+  #hasTurn(): boolean {
+    const { log, memory, snapshotLogBytes } = this.#deps;
+    this.#waitsFromBytes ??= log.takenBytes;
+    const isOverdue = log.takenBytes - this.#waitsFromBytes >= snapshotLogBytes / 2;
+    return isOverdue || memory.snapshotTurns.isFreeFor(this);
+  }
+
+  #mark(): void {
+    const { node, group, log, memory } = this.#deps;
+    this.#isMarking = false;
+    if (!node.isRunning || !this.checkpoint.isDue() || !this.#hasTurn()) return;
+    log.flush();
+    // The flush may have used the space for proposals.
+    if (log.ballot === 0) return;
+    this.#markIndex = node.propose(group, [stateMark]);
+    memory.snapshotTurns.began(this);
+  }
+
+  /** Called when the entries up to a mark, and no later ones, were passed to the log. */
+  #reached(mark: number, blocks: readonly EntryBlock[]): void {
+    const { log, state, backend } = this.#deps;
+    // An open delivers old commits again.
+    if (this.checkpoint.isRunning || this.checkpoint.index >= mark) return;
+    // With a full ring the state cannot stop at the mark; only the other members compare.
+    if (log.committedIndex === mark && state.appliedIndex <= mark) {
+      this.#held = new HeldState(state, backend.timers);
+      this.#since = blocks.slice(-1);
+      this.#begun = this.#held.begun;
+    }
+    this.checkpoint.begin();
+  }
+
+  async #write(): Promise<CheckpointResult> {
+    const { backend, setting, node, group, state, memory } = this.#deps;
+    const held = this.#held?.isHeld === true ? this.#held : null;
+    const begun = held?.begun ?? new Int32Array(new SharedArrayBuffer(4));
+    if (held === null) {
+      const replica = node.isRunning ? node.replica(group) : undefined;
+      this.#since = replica?.blocksBetween(state.appliedIndex + 1, replica.commitIndex) ?? [];
+      this.#begun = begun;
+    }
+    const wallMs = backend.clock.wallMs();
+    const argument = { ...setting, wallMs, begun };
+    this.#waitsFromBytes = null;
+    memory.snapshotTurns.began(this);
+    try {
+      const written = await backend.compute('write-snapshot', argument);
+      if (node.isRunning) node.stateHash(group, written.index, written.stateHash);
+      return written;
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) this.#deps.stateFailed(error);
+      throw error;
+    } finally {
+      held?.release();
+      // The task may have failed before it began.
+      Atomics.store(begun, 0, 1);
+    }
+  }
+
+  /** The snapshot's last entry may have been evicted from memory while it was written. */
+  #compact(index: number): void {
+    const { node, group, sessions } = this.#deps;
+    const since = this.#since;
+    this.#since = [];
+    this.#begun = null;
+    const replica = node.isRunning ? node.replica(group) : undefined;
+    // After a crash the state may be ahead of the log's commit index.
+    if (replica === undefined || index > replica.commitIndex) return;
+    const block = since.find(({ firstIndex, lastIndex }) => {
+      return firstIndex - 1 <= index && index <= lastIndex;
+    });
+    const name = replica.nameAt(index) ?? block?.nameAt(index);
+    if (name !== undefined) node.compact(group, name, sessions());
+  }
+}
+
+/** Longest hold at a mark, in milliseconds: writers need room in the ring. */
+const holdMsMax = 500;
+/** Interval of checking whether the snapshot has begun, in milliseconds. */
+const checkMs = 1;
+
+/** A state that applies nothing until the snapshot of it has begun. */
+class HeldState {
+  /** Set to 1 once later writes cannot change the snapshot. */
+  readonly begun = new Int32Array(new SharedArrayBuffer(4));
+  readonly #state: StateClient;
+  readonly #checks: TimerHandle;
+  #leftMs = holdMsMax;
+  isHeld = true;
+
+  constructor(state: StateClient, timers: Timers) {
+    this.#state = state;
+    state.hold();
+    this.#checks = timers.every(checkMs, () => {
+      this.#leftMs -= checkMs;
+      if (this.#leftMs <= 0 || Atomics.load(this.begun, 0) === 1) this.release();
+    });
+  }
+
+  release(): void {
+    if (!this.isHeld) return;
+    this.isHeld = false;
+    this.#checks.cancel();
+    this.#state.release();
+  }
+}

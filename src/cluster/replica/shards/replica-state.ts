@@ -1,0 +1,76 @@
+/**
+ * Opens the state of a replica with the opener and the state thread of a plain store. The thread
+ * applies the shard's ring; the main loop reads through a handle of its own.
+ */
+import { type KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
+import {
+  type Backend,
+  type ComputeTarget,
+  type PreparedState,
+  type SnapshotSurvey,
+  type StateClient,
+  StateOpener,
+  stateDirectory,
+} from '../../../store/core/index.js';
+
+export interface PreparedReplica {
+  readonly setting: ComputeTarget;
+  readonly survey: SnapshotSurvey;
+  readonly prepared: PreparedState;
+}
+
+export function makeFolder({ fileSystem }: Backend, path: string): void {
+  if (fileSystem.stat(path) !== null) return;
+  fileSystem.makeDirectory(path);
+  fileSystem.syncDirectory(path.slice(0, path.lastIndexOf('/')));
+}
+
+/** Audits and opens, rebuilds or creates the state in a shard's folder, and closes it again. */
+export async function prepareReplicaState(
+  backend: Backend,
+  setting: ComputeTarget,
+  logStart: number,
+): Promise<PreparedReplica> {
+  makeFolder(backend, setting.directory);
+  const survey = await backend.compute('survey-snapshots', setting);
+  const prepared = await new StateOpener(backend, setting, survey).prepare(logStart, 'later');
+  return { setting, survey, prepared };
+}
+
+/** An open state whose loop is running. */
+export interface ReplicaState {
+  readonly client: StateClient;
+  readonly store: KeyValueStore;
+  readonly liveSnapshots: LiveSnapshots;
+  readonly ring: Uint8Array;
+  /** The applied index at the open. */
+  readonly openedIndex: number;
+  close(): Promise<void>;
+}
+
+export async function openReplicaState(
+  backend: Backend,
+  { setting, prepared }: PreparedReplica,
+  group: number,
+  ringBytes: number,
+): Promise<ReplicaState> {
+  const statePath = stateDirectory(setting.directory);
+  const store = await backend.openReadHandle(statePath);
+  const ring = new Uint8Array(new SharedArrayBuffer(ringBytes));
+  const liveSnapshots = new LiveSnapshots();
+  const stateControl = new StateControl();
+  const { meta } = prepared;
+  stateControl.reset(0, meta.appliedIndex);
+  const serve = { statePath, meta, stream: group, lastIndex: meta.appliedIndex };
+  const client = await backend
+    .startState({ kind: 'replica', ...serve }, { ring, stateControl, liveSnapshots })
+    .catch(async (error: unknown) => {
+      await store.close();
+      throw error;
+    });
+  const close = async (): Promise<void> => {
+    await client.close();
+    await store.close();
+  };
+  return { client, store, liveSnapshots, ring, openedIndex: meta.appliedIndex, close };
+}

@@ -1,0 +1,344 @@
+/**
+ * The log that the store of a replicated shard proposes to: a ring of commands in shared memory,
+ * backed by a replica of the shard's group.
+ *
+ *   leader      writes commands into the ring, and proposes those of one tick as one block
+ *   follower    copies committed entries into the ring, as far as it has room
+ *   both        the state applies committed records, which frees their room
+ *
+ * Indexes in the ring are those of the group, without a gap: an entry that is no command appears as
+ * an empty command. When leadership is lost the ring is rewound to its committed end; another
+ * leader may still commit the later proposals.
+ */
+
+import {
+  type Ballot,
+  type Entry,
+  type EntryBlock,
+  type EntryDraft,
+  entryKinds,
+  type GroupReplica,
+  type ReplicatedLog,
+  type ReplicatedLogListener,
+  type WriteNumber,
+} from '../../../protocols/consensus/index.js';
+import { assert } from '../../../runtime/base/index.js';
+import { commandHeaderBytes, writeCommandHeader } from '../../../storage/state/index.js';
+import {
+  RingReader,
+  RingWriter,
+  readRecordHeader,
+  recordHeaderBytes,
+  recordKinds,
+  writeRecordHeader,
+} from '../../../storage/wal/index.js';
+import { notLeader } from '../../../store/contract/index.js';
+import { PositionQueue } from './position-queue.js';
+
+export type LoggedReplica = Pick<
+  GroupReplica,
+  'canPropose' | 'leader' | 'nextIndex' | 'blocksBetween'
+>;
+
+export interface ShardLogOptions {
+  /** A power of two, at least three times the longest command. */
+  readonly memory: Uint8Array;
+  /** The stream that the state's applier reads. */
+  readonly stream: number;
+  readonly appliedIndex: number;
+  readonly replica: () => LoggedReplica | undefined;
+  readonly propose: (drafts: readonly EntryDraft[]) => number;
+  /** Bytes of commands that are proposed together, unless one is longer. */
+  readonly blockBytesMax: number;
+  /** Whether too many records wait to accept proposals. */
+  readonly isOverloaded: () => boolean;
+  /** Throws THEMIS_DISK_FULL while the group takes deletes only. Default: it takes all. */
+  readonly checkGrowth?: () => void;
+  /** The same while it takes nothing. */
+  readonly checkDeletes?: () => void;
+  /** Runs a task at the end of this tick. */
+  readonly endOfTurn: (task: () => void) => void;
+}
+
+/** While it lasts, the log reports no commit after its index. */
+export interface CommitPause {
+  readonly index: number;
+}
+
+/** Receives the offset of a command in the ring's memory, and its index. */
+type CommandVisitor = (offset: number, index: number) => void;
+
+/** Committed entries that may wait for room, as a part of the ring's whole size. */
+const unfedPartMax = 1 / 16;
+
+const noNumber: WriteNumber = { client: 0, sequence: 0 };
+
+export class ShardLog implements ReplicatedLog {
+  readonly memory: Uint8Array;
+  readonly #options: ShardLogOptions;
+  readonly #ring: RingWriter;
+  readonly #view: DataView;
+  readonly #record = { length: 0, kind: recordKinds.command, stream: 0, index: 0, ballot: 0 };
+  /** End positions of the ring's records whose commit was not reported yet. */
+  readonly #positions: PositionQueue;
+  #ballot: Ballot = 0;
+  /** The newest index in the ring. */
+  #ringIndex: number;
+  #committed: number;
+  #committedPosition = 0;
+  #releasedPosition = 0;
+  #copied: CommandVisitor | null = null;
+  /** The group's commit index; ahead of `#committed` while the ring has no room. */
+  #groupCommitted: number;
+  #unfed: EntryBlock[] = [];
+  #unfedBytes = 0;
+  #drafts: EntryDraft[] = [];
+  #draftBytes = 0;
+  #reserved = 0;
+  #takenBytes = 0;
+  /** In the order of their indexes. */
+  readonly #pauses = new Set<CommitPause>();
+  listener: ReplicatedLogListener = { committed: () => undefined, failed: () => undefined };
+
+  constructor(options: ShardLogOptions) {
+    const { memory, stream, appliedIndex } = options;
+    this.#options = options;
+    this.memory = memory;
+    this.#ring = new RingWriter(memory);
+    this.#view = new DataView(memory.buffer, memory.byteOffset, memory.length);
+    this.#record.stream = stream;
+    this.#positions = new PositionQueue(appliedIndex + 1);
+    this.#ringIndex = appliedIndex;
+    this.#committed = appliedIndex;
+    this.#groupCommitted = appliedIndex;
+  }
+
+  get ballot(): Ballot {
+    return this.#options.replica()?.canPropose === true ? this.#ballot : 0;
+  }
+
+  get proposedIndex(): number {
+    return this.#ringIndex;
+  }
+
+  get committedIndex(): number {
+    return this.#committed;
+  }
+
+  /** Bytes of commands that went through the ring so far. */
+  get takenBytes(): number {
+    return this.#takenBytes;
+  }
+
+  /** For the memory of the node. */
+  get ring(): Pick<RingWriter, 'bytes' | 'resize' | 'discard'> {
+    return this.#ring;
+  }
+
+  get usedBytes(): number {
+    return this.#ring.used;
+  }
+
+  /** True while committed entries wait for room. */
+  get isBusy(): boolean {
+    return this.#unfed.length > 0;
+  }
+
+  /**
+   * True while so many wait that no more are accepted. The leader sends those again after a delay,
+   * so a small window of the ring alone must not cause it.
+   */
+  get isFlooded(): boolean {
+    return this.#unfedBytes > this.memory.length * unfedPartMax;
+  }
+
+  /** Allows proposals under this ballot. The ring has all committed entries. */
+  serve(ballot: Ballot): void {
+    assert(this.#unfed.length === 0, 'a leader has fed what is committed');
+    this.#ballot = ballot;
+  }
+
+  checkGrowth(): void {
+    this.#options.checkGrowth?.();
+  }
+
+  checkDeletes(): void {
+    this.#options.checkDeletes?.();
+  }
+
+  reserve(commandBytes: number, isDelete = false, isPromised = false): number {
+    const replica = this.#options.replica();
+    if (this.#ballot === 0 || replica?.canPropose !== true) {
+      throw notLeader(replica?.leader ?? null);
+    }
+    if (!isDelete) this.checkGrowth();
+    else if (!isPromised) this.checkDeletes();
+    if (this.#options.isOverloaded()) return -1;
+    if (this.#draftBytes + commandBytes > this.#options.blockBytesMax) this.flush();
+    if (this.#drafts.length === 0 && !this.#catchUp(replica)) return -1;
+    const offset = this.#ring.reserve(commandBytes);
+    if (offset < 0) return -1;
+    this.#reserved = offset;
+    return offset + recordHeaderBytes;
+  }
+
+  propose(commandBytes: number, number = noNumber): number {
+    const offset = this.#reserved + recordHeaderBytes;
+    const index = this.#take(this.#reserved, commandBytes, this.#ballot);
+    const payload = this.memory.subarray(offset, offset + commandBytes);
+    const { client, sequence: clientSequence } = number;
+    this.#drafts.push({ kind: entryKinds.command, payload, client, clientSequence });
+    this.#draftBytes += commandBytes;
+    if (this.#drafts.length === 1) this.#options.endOfTurn(() => this.flush());
+    return index;
+  }
+
+  /** Proposes the commands of this tick. */
+  flush(): void {
+    if (this.#drafts.length === 0) return;
+    const drafts = this.#drafts;
+    const replica = this.#options.replica();
+    if (replica?.canPropose !== true) return;
+    assert(replica.nextIndex + drafts.length - 1 === this.#ringIndex, 'the ring is the log');
+    this.#drafts = [];
+    this.#draftBytes = 0;
+    this.#options.propose(drafts);
+  }
+
+  release(position: number): void {
+    this.#ring.release(position);
+    this.#releasedPosition = position;
+    this.#feed();
+  }
+
+  /** Visits the commands in the ring, and from now on those that were not proposed here. */
+  follow(visit: CommandVisitor): void {
+    new RingReader(this.memory).visitBetween(this.#releasedPosition, this.#ring.head, (offset) => {
+      visit(offset, readRecordHeader(this.#view, offset - recordHeaderBytes).index);
+    });
+    this.#copied = visit;
+  }
+
+  groupCommitted(blocks: readonly EntryBlock[], index: number): void {
+    this.#groupCommitted = Math.max(index, this.#groupCommitted);
+    if (index > this.#ringIndex) {
+      for (const block of blocks) {
+        if (block.lastIndex <= this.#ringIndex) continue;
+        this.#unfed.push(block);
+        this.#unfedBytes += block.bytes;
+      }
+    }
+    this.#feed();
+    this.#reportCommits();
+  }
+
+  /**
+   * Reports no commit of later proposals until `resume`. They need a round of the log anyway, so a
+   * pause of that length delays no writer.
+   */
+  pause(): CommitPause {
+    const pause = { index: this.#ringIndex };
+    this.#pauses.add(pause);
+    return pause;
+  }
+
+  /** Returns false if the pause had already ended. */
+  resume(pause: CommitPause): boolean {
+    if (!this.#pauses.delete(pause)) return false;
+    this.#reportCommits();
+    return true;
+  }
+
+  resumeAll(): void {
+    this.#pauses.clear();
+    this.#reportCommits();
+  }
+
+  /**
+   * Removes uncommitted commands from the ring. Returns the first index that was never proposed.
+   */
+  leadershipLost(): number {
+    this.#ballot = 0;
+    const firstUnproposed = this.#ringIndex - this.#drafts.length + 1;
+    this.#drafts = [];
+    this.#draftBytes = 0;
+    if (this.#ringIndex === this.#committed) return firstUnproposed;
+    this.#positions.clear(this.#committed + 1);
+    this.#ring.rewind(this.#committedPosition);
+    this.#ringIndex = this.#committed;
+    return firstUnproposed;
+  }
+
+  /** Adds the entries that the group appended itself to the ring. Returns false without room. */
+  #catchUp(replica: LoggedReplica): boolean {
+    if (replica.nextIndex === this.#ringIndex + 1) return true;
+    for (const block of replica.blocksBetween(this.#ringIndex + 1, replica.nextIndex - 1)) {
+      for (const entry of block.entries()) {
+        if (entry.index > this.#ringIndex && !this.#copy(entry)) return false;
+      }
+    }
+    return true;
+  }
+
+  /** Copies committed entries into the ring, as far as it has room. */
+  #feed(): void {
+    let fed = 0;
+    for (const block of this.#unfed) {
+      if (!this.#feedBlock(block)) break;
+      this.#unfedBytes -= block.bytes;
+      fed++;
+    }
+    if (fed === 0) return;
+    this.#unfed.splice(0, fed);
+    this.#reportCommits();
+  }
+
+  #feedBlock(block: EntryBlock): boolean {
+    for (const entry of block.entries()) {
+      if (entry.index <= this.#ringIndex) continue;
+      if (!this.#copy(entry)) {
+        this.#reportCommits();
+        return false;
+      }
+    }
+    return true;
+  }
+
+  #copy({ index, ballot, kind, payload }: Entry): boolean {
+    assert(index === this.#ringIndex + 1, 'entries follow each other in the ring');
+    const isCommand = kind === entryKinds.command;
+    const bytes = isCommand ? payload.length : commandHeaderBytes;
+    const offset = this.#ring.reserve(bytes);
+    if (offset < 0) return false;
+    if (isCommand) this.memory.set(payload, offset + recordHeaderBytes);
+    else writeCommandHeader(this.memory, offset + recordHeaderBytes, 0);
+    this.#take(offset, bytes, ballot);
+    this.#copied?.(offset + recordHeaderBytes, index);
+    return true;
+  }
+
+  /** Writes the header of the record whose room was reserved at `offset`. */
+  #take(offset: number, payloadBytes: number, ballot: Ballot): number {
+    const record = this.#record;
+    const index = this.#ringIndex + 1;
+    record.length = payloadBytes;
+    record.index = index;
+    record.ballot = ballot;
+    writeRecordHeader(this.#view, offset, record);
+    this.#ring.advance(payloadBytes);
+    this.#takenBytes += payloadBytes + recordHeaderBytes;
+    this.#ringIndex = index;
+    this.#positions.push(this.#ring.head);
+    return index;
+  }
+
+  #reportCommits(): void {
+    const [pause] = this.#pauses;
+    const end = Math.min(this.#groupCommitted, this.#ringIndex);
+    const index = pause === undefined ? end : Math.min(end, pause.index);
+    if (index <= this.#committed) return;
+    this.#committed = index;
+    this.#committedPosition = this.#positions.takeUpTo(index);
+    this.listener.committed(index, this.#committedPosition);
+  }
+}

@@ -1,0 +1,477 @@
+/**
+ * One replica of one shard, for the lifetime of its state: the shard's log in a ring, the state,
+ * and the store over both, which serves while this replica leads.
+ */
+
+import {
+  type EntryBlock,
+  type EntryDraft,
+  entryKinds,
+  type GroupRole,
+  type SessionTable,
+} from '../../../protocols/consensus/index.js';
+import type { SlotMap } from '../../../protocols/metadata/index.js';
+import { recordKeys, type TransactionPeer } from '../../../protocols/transaction/index.js';
+import type { ThemisError } from '../../../runtime/base/index.js';
+import {
+  blobOf,
+  isUpkeepKey,
+  PendingIndex,
+  ReadCache,
+  VersionedReader,
+} from '../../../storage/state/index.js';
+import {
+  notLeader,
+  type SessionPlace,
+  type SessionWrite,
+  type WriteOperation,
+} from '../../../store/contract/index.js';
+import {
+  type Backend,
+  BlobCatalog,
+  type Checkpoint,
+  type Committer,
+  type ComputeTarget,
+  createExpiringCommitter,
+  type EngineMetrics,
+  type ExpirySweeper,
+  freeSpace,
+  isStateBroken,
+  type OperationKind,
+  type Store,
+  stateDirectory,
+} from '../../../store/core/index.js';
+import type { ClusterValues } from '../values/cluster-values.js';
+import { ShardValues } from '../values/shard-values.js';
+import type { ValueRepair } from '../values/value-repair.js';
+import { groupBuffers, usingMemory } from './group-buffers.js';
+import type { ReadJournalChanges } from './group-changes.js';
+import type { GroupMemory, NodeMemory } from './node-memory.js';
+import { ReadBarriers } from './read-barriers.js';
+import type { ReplicaNode } from './replica-node.js';
+import type { ReplicaState } from './replica-state.js';
+import { createReplicaStore } from './replica-store.js';
+import { restoreTransactions } from './restored-transactions.js';
+import { ShardLog } from './shard-log.js';
+import { ShardTerritory } from './shard-territory.js';
+import { UnappliedEntries } from './unapplied-entries.js';
+import { WriteSessions } from './write-sessions.js';
+
+export interface ShardReplicaDeps {
+  readonly backend: Backend;
+  readonly group: number;
+  readonly setting: ComputeTarget;
+  readonly readJournalChanges: ReadJournalChanges;
+  readonly node: ReplicaNode;
+  readonly state: ReplicaState;
+  readonly metrics: EngineMetrics;
+  /** Shared by all replicas of the node. */
+  readonly values: ClusterValues;
+  readonly memory: NodeMemory;
+  /** Of the group's committed entries. */
+  readonly sessions: SessionTable;
+  readonly commandBytesMax: number;
+  readonly blockBytesMax: number;
+  readonly checkpoint: (replica: ShardReplica) => Checkpoint;
+  /** Other shards, for cross-shard transactions. */
+  readonly peerOf: (shard: number) => TransactionPeer;
+  /** The newest slot map that the node knows. */
+  readonly slots: () => SlotMap | null;
+  readonly isReadOnly?: boolean;
+  /** Called when the replica begins to serve. */
+  readonly serves: () => void;
+  /** Called when its state cannot be read or written any more. */
+  readonly stateFailed: (replica: ShardReplica, error: ThemisError) => void;
+}
+
+export class ShardReplica {
+  readonly log: ShardLog;
+  readonly store: Store;
+  readonly checkpoint: Checkpoint;
+  readonly territory: ShardTerritory;
+  readonly barriers: ReadBarriers;
+  readonly #deps: ShardReplicaDeps;
+  readonly #pending: PendingIndex;
+  /** Used only while this replica serves: entries of other leaders bypass the pending index. */
+  readonly #cache: ReadCache;
+  readonly #memory: GroupMemory;
+  readonly #committer: Committer;
+  readonly #reader: VersionedReader;
+  readonly #sessions: WriteSessions;
+  readonly #values: ShardValues;
+  /** Runs while this replica serves. */
+  readonly #expiries: ExpirySweeper;
+  #confirming: Promise<number> | null = null;
+  #hasStateFailed = false;
+  /** Present once the state has stopped for lack of disk space; it can still be read. */
+  #unapplied: UnappliedEntries | null = null;
+  #isClosed = false;
+
+  constructor(deps: ShardReplicaDeps) {
+    const { state, metrics, commandBytesMax, backend } = deps;
+    this.#deps = deps;
+    this.log = this.#createLog();
+    this.#pending = new PendingIndex(state.ring);
+    const meter = usingMemory(metrics.cachedReads, () => this.#memory);
+    this.#cache = new ReadCache(backend.cacheBytes, meter);
+    this.#cache.pause();
+    this.log.ring.discard = backend.discard;
+    this.#memory = deps.memory.join(
+      groupBuffers(deps, { ring: this.log.ring, cache: this.#cache }),
+    );
+    this.#sessions = new WriteSessions(deps.sessions);
+    const { committer, expiries } = createExpiringCommitter({
+      backend,
+      log: this.log,
+      state: state.client,
+      store: state.store,
+      pending: this.#pending,
+      owns: (key) => this.territory.owns(key),
+      commandBytesMax,
+      rejected: (error) => {
+        metrics.countFailure(error);
+        this.#sessions.refused();
+      },
+      sessionRefused: (session) => this.#sessions.refused(session),
+    });
+    this.#committer = committer;
+    this.#expiries = expiries;
+    this.#values = this.#createValues();
+    this.checkpoint = deps.checkpoint(this);
+    this.#reader = this.#createReader();
+    this.territory = new ShardTerritory({
+      backend,
+      group: deps.group,
+      slots: deps.slots,
+      log: this.log,
+      state,
+      reader: this.#reader,
+      committer,
+      store: () => this.store,
+      confirm: () => this.confirm(),
+    });
+    this.store = createReplicaStore(deps, {
+      log: this.log,
+      pending: this.#pending,
+      reader: this.#reader,
+      committer,
+      values: this.#values,
+      territory: this.territory,
+      checkpoint: this.checkpoint,
+      expiries,
+      confirm: () => this.confirm(),
+    });
+    this.barriers = new ReadBarriers(this.log, committer, this.store, backend.timers);
+    this.#listenToState();
+  }
+
+  /** A failed state would end the store; a replica lets others serve until it is restored. */
+  #listenToState(): void {
+    const { state, metrics } = this.#deps;
+    const { listener } = state.client;
+    let reportedBytes = 0;
+    state.client.listener = {
+      ...listener,
+      applied: (index, position) => {
+        metrics.appliedBatches.inc();
+        listener.applied(index, position);
+        const { takenBytes } = this.log;
+        this.#memory.applied(takenBytes - reportedBytes);
+        reportedBytes = takenBytes;
+      },
+      failed: (error) => this.stateFailed(error),
+      unreferenced: (blobs) => {
+        this.#values.upkeep.repair?.unreferenced(blobs);
+        // After a slot move another shard may refer to them; nodes then ask all shards first.
+        if (this.territory.isWhole) listener.unreferenced(blobs);
+      },
+    };
+  }
+
+  get group(): number {
+    return this.#deps.group;
+  }
+
+  get node(): ReplicaNode {
+    return this.#deps.node;
+  }
+
+  get pendingOperations(): number {
+    return this.#pending.size;
+  }
+
+  get cacheBytes(): number {
+    return this.#cache.bytes;
+  }
+
+  get appliedIndex(): number {
+    return this.#deps.state.client.appliedIndex;
+  }
+
+  /** Pinned versions, whichever replica leads. */
+  get liveSnapshots(): number {
+    return this.#deps.state.liveSnapshots.count;
+  }
+
+  get openWriters(): number {
+    return this.#committer.openWriters;
+  }
+
+  /** Whether it leads, and has applied the entries of earlier leaders. */
+  get isServing(): boolean {
+    return this.log.ballot !== 0 && this.#deps.node.isRunning;
+  }
+
+  /** Whether its state can be read, whichever replica leads. */
+  get isReadable(): boolean {
+    return !this.#hasStateFailed && !this.#isClosed && this.#unapplied?.areIndexed !== false;
+  }
+
+  /** Whether its state applies nothing more for lack of disk space, and can be read. */
+  get isStalled(): boolean {
+    return this.#unapplied !== null && this.isReadable;
+  }
+
+  /** Whether reads see everything up to this version, whichever replica leads. */
+  has(version: number): boolean {
+    const seen = this.isServing ? this.log.committedIndex : this.appliedIndex;
+    return this.isReadable && seen >= version;
+  }
+
+  /**
+   * Resolves when all writes acknowledged before the call are committed here. One round per tick.
+   */
+  confirm(): Promise<number> {
+    const { backend, node, group } = this.#deps;
+    this.#confirming ??= new Promise((resolve, reject) => {
+      backend.endOfTurn(() => {
+        this.#confirming = null;
+        node.readIndex(group).then(resolve, reject);
+      });
+    });
+    return this.#confirming;
+  }
+
+  /** See ShardService. */
+  async attachSession(client: number | null): Promise<SessionPlace> {
+    const decided = () => this.#committer.whenCommitted(this.log.proposedIndex);
+    if (client !== null) return { client, newest: await this.#sessions.attach(client, decided) };
+    const opened = await this.#openSession();
+    return { client: opened, newest: await this.#sessions.attach(opened, decided) };
+  }
+
+  /** Repairs the large values while this replica serves; null while there are none. */
+  get valueRepair(): ValueRepair | null {
+    return this.isServing && this.#values.inUse ? this.#values.upkeep : null;
+  }
+
+  /** See ShardService. */
+  async unnamedValues(values: readonly number[]): Promise<number[]> {
+    const candidates = values.filter((value) => !this.#deps.values.isNeeded(value));
+    await this.#deps.state.client.whenApplied(await this.confirm());
+    return this.#values.unnamed(candidates);
+  }
+
+  /** See ShardService. */
+  write(write: SessionWrite): Promise<void> {
+    try {
+      return this.#sessions.write(write, () => this.#propose(write));
+    } catch (error) {
+      this.#deps.metrics.countFailure(error);
+      throw error;
+    }
+  }
+
+  #propose(write: SessionWrite): Promise<void> {
+    const { operations } = write;
+    if (!isUpkeepKey(operations[0]?.key)) this.#deps.metrics.operations[kindOf(operations)].inc();
+    if (!operations.some(({ type }) => type === 'blob')) {
+      return this.#committer.write(operations, write);
+    }
+    this.#values.checkKept(operations);
+    const values = operations.flatMap((one) => (one.type === 'blob' ? [blobOf(one.value)] : []));
+    const written = this.#committer.write(operations, write);
+    return written.then(() => this.#values.named(values));
+  }
+
+  committed(blocks: readonly EntryBlock[], index: number): void {
+    this.log.groupCommitted(blocks, index);
+  }
+
+  roleChanged(role: GroupRole): void {
+    if (role.kind === 'leader' && role.ready) this.#serveWhenApplied(role.ballot);
+    else if (role.kind !== 'leader') this.leadershipLost();
+  }
+
+  /** Removes uncommitted commands from the ring; their callers retry at the next leader. */
+  leadershipLost(): void {
+    if (this.#isClosed) return;
+    this.log.resumeAll();
+    this.#expiries.stop();
+    this.#values.upkeep.stop();
+    this.#cache.pause();
+    this.#sessions.refused();
+    const firstUnproposed = this.log.leadershipLost();
+    this.#pending.dropAbove(this.log.committedIndex);
+    this.#committer.leadershipLost(firstUnproposed);
+    this.store.feed.wakeAll();
+    // Last, because it drops locks and claims: no waiting write may be proposed then.
+    this.store.transactionShard.participant.stop();
+    this.store.transactionShard.recorded.stop();
+  }
+
+  /** On a full disk: frees the space of deleted entries. `statePaths`: all states of the node. */
+  freeSpace(statePaths: readonly string[]): Promise<boolean> {
+    const { backend, setting, state } = this.#deps;
+    const { client, store } = state;
+    const query = { ...setting, statePath: stateDirectory(setting.directory), statePaths };
+    return freeSpace({
+      applied: () => client.whenApplied(this.log.committedIndex),
+      state: store,
+      stepAfter: (after) => backend.compute('plan-compaction', { ...query, after }),
+      syncState: () => client.sync(),
+      checkpoint: this.checkpoint,
+    });
+  }
+
+  /** Resolves when all local proposals have settled. */
+  answered(): Promise<void> {
+    return this.#committer.answered();
+  }
+
+  /** The host closes and restores the state, while the other replicas serve. */
+  stateFailed(error: ThemisError): void {
+    if (error.code === 'THEMIS_DISK_FULL' && this.#deps.state.client.isStalled) {
+      this.#unapplied ??= new UnappliedEntries(this.log, this.#pending, this.appliedIndex);
+    } else this.#hasStateFailed = true;
+    if (error.code === 'THEMIS_DISK_FULL') this.node.room?.stateFull();
+    this.#deps.stateFailed(this, error);
+  }
+
+  async close(): Promise<void> {
+    this.leadershipLost();
+    this.#isClosed = true;
+    this.#memory.leave();
+    await this.store.close();
+  }
+
+  /** The index of a session's first entry is its id. */
+  async #openSession(): Promise<number> {
+    const { node, group, backend } = this.#deps;
+    // A replica accepts no proposal during a step.
+    await new Promise<void>((resolve) => backend.endOfTurn(resolve));
+    this.log.flush();
+    if (this.log.ballot === 0) throw notLeader(null);
+    // No write of the session would be taken, and its entry would use the space of elections.
+    this.log.checkDeletes();
+    const draft = { payload: new Uint8Array(0), client: 0, clientSequence: 0 };
+    const index = node.propose(group, [{ ...draft, kind: entryKinds.sessionStart }]);
+    await this.#committer.whenCommitted(index);
+    return index;
+  }
+
+  async #prepareValues(): Promise<void> {
+    try {
+      await this.#values.prepare(this.#unapplied?.highestBlob);
+    } catch (error) {
+      this.#readFailed(error);
+      throw error;
+    }
+  }
+
+  #readFailed(error: unknown): void {
+    this.#deps.metrics.countFailure(error);
+    if (isStateBroken(error)) this.stateFailed(error);
+  }
+
+  #serveWhenApplied(ballot: number): void {
+    // `stateFailed` is called when the state failed.
+    this.#serveApplied(ballot).catch(() => undefined);
+  }
+
+  async #serveApplied(ballot: number): Promise<void> {
+    const { state, serves, peerOf } = this.#deps;
+    const { committedIndex } = this.log;
+    const isApplied = await state.client.tryToApply(committedIndex);
+    // The host has another replica lead.
+    if (!isApplied && (!this.isStalled || this.log.isBusy)) return;
+    const { participant } = this.store.transactionShard;
+    const records = this.#reader[isApplied ? 'iterate' : 'iteratePending'](
+      recordKeys,
+      committedIndex,
+    );
+    await restoreTransactions(participant, records, () => this.#leadsUnder(ballot));
+    await this.territory.load();
+    await this.#prepareValues();
+    if (!this.#leadsUnder(ballot)) return;
+    if (this.log.isBusy || this.log.committedIndex !== committedIndex) {
+      this.#serveWhenApplied(ballot);
+      return;
+    }
+    this.log.serve(ballot);
+    this.store.transactionShard.beginTerm();
+    this.#cache.resume();
+    if (this.#deps.isReadOnly !== true) this.#expiries.start();
+    this.#values.upkeep.start();
+    participant.start(peerOf);
+    serves();
+  }
+
+  #leadsUnder(ballot: number): boolean {
+    const { node, group } = this.#deps;
+    const role = node.isRunning ? node.replica(group)?.role : undefined;
+    return role?.kind === 'leader' && role.ballot === ballot && !this.#isClosed;
+  }
+
+  #createLog(): ShardLog {
+    const { group, node, state, blockBytesMax, backend } = this.#deps;
+    return new ShardLog({
+      memory: state.ring,
+      stream: group,
+      appliedIndex: state.openedIndex,
+      replica: () => (node.isRunning ? node.replica(group) : undefined),
+      propose: (drafts: readonly EntryDraft[]) => node.propose(group, drafts),
+      blockBytesMax,
+      isOverloaded: () => node.isOverloaded,
+      checkGrowth: () => node.room?.checkGrowth(group),
+      checkDeletes: () => node.room?.checkDeletes(group),
+      endOfTurn: (task) => backend.endOfTurn(task),
+    });
+  }
+
+  #createValues(): ShardValues {
+    const { backend, group, state, metrics, values } = this.#deps;
+    return new ShardValues({
+      values,
+      catalog: new BlobCatalog(state.store, backend.kernel.kernel),
+      applied: () => state.client.whenApplied(this.log.committedIndex),
+      kernel: backend.kernel.kernel,
+      fence: () => ({ group, ballot: this.log.ballot }),
+      clock: backend.clock,
+      timers: backend.timers,
+      events: backend.events,
+      metrics: metrics.repair,
+    });
+  }
+
+  #createReader(): VersionedReader {
+    const { backend, state } = this.#deps;
+    return new VersionedReader({
+      store: state.store,
+      kernel: backend.kernel.kernel,
+      pending: this.#pending,
+      memory: state.ring,
+      liveSnapshots: state.liveSnapshots,
+      cache: this.#cache,
+      failed: (error) => this.#readFailed(error),
+      wallMs: () => backend.expiryClock.wallMs(),
+      endOfTurn: (task) => backend.endOfTurn(task),
+      clock: backend.clock,
+    });
+  }
+}
+
+function kindOf([first, second]: readonly WriteOperation[]): OperationKind {
+  if (first === undefined || second !== undefined) return 'batch';
+  return first.type === 'del' ? 'delete' : 'put';
+}

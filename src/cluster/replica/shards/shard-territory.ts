@@ -1,0 +1,213 @@
+/**
+ * The slots of a shard at its leader, and their handover to another shard. Ownership is a record of
+ * the shard's own log: a partitioned leader cannot change it, and the next leader reads it before
+ * it serves.
+ */
+
+import { type SlotMap, shardNumber, slotOf } from '../../../protocols/metadata/index.js';
+import { isThemisError } from '../../../runtime/base/index.js';
+import { pause } from '../../../runtime/io/index.js';
+import {
+  filtered,
+  type StoreCursor,
+  type StoreEntry,
+  staysWithShard,
+  territoryKey,
+  transactionKeysStart,
+  type VersionedReader,
+} from '../../../storage/state/index.js';
+import { inFittingBatches, notLeader, type SlotPage } from '../../../store/contract/index.js';
+import type { Backend, Committer, Store } from '../../../store/core/index.js';
+import type { ReplicaState } from './replica-state.js';
+import type { ShardLog } from './shard-log.js';
+import { Territory } from './territory.js';
+
+export interface ShardTerritoryDeps {
+  readonly backend: Pick<Backend, 'kernel' | 'timers'>;
+  readonly group: number;
+  /** The newest slot map that the node knows. */
+  readonly slots: () => SlotMap | null;
+  readonly log: ShardLog;
+  readonly state: Pick<ReplicaState, 'client' | 'liveSnapshots'>;
+  readonly reader: VersionedReader;
+  readonly committer: Committer;
+  readonly store: () => Store;
+  /** Resolves when this replica has confirmed its leadership. */
+  readonly confirm: () => Promise<unknown>;
+}
+
+/** Keys that one page scans, and its bytes before the last entry. */
+const pageKeysMax = 1_000;
+const pageBytesMax = 256 * 1024;
+/** Interval of checking whether the transactions have ended, in milliseconds. */
+const pollMs = 2;
+
+export class ShardTerritory {
+  readonly #deps: ShardTerritoryDeps;
+  #current = Territory.whole;
+
+  constructor(deps: ShardTerritoryDeps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Whether no slots ever moved from or to the shard, so that no other refers to its large values.
+   */
+  get isWhole(): boolean {
+    return this.#current.generation === 0;
+  }
+
+  /** Calls with an earlier generation are refused. */
+  get generation(): number {
+    return this.#current.generation;
+  }
+
+  /** False for the copies of a split: at the former owner, and at the new one before its origin. */
+  owns(key: Uint8Array): boolean {
+    const territory = this.#current;
+    if (territory.lost.length === 0) return this.isWhole || this.#isInSlotMap;
+    return !territory.hides(this.#slotOf(key), Number.MAX_SAFE_INTEGER);
+  }
+
+  /** See Territory. */
+  get origin(): number | null {
+    return this.#current.origin;
+  }
+
+  /** Reads the record that earlier leaders have committed. */
+  async load(): Promise<void> {
+    this.#current = await this.#read();
+  }
+
+  /** The generation in the applied state, for a replica that may not lead. */
+  async appliedGeneration(): Promise<number> {
+    return this.#deps.log.ballot === 0 ? (await this.#read()).generation : this.generation;
+  }
+
+  /**
+   * Begins the next generation, without these slots. The former one is refused from the call on.
+   * Resolves when the change is committed and no transaction of the former generation holds a lock.
+   * The shard may have that generation already.
+   */
+  async end(generation: number, slots: readonly number[]): Promise<number> {
+    const { committer, log, confirm } = this.#deps;
+    const former = this.#current;
+    const { ballot } = log;
+    if (former.generation < generation) await this.#begin(former, generation, slots);
+    await committer.allProposed();
+    while (!this.#isQuiet) await pause(this.#deps.backend.timers, pollMs);
+    const last = log.proposedIndex;
+    await committer.whenCommitted(last);
+    await confirm();
+    // A deposed leader holds no locks either.
+    if (ballot === 0 || log.ballot !== ballot) throw notLeader(null);
+    return last;
+  }
+
+  /**
+   * A page of the entries of these slots after a key, including slots that have moved away. Expired
+   * values move too, so that their next owner deletes them and watches learn of it.
+   */
+  async entries(slots: ReadonlySet<number>, after: Uint8Array | null): Promise<SlotPage> {
+    const { reader, log, state, confirm } = this.#deps;
+    const { client, liveSnapshots } = state;
+    const version = log.committedIndex;
+    const range = { ...(after === null ? {} : { gt: after }), lt: transactionKeysStart };
+    liveSnapshots.acquire(version);
+    try {
+      await client.whenApplied(version);
+      const cursor = reader.iterate(range, version, () => false);
+      const read = await cursor.nextv(pageKeysMax).finally(() => cursor.close());
+      await confirm();
+      return this.#pageOf(read, slots);
+    } finally {
+      liveSnapshots.release(version);
+    }
+  }
+
+  /** Deletes one page of the moved slots' entries after a key; returns the end of the page. */
+  async clear(after: Uint8Array | null): Promise<Uint8Array | null> {
+    const slots = new Set(this.#current.lost.flatMap(({ first, last }) => numbersOf(first, last)));
+    const { entries, upTo } = await this.entries(slots, after);
+    const deletions = entries.map(([key]) => ({ type: 'del', key }) as const);
+    if (deletions.length === 0) return upTo;
+    await inFittingBatches(deletions, (batch) => {
+      // The record comes first, so that watches see that the new owner still has these keys.
+      const record = { type: 'put', key: territoryKey, value: this.#current.encode() } as const;
+      return this.#deps.committer.write([record, ...batch]);
+    });
+    return upTo;
+  }
+
+  /** Filters out the entries of slots that had moved away at this version. */
+  shown(cursor: StoreCursor, version: number): StoreCursor {
+    const territory = this.#current;
+    if (territory.lost.length === 0) return cursor;
+    return filtered(cursor, ([key]) => {
+      // Records of transactions stay with the shard.
+      if (Buffer.compare(key, transactionKeysStart) >= 0) return true;
+      return !territory.hides(this.#slotOf(key), version);
+    });
+  }
+
+  async #read(): Promise<Territory> {
+    const { reader, log } = this.#deps;
+    const record = await reader.get(territoryKey, log.committedIndex);
+    if (!(record instanceof Buffer)) return Territory.whole;
+    const [version = 0] = await reader.newestVersions([territoryKey]);
+    return Territory.decode(record, version);
+  }
+
+  /** Ends the page early at its byte limit. */
+  #pageOf(read: readonly StoreEntry[], slots: ReadonlySet<number>): SlotPage {
+    const entries: StoreEntry[] = [];
+    let bytes = 0;
+    for (const entry of read) {
+      const [key, value] = entry;
+      if (!slots.has(this.#slotOf(key)) || staysWithShard(key)) continue;
+      entries.push(entry);
+      bytes += key.length + (value instanceof Uint8Array ? value.length : 0);
+      if (bytes >= pageBytesMax) return { entries, upTo: key };
+    }
+    return { entries, upTo: read.at(-1)?.[0] ?? null };
+  }
+
+  async #begin(former: Territory, generation: number, slots: readonly number[]): Promise<void> {
+    const { committer, log, store } = this.#deps;
+    const { ballot } = log;
+    // Set at once: later calls could be proposed after the record.
+    this.#current = former.without(slots, generation, Number.MAX_SAFE_INTEGER);
+    // Running transactions get a conflict, unless they hold locks.
+    store().transactionShard = store().transactionShard.next();
+    try {
+      await committer.writeAt((index) => {
+        this.#current = former.without(slots, generation, index);
+        return [{ type: 'put', key: territoryKey, value: this.#current.encode() }];
+      });
+    } catch (error) {
+      // If leadership was lost, the next leader reads the outcome from the log.
+      if (isThemisError(error) && log.ballot === ballot) this.#current = former;
+      throw error;
+    }
+  }
+
+  /** The generations in which a new shard receives copies are in no map. */
+  get #isInSlotMap(): boolean {
+    const { group, slots } = this.#deps;
+    return slots()?.shards.includes(shardNumber(group, this.generation)) === true;
+  }
+
+  /** No transaction that began in an earlier generation has a lock here. */
+  get #isQuiet(): boolean {
+    const { committer, store } = this.#deps;
+    return committer.locks.isEmpty && store().transactionShard.participant.open === 0;
+  }
+
+  #slotOf(key: Uint8Array): number {
+    return slotOf(key, this.#deps.backend.kernel.kernel);
+  }
+}
+
+function numbersOf(first: number, last: number): number[] {
+  return Array.from({ length: last - first + 1 }, (_, at) => first + at);
+}

@@ -1,0 +1,138 @@
+/**
+ * Tracks the failure of a replica's state: its cause, whether it needs a rebuild, and the retry.
+ */
+import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+
+/** Delay before the state is reopened, in milliseconds; it doubles with each failure. */
+const retryMsMin = 20;
+const retryMsMax = 5_000;
+/**
+ * A state that still diverges after this many rebuilds has another cause: memory, a processor, or a
+ * bug.
+ */
+const divergencesMax = 3;
+
+export class StateFailure {
+  /** Null while the state serves. */
+  #error: ThemisError | null = null;
+  #damage: string | null = null;
+  #areSnapshotsWrong = false;
+  #divergences = 0;
+  #retryMs = retryMsMin;
+  #rebuilds = 0;
+  #lastDamage = '';
+  #retry: TimerHandle | null = null;
+  readonly #timers: Timers;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  get isActive(): boolean {
+    return this.#error !== null;
+  }
+
+  get lacksSpace(): boolean {
+    return this.#error?.code === 'THEMIS_DISK_FULL';
+  }
+
+  /** Why the state must be rebuilt, or null. */
+  get damage(): string | null {
+    return this.#damage;
+  }
+
+  /** Whether snapshots of a diverged state still exist. */
+  get areSnapshotsWrong(): boolean {
+    return this.#areSnapshotsWrong;
+  }
+
+  /** Replaces a pending retry. The delay doubles with each failed restore. */
+  retryLater(restore: () => void, delayMs = this.#retryMs): void {
+    this.cancelRetry();
+    this.#retry = this.#timers.after(delayMs, restore);
+  }
+
+  cancelRetry(): void {
+    this.#retry?.cancel();
+  }
+
+  begin(error: ThemisError): void {
+    this.#error = error;
+    // A full disk leaves LevelDB intact. After any other error its files cannot be trusted.
+    if (error.code !== 'THEMIS_DISK_FULL') this.#damage = error.message;
+  }
+
+  /** A quorum has another state at `index`. Throws when that has happened too often. */
+  diverged(index: number): void {
+    const message = `Most members of the group have another state at entry ${index}.`;
+    if (this.#divergences === divergencesMax) {
+      const what = `${message} It was rebuilt ${divergencesMax} times before.`;
+      const advice = 'Check the memory and the processor of this machine, then open again.';
+      throw new ThemisError('THEMIS_STATE_CORRUPT', `${what} ${advice}`);
+    }
+    this.#divergences++;
+    this.#areSnapshotsWrong = true;
+    this.begin(new ThemisError('THEMIS_STATE_CORRUPT', message));
+  }
+
+  snapshotsRemoved(): void {
+    this.#areSnapshotsWrong = false;
+  }
+
+  restoreFailed(error: unknown): void {
+    this.#error = isThemisError(error)
+      ? error
+      : new ThemisError('THEMIS_IO', `The state cannot be opened (${messageOf(error)}).`, error);
+    this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
+  }
+
+  /** The state was rebuilt as it was opened. Damage that is already known is counted by `end`. */
+  foundDamaged(why: string): void {
+    if (this.#damage !== null) return;
+    this.#rebuilds++;
+    this.#lastDamage = why;
+  }
+
+  /** The state serves again. */
+  end(): void {
+    if (this.#damage !== null) {
+      this.#rebuilds++;
+      this.#lastDamage = this.#damage;
+    }
+    this.#error = null;
+    this.#damage = null;
+    this.#retryMs = retryMsMin;
+  }
+
+  /** Sentences for health(); `where` names the replica of `node`. */
+  findings(node: number, where: string): string[] {
+    const findings: string[] = [];
+    if (this.#rebuilds > 0) {
+      const times = `${this.#rebuilds}x since the start`;
+      findings.push(
+        `${where}: the state was rebuilt (${times}). ${this.#lastDamage.replace(/\.?$/, '.')}`,
+      );
+    }
+    if (this.lacksSpace) {
+      // The same for all replicas of the node, so it is listed once.
+      findings.push(
+        `Node ${node}: its drive has no space for the state. Free some; it then goes on.`,
+      );
+    } else if (this.#error !== null) {
+      const why = this.#error.message;
+      findings.push(`${where}: the state cannot serve and is being restored. ${why}`);
+    }
+    return findings;
+  }
+}
+
+export function wrongSnapshotsFirst(): ThemisError {
+  const message = 'Snapshots of a state that differs are removed first; send this one again.';
+  return new ThemisError('THEMIS_UNAVAILABLE', message);
+}
+
+export function entryTruncated(index: number): ThemisError {
+  const message = `The state lacks entry ${index}, which the log has truncated; a snapshot is needed.`;
+  return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
+}

@@ -1,0 +1,63 @@
+/** The redundancy of large values for a given number of nodes. */
+
+import type { RedundancyOption, ValidatedOptions } from '../../../runtime/config/index.js';
+import {
+  codeOfRedundancy,
+  type DurableCode,
+  durableCode,
+  type Manifest,
+} from '../../../storage/blob/index.js';
+
+export type Redundancies = Pick<ValidatedOptions, 'redundancy' | 'redundancyByPrefix'>;
+
+/** That of the longest prefix, or else the store's. Undefined: the number of nodes decides. */
+export function redundancyOfKey(
+  { redundancy, redundancyByPrefix = {} }: Redundancies,
+  key: Uint8Array = new Uint8Array(),
+): RedundancyOption | undefined {
+  const [longest] = Object.entries(redundancyByPrefix)
+    .filter(([prefix]) => Buffer.from(prefix).equals(key.subarray(0, Buffer.byteLength(prefix))))
+    .sort(([a], [b]) => b.length - a.length);
+  return longest?.[1] ?? redundancy;
+}
+
+/** A caveat for each redundancy with which so many nodes can store no value. */
+export function tooWideFor(nodes: number, options: Redundancies): string[] {
+  const { redundancy, redundancyByPrefix = {} } = options;
+  return [redundancy, ...Object.values(redundancyByPrefix)].flatMap((option) => {
+    if (option === undefined) return [];
+    const { data, parity, spare } = durableCode(codeOfRedundancy(option));
+    const needed = data + parity - spare;
+    if (needed <= nodes) return [];
+    return (
+      `The redundancy ${data}+${parity} needs ${needed} replicas: its values stay in ` +
+      'the log, and those above 16 MiB are refused. Open the store with a narrower one, or without.'
+    );
+  });
+}
+
+/**
+ * Tolerates as many lost nodes as the log does, at least one, and accepts writes while that many
+ * are unreachable. Each fragment is on another node: 1+1 for three nodes, 2+2 for five.
+ *
+ * With three zones or more the log survives the loss of any zone. So does a value: it has no more
+ * fragments than fit when each zone takes `parity` at most. `zoneSizes`: the nodes of each zone.
+ */
+export function codeOfCluster(
+  nodes: number,
+  zoneSizes: readonly number[],
+  option: RedundancyOption | undefined,
+): DurableCode {
+  if (option !== undefined) return durableCode(codeOfRedundancy(option));
+  // A lone node writes one fragment; repair makes the second when another node has joined.
+  if (nodes < 2) return { data: 1, parity: 1, spare: 0 };
+  const parity = Math.max(1, Math.floor((nodes - 1) / 2));
+  const room = zoneSizes.reduce((sum, size) => sum + Math.min(size, parity), 0);
+  const width = zoneSizes.length < 3 ? nodes - 1 : Math.min(nodes - 1, room);
+  return { data: Math.max(1, width - parity), parity, spare: 1 };
+}
+
+/** All stripes of a value use the code of the first, even if the number of nodes has changed. */
+export function codeOfBegun({ data, parity }: Manifest, { spare }: DurableCode): DurableCode {
+  return { data, parity, spare: Math.min(spare, parity) };
+}

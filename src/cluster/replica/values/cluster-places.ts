@@ -1,0 +1,208 @@
+/**
+ * The nodes of a cluster as places that hold fragments, for one leadership of one shard. Searches
+ * and deletions carry its fence, so two leaders never delete each other's kept copies.
+ */
+import { must, ThemisError } from '../../../runtime/base/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import {
+  type CatalogValue,
+  digestOf,
+  type FragmentCopy,
+  type FragmentPlaces,
+  fragmentLength,
+  isInterruption,
+  type LocatedValue,
+  type Manifest,
+  type PlaceZones,
+  type SharedSlab,
+  strideOf,
+  stripeLength,
+} from '../../../storage/blob/index.js';
+import type { FragmentName } from '../../../storage/device/index.js';
+import type { FragmentNode, RepairFence } from '../../../store/contract/index.js';
+import type { FragmentSearch } from './fragment-search.js';
+import { sendFragment } from './nodes-as-devices.js';
+import { WithSecondCopy } from './second-copy.js';
+import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
+
+export interface ClusterPlacesDeps extends GatheringDeps {
+  readonly kernel: Kernel;
+  readonly nodes: () => readonly FragmentNode[];
+  /** The zone of each node, by its number. */
+  readonly zones: () => ReadonlyMap<number, string>;
+  readonly search: FragmentSearch;
+  readonly fence: RepairFence;
+  readonly isReadOnly: boolean;
+  /** False where the cluster's redundancy is NONE. */
+  readonly wantsParity: boolean;
+}
+
+export class ClusterPlaces implements FragmentPlaces {
+  readonly slab: SharedSlab;
+  /** Repair shares the memory of reads, and a node may lead many shards. */
+  readonly valuesAtOnce = 1;
+  readonly stripesAtOnce = 1;
+  readonly #deps: ClusterPlacesDeps;
+  /** Nodes whose device refused the last fragment; the next attempt prefers others. */
+  readonly #refusing = new Set<number>();
+
+  constructor(deps: ClusterPlacesDeps) {
+    this.#deps = deps;
+    this.slab = deps.slab;
+  }
+
+  /** Nodes restart routinely, so repair waits for an unreachable one until it is declared lost. */
+  get blocker(): ThemisError | null {
+    if (this.#deps.isReadOnly) {
+      const message = 'Missing fragments are rebuilt when the store is opened without readOnly.';
+      return new ThemisError('THEMIS_READ_ONLY', message);
+    }
+    const away = this.#deps
+      .nodes()
+      .filter(({ isLeaving, isReachable }) => !isLeaving && !isReachable)
+      .map(({ node }) => node);
+    if (away.length === 0) return null;
+    const [subject, end] =
+      away.length === 1
+        ? [`Node ${away[0]} is`, 'it answers, or is']
+        : [`Nodes ${away.join(', ')} are`, 'the nodes answer, or are'];
+    const message =
+      `${subject} away and may have the missing fragments. They are rebuilt when ${end} ` +
+      'given up as lost.';
+    return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
+  }
+
+  get isAlone(): boolean {
+    return this.#deps.nodes().length === 1;
+  }
+
+  get parityMin(): number {
+    return this.#deps.wantsParity ? 1 : 0;
+  }
+
+  get reachable(): number[] {
+    return this.#deps.nodes().flatMap(({ node, isReachable }) => (isReachable ? [node] : []));
+  }
+
+  get lossMarks(): string {
+    return this.#deps
+      .nodes()
+      .map(({ lossMark, isReachable }) => (isReachable ? lossMark : 'away'))
+      .join();
+  }
+
+  /** Changes with everything about the nodes after which a survey or a repair may end otherwise. */
+  get membership(): string {
+    const zones = this.#deps.zones();
+    const nodes = this.#deps.nodes().map(({ node, isLeaving }) => {
+      return [node, isLeaving, zones.get(node), this.#refusing.has(node)];
+    });
+    return `${nodes} ${this.lossMarks}`;
+  }
+
+  /** Throws THEMIS_UNAVAILABLE when a reachable node does not answer, or refuses the fence. */
+  async locate(values: readonly CatalogValue[]): Promise<LocatedValue[]> {
+    const { nodes, search, fence } = this.#deps;
+    const asked = nodes().filter(({ isReachable }) => isReachable);
+    const manifests = values.map(({ encoded }) => encoded);
+    const holders = await search.ask(manifests, { nodes: asked, fence });
+    const silent = asked.find((node) => !holders[0]?.some((holder) => holder.node === node));
+    if (silent !== undefined) {
+      const message = `Node ${silent.node} did not say which fragments it has.`;
+      throw new ThemisError('THEMIS_UNAVAILABLE', message);
+    }
+    const known = this.#deps.zones();
+    const zones = {
+      zoneOf: (node: number) => known.get(node),
+      refusing: this.#refusing,
+      canMove: this.blocker === null && new Set(known.values()).size > 1,
+    };
+    return values.map(({ manifest }, at) => {
+      const own = must(holders[at], 'holders of each value');
+      const stored = new ValueOnNodes(this.#deps, manifest, own, zones);
+      return manifest.parity < this.parityMin ? new WithSecondCopy(stored, this.slab) : stored;
+    });
+  }
+
+  tooFew({ data, parity }: Manifest): ThemisError {
+    const message =
+      `A large value stored as ${data}+${parity} needs ${data + parity} nodes, one for each ` +
+      'fragment, and fewer can take one. Add a node, or repair the drive of one.';
+    return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
+  }
+}
+
+interface NodeZones extends PlaceZones {
+  readonly refusing: Set<number>;
+}
+
+class ValueOnNodes implements LocatedValue {
+  readonly manifest: Manifest;
+  readonly zones: NodeZones;
+  readonly #deps: ClusterPlacesDeps;
+  readonly #holders: readonly Holder[];
+
+  constructor(
+    deps: ClusterPlacesDeps,
+    manifest: Manifest,
+    holders: readonly Holder[],
+    zones: NodeZones,
+  ) {
+    this.zones = zones;
+    this.#deps = deps;
+    this.manifest = manifest;
+    this.#holders = holders;
+  }
+
+  copies({ stripe, number }: FragmentName): FragmentCopy[] {
+    const at = stripe * (this.manifest.data + this.manifest.parity) + number;
+    return this.#holders
+      .filter(({ found }) => found[at] === 1)
+      .map(({ node }) => ({ place: node.node, state: node.isLeaving ? 'leaving' : 'sound' }));
+  }
+
+  targets(): number[] {
+    return this.#holders.filter(({ node }) => !node.isLeaving).map(({ node }) => node.node);
+  }
+
+  rebuild(stripe: number, wanted: readonly number[], offset: number): Promise<void> {
+    const { manifest } = this;
+    return gather(this.#deps, { manifest, stripe, holders: this.#holders, offset }, wanted);
+  }
+
+  async append(name: FragmentName, place: number, offset: number, bytes: number) {
+    const { kernel, slab: memory } = this.#deps;
+    try {
+      await sendFragment(kernel, this.#node(place), name, { memory, offset, bytes });
+    } catch (error) {
+      if (!isInterruption(error)) this.zones.refusing.add(place);
+      throw error;
+    }
+    this.zones.refusing.delete(place);
+    return { place, state: 'sound' } as const;
+  }
+
+  /** A node verifies each fragment that it reads, and deletes a damaged one. */
+  async verify(name: FragmentName, { place }: FragmentCopy): Promise<string | null> {
+    const { manifest } = this;
+    const { slab } = this.#deps;
+    const bytes = strideOf(fragmentLength(manifest, stripeLength(manifest, name.stripe)));
+    const offset = await slab.slot(bytes);
+    try {
+      const expected = { ...name, digest: digestOf(manifest, name) };
+      const isSound = await this.#node(place).read(expected, { slab, offset, bytes });
+      return isSound ? null : `node ${place} has no sound copy`;
+    } finally {
+      slab.free(offset);
+    }
+  }
+
+  drop(name: FragmentName, { place }: FragmentCopy): Promise<void> {
+    return this.#node(place).drop(name, this.#deps.fence);
+  }
+
+  #node(place: number): FragmentNode {
+    const holder = this.#holders.find(({ node }) => node.node === place);
+    return must(holder, 'places are nodes that answered').node;
+  }
+}

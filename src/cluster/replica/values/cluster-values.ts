@@ -1,0 +1,311 @@
+/**
+ * A node's access to the large values of a cluster: fragments on the devices of several nodes,
+ * manifests in the logs of the shards.
+ *
+ *   stage    chunks -> stripes -> encode -> one fragment to each node -> manifest
+ *   name     the manifest is the value of a key in the log of its shard
+ *   read     manifest -> find the fragments -> verify, reconstruct missing ones -> bytes
+ *
+ * A staged value is kept until a write names it, or for `unnamedValueMs`. A write is refused unless
+ * its value is kept, so the log never names deleted fragments. Another leader keeps a value after
+ * it has found the fragments.
+ */
+
+import { groupBy, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
+import { heldPause } from '../../../runtime/io/index.js';
+import {
+  BlobPins,
+  BlobWrites,
+  type ByteRange,
+  decodeManifest,
+  fragmentLength,
+  type Manifest,
+  nonceBytes,
+  readInChunks,
+  SharedSlab,
+  type StripeRange,
+  slotBytes,
+  strideOf,
+  stripeCount,
+  stripeLength,
+} from '../../../storage/blob/index.js';
+import type {
+  FragmentNode,
+  RepairFence,
+  ValueChunks,
+  ValueService,
+} from '../../../store/contract/index.js';
+import type { Backend } from '../../../store/core/index.js';
+import { codeOfBegun, codeOfCluster, type Redundancies, redundancyOfKey } from './cluster-code.js';
+import { ClusterPlaces } from './cluster-places.js';
+import { countPresent, FragmentSearch } from './fragment-search.js';
+import type { LocalFragments } from './local-fragments.js';
+import { NodesAsDevices } from './nodes-as-devices.js';
+import { RecentValues } from './recent-values.js';
+import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
+import { readSync } from './sync-values.js';
+import { ValueNames } from './value-names.js';
+
+export interface ClusterValuesDeps {
+  readonly backend: Backend;
+  readonly options: Pick<ValidatedOptions, 'blobMemoryBytes' | 'inlineBytesMax' | 'readOnly'> &
+    Redundancies;
+  readonly clusterId: Uint8Array;
+  readonly node: number;
+  /** Every node of the cluster, this one first. */
+  readonly nodes: () => readonly FragmentNode[];
+  /** The zone of each node, by its number; empty for an embedded cluster. */
+  readonly zones: () => ReadonlyMap<number, string>;
+}
+
+export class ClusterValues implements ValueService {
+  readonly pins: BlobPins;
+  readonly #deps: ClusterValuesDeps;
+  readonly #names: ValueNames;
+  readonly #writes: BlobWrites;
+  readonly #slab: SharedSlab;
+  readonly #search: FragmentSearch;
+  /** Values that a write may name. */
+  readonly #kept: RecentValues;
+  #isClosed = false;
+
+  constructor(deps: ClusterValuesDeps) {
+    const { backend, options, clusterId, node, nodes, zones } = deps;
+    const { kernel } = backend.kernel;
+    const random = backend.random.stream('values');
+    const nonce = new Uint8Array(nonceBytes);
+    random.fill(nonce);
+    this.#deps = deps;
+    this.#names = new ValueNames(backend.clock, node, nonce);
+    this.#kept = new RecentValues(backend.clock);
+    const devices = new NodesAsDevices(nodes, zones, kernel);
+    this.#writes = new BlobWrites({
+      devices,
+      compute: backend.blobCompute,
+      kernel,
+      timers: backend.timers,
+      random,
+      clusterId,
+      memoryBytes: options.blobMemoryBytes,
+      names: async () => this.#names,
+      incomplete: () => undefined,
+    });
+    this.#slab = new SharedSlab(random, limits.blobReadMemoryBytes);
+    this.#search = new FragmentSearch(nodes, backend.timers);
+    this.pins = new BlobPins(({ blob, stripes, width }) => {
+      devices.forgetBlob(blob, stripes, width);
+    });
+  }
+
+  /** Longer values become fragments. */
+  get inlineBytesMax(): number {
+    return this.#deps.options.inlineBytesMax ?? limits.clusterInlineBytesMax;
+  }
+
+  /** Numbers of new values are above this one. */
+  raiseAbove(value: number): void {
+    this.#names.raiseAbove(value);
+  }
+
+  /** Throws THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL and the errors of `chunks`. */
+  async stage(chunks: ValueChunks, begun?: Uint8Array, key?: Uint8Array): Promise<Uint8Array> {
+    const { nodes, zones, options, backend } = this.#deps;
+    const beganMs = backend.clock.monotonicMs();
+    const all = nodes();
+    // A wider value would keep nodes from leaving. Three never shrink.
+    const staying = all.filter(({ isLeaving }) => !isLeaving);
+    const count = Math.max(staying.length, Math.min(all.length, 3));
+    const zoneOf = zones();
+    const sizes = [...groupBy(staying, ({ node }) => zoneOf.get(node)).values()].map(
+      ({ length }) => length,
+    );
+    const own = codeOfCluster(count, sizes, redundancyOfKey(options, key));
+    const before = begun === undefined ? undefined : this.#decode(begun);
+    const code = before === undefined ? own : codeOfBegun(before, own);
+    const stream = await this.#writes.openStream(code, undefined, before);
+    try {
+      for await (const chunk of chunks) await stream.write(chunk);
+      const { blob, manifest } = await (chunks.isCut === true ? stream.cut() : stream.finish());
+      this.#writes.settle(blob, 'committed');
+      // Nodes may have deleted early stripes of a slow value as unnamed. The search also renews the
+      // lease on its earlier parts.
+      const isLate = backend.clock.monotonicMs() - beganMs > limits.unnamedValueMs / 2;
+      if (isLate || before !== undefined) {
+        const holders = await this.#holdersOf(manifest);
+        if (!isReadable(this.#decode(manifest), holders)) throw tookTooLong(blob);
+      }
+      this.#kept.touch(blob);
+      return manifest;
+    } catch (error) {
+      stream.abort();
+      throw error;
+    }
+  }
+
+  isKept(value: number): boolean {
+    return this.#kept.has(value);
+  }
+
+  /** True while a client writes the value, or is about to name it: this node keeps its fragments. */
+  isNeeded(value: number): boolean {
+    return this.isKept(value) || this.#writes.isWriting(value);
+  }
+
+  /** Called when this node starts to lead a shard, whose previous leader may have released them. */
+  releaseAll(): void {
+    this.#kept.clear();
+  }
+
+  /** Called when a write has named the value. */
+  release(value: number): void {
+    this.#kept.delete(value);
+  }
+
+  async keep(manifests: readonly Uint8Array[], areMoved: boolean): Promise<boolean[]> {
+    const decoded = manifests.map((manifest) => this.#decode(manifest));
+    const isKnown = areMoved || decoded.every(({ blob }) => this.isKept(blob));
+    const holders = isKnown ? [] : await this.#search.ask(manifests, { nodes: this.#deps.nodes() });
+    return decoded.map((manifest, at) => {
+      const isThere = isKnown || isReadable(manifest, must(holders[at], 'holders of each value'));
+      if (isThere) this.#kept.touch(manifest.blob);
+      return isThere;
+    });
+  }
+
+  /** Does nothing unless the value is kept here: another node may have named it since. */
+  abandon(manifest: Uint8Array): void {
+    if (!this.#isClosed && this.isKept(this.#decode(manifest).blob)) this.remove([manifest]);
+  }
+
+  readSync(manifest: Uint8Array): Buffer {
+    const { backend, clusterId, nodes } = this.#deps;
+    return readSync({ backend, clusterId, nodes, slab: this.#slab }, manifest);
+  }
+
+  /** Counts the fragments of a value on nodes that answer. */
+  async presentOf(manifest: Uint8Array): Promise<number> {
+    const counts = countPresent(this.#decode(manifest), await this.#holdersOf(manifest));
+    return counts.reduce((sum, count) => sum + count, 0);
+  }
+
+  /** See FragmentSearch. */
+  hasSnapshots(group: number): Promise<boolean> {
+    return this.#search.hasSnapshots(group);
+  }
+
+  /** Deletes the fragments of unreferenced values, after running reads. */
+  remove(manifests: readonly Uint8Array[]): void {
+    for (const bytes of manifests) {
+      const manifest = this.#decode(bytes);
+      const { blob, data, parity } = manifest;
+      this.#kept.delete(blob);
+      this.pins.release({ blob, stripes: stripeCount(manifest), width: data + parity });
+    }
+  }
+
+  async *read(bytes: Uint8Array, range: ByteRange): AsyncGenerator<Buffer, void, undefined> {
+    const manifest = this.#decode(bytes);
+    const end = Math.min(range.end ?? manifest.length, manifest.length);
+    const start = Math.min(range.start ?? 0, end);
+    this.pins.pin(manifest.blob);
+    try {
+      let holders = this.#holdersOf(bytes);
+      yield* readInChunks(manifest, start, end, async (part) => {
+        for (let attempt = 1; ; attempt++) {
+          const known = holders;
+          try {
+            return await this.#readStripe(manifest, part, await known);
+          } catch (error) {
+            const isLost = isThemisError(error, 'THEMIS_BLOB_LOST');
+            if (!isLost || attempt === limits.blobReadAttempts) throw error;
+          }
+          // Nodes return and fragments move. Concurrent chunks share the new search.
+          await heldPause(this.#deps.backend, limits.findFragmentsMs / 2);
+          if (holders === known) holders = this.#holdersOf(bytes, this.#deps.nodes());
+        }
+      });
+    } finally {
+      this.pins.unpin(manifest.blob);
+    }
+  }
+
+  places(fence: RepairFence): ClusterPlaces {
+    const { backend, nodes, zones, options } = this.#deps;
+    const { kernel } = backend.kernel;
+    const own = { kernel, nodes, zones, search: this.#search, fence, isReadOnly: options.readOnly };
+    const wantsParity = options.redundancy?.mode !== 'NONE';
+    return new ClusterPlaces({ ...this.#gathering, ...own, wantsParity });
+  }
+
+  /** See FragmentSearch. */
+  async verify(manifest: Uint8Array, first: number, end: number): Promise<number> {
+    const { blob } = this.#decode(manifest);
+    this.pins.pin(blob);
+    try {
+      return await this.#search.verify(manifest, first, end);
+    } finally {
+      this.pins.unpin(blob);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#writes.close();
+  }
+
+  async #holdersOf(manifest: Uint8Array, nodes?: readonly FragmentNode[]): Promise<Holder[]> {
+    return (await this.#search.ask([manifest], nodes === undefined ? {} : { nodes })).flat();
+  }
+
+  get #gathering(): GatheringDeps {
+    const { backend, clusterId } = this.#deps;
+    return { slab: this.#slab, compute: backend.blobCompute, clusterId };
+  }
+
+  #decode(manifest: Uint8Array): Manifest {
+    if (this.#isClosed) throw new ThemisError('THEMIS_CLOSED', 'The node was stopped.');
+    return decodeManifest(this.#deps.backend.kernel.kernel, manifest);
+  }
+
+  async #readStripe(
+    manifest: Manifest,
+    { stripe, from, to }: StripeRange,
+    holders: readonly Holder[],
+  ): Promise<Buffer> {
+    const length = stripeLength(manifest, stripe);
+    const bytes = fragmentLength(manifest, length);
+    const first = Math.floor(from / bytes);
+    const last = Math.floor((to - 1) / bytes);
+    const wanted = Array.from({ length: last - first + 1 }, (_, i) => first + i);
+    const offset = await this.#slab.slot(slotBytes(manifest, length));
+    try {
+      await gather(this.#gathering, { manifest, stripe, holders, offset }, wanted);
+      const target = Buffer.allocUnsafeSlow(to - from);
+      for (const number of wanted) {
+        const at = offset + number * strideOf(bytes) + limits.blockBytes;
+        const begin = Math.max(from - number * bytes, 0);
+        const end = Math.min(to - number * bytes, bytes);
+        target.set(this.#slab.bytes.subarray(at + begin, at + end), number * bytes + begin - from);
+      }
+      return target;
+    } finally {
+      this.#slab.free(offset);
+    }
+  }
+}
+
+function isReadable(manifest: Manifest, holders: readonly Holder[]): boolean {
+  return countPresent(manifest, holders).every((count) => count >= manifest.data);
+}
+
+function tookTooLong(value: number): ThemisError {
+  const message = `Value ${value} took so long that its fragments were given up. Write it again.`;
+  return new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+}
+
+export interface LargeValues {
+  readonly values: ClusterValues;
+  /** On the devices of this node. */
+  readonly fragments: LocalFragments;
+}

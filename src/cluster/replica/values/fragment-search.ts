@@ -1,0 +1,101 @@
+/** Queries the nodes about their fragments and snapshots, with a timeout for each. */
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { Timers } from '../../../runtime/io/index.js';
+import { type Manifest, stripeCount } from '../../../storage/blob/index.js';
+import type { FragmentNode, RepairFence } from '../../../store/contract/index.js';
+import type { Holder } from './stripe-gathering.js';
+
+interface SearchOptions {
+  /** The default is the reachable ones; asking others takes longer. */
+  readonly nodes?: readonly FragmentNode[];
+  readonly fence?: RepairFence;
+}
+
+export class FragmentSearch {
+  readonly #nodes: () => readonly FragmentNode[];
+  readonly #timers: Timers;
+
+  constructor(nodes: () => readonly FragmentNode[], timers: Timers) {
+    this.#nodes = nodes;
+    this.#timers = timers;
+  }
+
+  /** For each value, the nodes that answer and their fragments of it. */
+  async ask(
+    manifests: readonly Uint8Array[],
+    { nodes = this.#reachable(), fence }: SearchOptions = {},
+  ): Promise<Holder[][]> {
+    const asked = nodes.map(async (node) => {
+      return { node, found: await this.#withTimeout(node.find(manifests, fence)) };
+    });
+    const answers = (await Promise.allSettled(asked)).flatMap((answer) => {
+      return answer.status === 'fulfilled' ? answer.value : [];
+    });
+    return manifests.map((_, at) => {
+      return answers.map(({ node, found }) => {
+        return { node, found: must(found[at], 'an answer for each manifest') };
+      });
+    });
+  }
+
+  /**
+   * Has all nodes verify their fragments of the stripes [first, end) of a value; resolves with the
+   * bytes read. Throws THEMIS_DEADLINE_EXCEEDED and THEMIS_CALL_UNKNOWN.
+   */
+  async verify(manifest: Uint8Array, first: number, end: number): Promise<number> {
+    const asked = this.#reachable().map(async (node) => {
+      try {
+        return await this.#withTimeout(node.verify(first, end, manifest), limits.verifyFragmentsMs);
+      } catch (error) {
+        // The fragments of a node that is lost meanwhile count as missing.
+        if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+        return 0;
+      }
+    });
+    return (await Promise.all(asked)).reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  /**
+   * True if another node may still read values that the shard no longer names: a snapshot stays
+   * readable at the node that led when it was taken.
+   */
+  async hasSnapshots(group: number): Promise<boolean> {
+    const [, ...others] = this.#nodes();
+    const asked = others
+      .filter(({ isReachable }) => isReachable)
+      .map((node) => this.#withTimeout(node.hasSnapshot(group)));
+    const answers = await Promise.allSettled(asked);
+    return answers.some((answer) => {
+      if (answer.status === 'fulfilled') return answer.value;
+      return !isThemisError(answer.reason, 'THEMIS_CALL_UNKNOWN');
+    });
+  }
+
+  #reachable(): FragmentNode[] {
+    return this.#nodes().filter(({ isReachable }) => isReachable);
+  }
+
+  /** A stalled node must not block the caller, which can use the others. */
+  #withTimeout<T>(asked: Promise<T>, ms: number = limits.findFragmentsMs): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#timers.after(ms, () => {
+        const message = 'A node did not answer in time about large values.';
+        reject(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
+      });
+      asked.then(resolve, reject).finally(() => timer.cancel());
+    });
+  }
+}
+
+/** For each stripe of a value, the number of its fragments that some node has. */
+export function countPresent(manifest: Manifest, holders: readonly Holder[]): number[] {
+  const width = manifest.data + manifest.parity;
+  return Array.from({ length: stripeCount(manifest) }, (_, stripe) => {
+    let count = 0;
+    for (let at = stripe * width; at < (stripe + 1) * width; at++) {
+      if (holders.some(({ found }) => found[at] === 1)) count += 1;
+    }
+    return count;
+  });
+}

@@ -1,0 +1,125 @@
+/**
+ * Upkeep of the fragments on a node's own devices: deletes those that no shard names, and scrubs
+ * the others. The scrub deletes a damaged fragment, and the leader of its shard rebuilds it.
+ *
+ * A node need not have a replica of a fragment's shard, so it scrubs in the order of its index,
+ * not of a catalog. Positions in the index do not survive a restart.
+ */
+import { isThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type Clock, pause, type TimerHandle, type Timers } from '../../../runtime/io/index.js';
+import { type RepairMetrics, Scrub, type ScrubStep } from '../../../storage/blob/index.js';
+import type { DeviceSet, ExpectedFragment } from '../../../storage/device/index.js';
+import type { LocalFragments } from './local-fragments.js';
+
+export interface FragmentUpkeepDeps {
+  readonly fragments: LocalFragments;
+  /** Filters for values that no shard names; each leader confirms its leadership first. */
+  readonly unnamed: (values: readonly number[]) => Promise<readonly number[]>;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly metrics: RepairMetrics;
+  readonly scrubBytesPerSecond: number;
+}
+
+/** Most values in one call to the leaders. */
+const askedMax = 1_000;
+
+export class FragmentUpkeep {
+  readonly #deps: FragmentUpkeepDeps;
+  #timer: TimerHandle | null = null;
+  #running: Promise<void> | null = null;
+  #collectedMs = Number.NEGATIVE_INFINITY;
+  #scrub: Scrub | null = null;
+
+  constructor(deps: FragmentUpkeepDeps) {
+    this.#deps = deps;
+    deps.fragments.metrics = deps.metrics;
+  }
+
+  start(): void {
+    this.#timer = this.#deps.timers.every(limits.valuePollMs, () => {
+      this.#running ??= this.#poll().finally(() => {
+        this.#running = null;
+      });
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#timer?.cancel();
+    await this.#scrub?.stop();
+    await this.#running;
+  }
+
+  /** Deletes fragments of values that no shard names; resolves with how many values. */
+  async collect(): Promise<number> {
+    const { fragments, unnamed } = this.#deps;
+    const found = new Set<number>();
+    await this.#visitAll((value) => {
+      if (!fragments.recent.has(value)) found.add(value);
+    });
+    const garbage = new Set<number>();
+    const values = [...found];
+    for (let at = 0; at < values.length; at += askedMax) {
+      for (const value of await unnamed(values.slice(at, at + askedMax))) garbage.add(value);
+    }
+    if (garbage.size === 0) return 0;
+    await this.#visitAll((value, remove) => {
+      // A leader may have searched for it meanwhile, for a write that will name it.
+      if (garbage.has(value) && !fragments.recent.has(value)) remove();
+    });
+    return garbage.size;
+  }
+
+  /** Verifies the fragments from a position of the index on, one in each step. */
+  async *scrub(devices: DeviceSet, first: number): AsyncGenerator<ScrubStep> {
+    const { fragments } = this.#deps;
+    for (let cursor: number | null = first; cursor !== null; ) {
+      const after = cursor;
+      const found: (ExpectedFragment & { readonly bytes: number })[] = [];
+      cursor = devices.visit(after, 1, (name, { digest, bytes }) => {
+        found.push({ ...name, digest, bytes });
+      });
+      for (const { bytes, ...expected } of found) {
+        const isSound = await fragments.isSound(expected, bytes);
+        yield { after, bytes, damaged: isSound ? 0 : 1 };
+      }
+    }
+  }
+
+  async #poll(): Promise<void> {
+    const { fragments, clock, metrics } = this.#deps;
+    const devices = fragments.opened;
+    if (devices === null) return;
+    this.#scrub ??= new Scrub({
+      ...this.#deps,
+      devices,
+      steps: (after) => this.scrub(devices, after),
+      notes: null,
+      failed: () => undefined, // Devices report their own failures.
+    });
+    this.#scrub.start();
+    metrics.scrubAgeSeconds.set(this.#scrub.ageSeconds);
+    try {
+      if (clock.monotonicMs() - this.#collectedMs < limits.surveyIntervalMs) return;
+      this.#collectedMs = clock.monotonicMs();
+      await this.collect();
+    } catch (error) {
+      // A shard has no leader, or the node is stopping. Retried at the next interval.
+      if (!isThemisError(error)) throw error;
+    }
+  }
+
+  /** Visits the value of each fragment, with a function that deletes the fragment. */
+  async #visitAll(visit: (value: number, remove: () => void) => void): Promise<void> {
+    const { fragments, timers } = this.#deps;
+    const devices: DeviceSet | null = fragments.opened;
+    for (let cursor: number | null = 0; cursor !== null && devices !== null; ) {
+      cursor = devices.visit(cursor, limits.garbageStepEntries, (name, place) => {
+        visit(name.blob, () => devices.forgetFragment(name, place));
+      });
+      // Yields to the event loop.
+      if (cursor !== null) await pause(timers, 0);
+    }
+  }
+}

@@ -1,0 +1,372 @@
+/**
+ * The fragments on a node's own devices, in its folder. The devices open with the first fragment,
+ * or with the first query if they exist, so a node without large values has none.
+ */
+import { must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { SystemError } from '../../../runtime/io/index.js';
+import {
+  type BlobExtent,
+  decodeManifest,
+  digestOf,
+  fragmentLength,
+  isSamePlace,
+  type RepairMetrics,
+  SharedSlab,
+  strideOf,
+  stripeCount,
+  stripeLength,
+} from '../../../storage/blob/index.js';
+import {
+  DeviceSet,
+  type ExpectedFragment,
+  type FragmentName,
+  type FragmentRead,
+  sealedFragment,
+} from '../../../storage/device/index.js';
+import type { Identity } from '../../../storage/wal/index.js';
+import type {
+  FragmentNode,
+  RepairFence,
+  SealedBytes,
+  SealedRoom,
+} from '../../../store/contract/index.js';
+import type { Backend } from '../../../store/core/index.js';
+import { RecentValues } from './recent-values.js';
+
+export interface LocalFragmentsDeps {
+  readonly backend: Backend;
+  readonly node: number;
+  readonly identity: Identity;
+  /** The folder of the node. */
+  readonly directory: string;
+  /** The kernel that device threads load; undefined for the best. */
+  readonly kernelName: string | undefined;
+  /** See FragmentNode. */
+  readonly hasSnapshot: (group: number) => boolean;
+}
+
+export class LocalFragments implements FragmentNode {
+  readonly #deps: LocalFragmentsDeps;
+  /** For fragments that arrive from other nodes. */
+  readonly #slab: SharedSlab;
+  #opening: Promise<DeviceSet> | null = null;
+  #opened: DeviceSet | null = null;
+  #isClosed = false;
+  #isAdmitted = false;
+  /** The highest ballot of each shard under which fragments were repaired. */
+  readonly #fences = new Map<number, number>();
+  readonly recent: RecentValues;
+  /** A node never treats itself as leaving. */
+  readonly isLeaving = false;
+  /** Counts changes of its devices, and fragments that were deleted as damaged. */
+  losses = 0;
+  /** Null until the node has started. */
+  metrics: RepairMetrics | null = null;
+
+  constructor(deps: LocalFragmentsDeps) {
+    this.#deps = deps;
+    this.recent = new RecentValues(deps.backend.clock);
+    const random = deps.backend.random.stream('fragments');
+    this.#slab = new SharedSlab(random, limits.fragmentsArrivingBytes);
+  }
+
+  get node(): number {
+    return this.#deps.node;
+  }
+
+  get lossMark(): string {
+    return `${this.losses}`;
+  }
+
+  get isReachable(): boolean {
+    return !this.#isClosed;
+  }
+
+  /** Null until the devices are open. */
+  get opened(): DeviceSet | null {
+    return this.#opened;
+  }
+
+  /** Number of fragments. */
+  get count(): number {
+    return this.#opened?.devices.reduce((sum, { fragments }) => sum + fragments, 0) ?? 0;
+  }
+
+  /** A sentence if the node cannot store fragments. */
+  get findings(): string[] {
+    const active = this.#opened?.devices.filter(({ role }) => role === 'active') ?? [];
+    const [first] = active;
+    if (first === undefined || active.some(({ state }) => state !== 'failed')) return [];
+    return [
+      `Node ${this.node} stores no large values: its device-0 has failed (${first.why}). Repair ` +
+        'it and restart the node. For a new device, move that folder away before the restart, ' +
+        'and keep it while large values lack fragments: it may hold the only copy.',
+    ];
+  }
+
+  async append(name: FragmentName, { memory, offset, bytes }: SealedBytes): Promise<void> {
+    const devices = await this.#open();
+    this.recent.touch(name.blob);
+    await devices.startSession(0);
+    const usable = devices.devices.filter(
+      ({ role, isWritable }) => role === 'active' && isWritable,
+    );
+    let failure = new ThemisError(
+      'THEMIS_DEVICE_FAILED',
+      `Node ${this.node} has no usable device.`,
+    );
+    for (let i = 0; i < usable.length; i++) {
+      const at = (name.stripe + name.number + i) % usable.length;
+      const { number } = must(usable[at], 'it is one of them');
+      const error = await new Promise<ThemisError | null>((done) => {
+        devices.append(number, name, memory, offset, bytes, done);
+      });
+      if (error === null) return;
+      failure = error;
+    }
+    throw failure;
+  }
+
+  /** Verifies and appends a fragment that came over a connection. */
+  async arrived(name: FragmentName, sealed: Uint8Array): Promise<void> {
+    const { backend, identity } = this.#deps;
+    const bytes = sealed.length;
+    const isPossible = bytes > limits.blockBytes && bytes % limits.blockBytes === 0;
+    if (!isPossible || bytes > limits.fragmentsArrivingBytes) throw notSound(name, 'its length');
+    const offset = await this.#slab.slot(bytes);
+    try {
+      this.#slab.bytes.set(sealed, offset);
+      const { digest } = sealedFragment(this.#slab.bytes, offset);
+      const why = await backend.blobCompute.run('check-arrived', {
+        slab: this.#slab.posted,
+        clusterId: identity.clusterId,
+        at: offset,
+        bytes,
+        expected: { ...name, digest },
+      });
+      if (why !== null) throw notSound(name, why);
+      await this.append(name, { memory: this.#slab, offset, bytes });
+    } finally {
+      this.#slab.free(offset);
+    }
+  }
+
+  /** A copy of a fragment for another node; undefined if there is no sound one. */
+  copied(expected: ExpectedFragment, bytes: number): Promise<Uint8Array | undefined> {
+    return this.#readIntoSlab(expected, bytes, (offset) => {
+      return this.#slab.bytes.slice(offset, offset + bytes);
+    });
+  }
+
+  /** Reads and verifies a fragment, and deletes it when it is damaged. */
+  async isSound(expected: ExpectedFragment, bytes: number): Promise<boolean> {
+    const isSound = (await this.#readIntoSlab(expected, bytes, () => true)) === true;
+    this.metrics?.readBytes.add(bytes);
+    if (isSound) this.metrics?.fragmentsVerified.inc();
+    return isSound;
+  }
+
+  async read(expected: ExpectedFragment, { slab, offset, bytes }: SealedRoom): Promise<boolean> {
+    const devices = await this.openIfUsed();
+    if (devices === null) return false;
+    const { backend, identity } = this.#deps;
+    // Compaction may move the fragment between the lookup and the read.
+    for (let attempt = 0; attempt < limits.blobReadAttempts; attempt++) {
+      const place = devices.places(expected).find((one) => {
+        return one.digest === expected.digest && one.bytes === bytes;
+      });
+      if (place === undefined) return false;
+      const fragment = { place: devices.readPlace(place), expected, at: offset };
+      const { clusterId } = identity;
+      const argument = { slab: slab.posted, clusterId, fragments: [fragment] };
+      const [read] = await backend.blobCompute.run('read-back', argument);
+      if (read?.kind === 'ok') return true;
+      const isThere = devices.places(expected).some((now) => isSamePlace(now, place));
+      if (isThere)
+        this.#deleteDamaged(devices, expected, place, must(read, 'a result for the fragment'));
+    }
+    return false;
+  }
+
+  async find(manifests: readonly Uint8Array[], fence?: RepairFence): Promise<Uint8Array[]> {
+    if (fence !== undefined) this.#checkFence(fence);
+    const devices = await this.openIfUsed();
+    const { kernel } = this.#deps.backend.kernel;
+    const lost = devices?.devices.filter(({ state }) => state === 'failed') ?? [];
+    const failed = new Set(lost.map(({ number }) => number));
+    return manifests.map((bytes) => {
+      const manifest = decodeManifest(kernel, bytes);
+      const { blob, data, parity, digests } = manifest;
+      this.recent.touch(blob);
+      const width = data + parity;
+      const found = new Uint8Array(stripeCount(manifest) * width);
+      for (const at of devices === null ? [] : found.keys()) {
+        const name = { blob, stripe: Math.floor(at / width), number: at % width };
+        const places = devices?.places(name) ?? [];
+        const isHere = places.some(({ digest, device }) => {
+          return digest === digests[at] && !failed.has(device);
+        });
+        if (isHere) found[at] = 1;
+      }
+      return found;
+    });
+  }
+
+  async verify(first: number, end: number, bytes: Uint8Array): Promise<number> {
+    const devices = await this.openIfUsed();
+    const manifest = decodeManifest(this.#deps.backend.kernel.kernel, bytes);
+    const { blob, data, parity } = manifest;
+    let read = 0;
+    for (let stripe = first; stripe < Math.min(end, stripeCount(manifest)); stripe++) {
+      const length = strideOf(fragmentLength(manifest, stripeLength(manifest, stripe)));
+      for (let number = 0; number < data + parity; number++) {
+        const digest = digestOf(manifest, { stripe, number });
+        const expected = { blob, stripe, number, digest };
+        const places = devices?.places(expected) ?? [];
+        if (!places.some((place) => place.digest === digest)) continue;
+        await this.isSound(expected, length);
+        read += length;
+      }
+    }
+    return read;
+  }
+
+  async remove(blobs: readonly BlobExtent[]): Promise<void> {
+    const devices = await this.openIfUsed();
+    for (const { blob, stripes, width } of blobs) {
+      devices?.forgetBlob(blob, stripes, width);
+      this.recent.delete(blob);
+    }
+  }
+
+  async hasSnapshot(group: number): Promise<boolean> {
+    return this.#deps.hasSnapshot(group);
+  }
+
+  async drop(name: FragmentName, fence: RepairFence): Promise<void> {
+    const devices = await this.openIfUsed();
+    this.#checkFence(fence);
+    for (const place of devices?.places(name) ?? []) devices?.forgetFragment(name, place);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const devices = await this.#opening?.catch(() => null); // Its caller got the error.
+    await devices?.close();
+    this.#slab.close();
+  }
+
+  /** Throws THEMIS_NOT_LEADER. */
+  #checkFence({ group, ballot }: RepairFence): void {
+    if (ballot < (this.#fences.get(group) ?? 0)) {
+      const message = `Another node leads shard ${group} since; it repairs large values.`;
+      throw new ThemisError('THEMIS_NOT_LEADER', message);
+    }
+    this.#fences.set(group, ballot);
+  }
+
+  async #readIntoSlab<T>(
+    expected: ExpectedFragment,
+    bytes: number,
+    use: (offset: number) => T,
+  ): Promise<T | undefined> {
+    if (bytes > limits.fragmentsArrivingBytes) return undefined;
+    const offset = await this.#slab.slot(bytes);
+    try {
+      const isRead = await this.read(expected, { slab: this.#slab, offset, bytes });
+      return isRead ? use(offset) : undefined;
+    } finally {
+      this.#slab.free(offset);
+    }
+  }
+
+  /** Deletes a damaged fragment; the leader of its shard rebuilds it. */
+  #deleteDamaged(
+    devices: DeviceSet,
+    name: FragmentName,
+    place: Parameters<DeviceSet['readPlace']>[0],
+    read: FragmentRead,
+  ): void {
+    // The device counts as away; if only a volume is missing, the probe loads the others anew.
+    if (read.kind === 'failed' && read.code === 'ENOENT') {
+      const { path } = devices.readPlace(place);
+      devices.reportFault(place.device, new SystemError('ENOENT', 'read', path));
+    }
+    if (read.kind === 'failed') devices.reportReadFailure(place.device, read.code, read.why);
+    // Other errors concern the whole device, which may return.
+    if (read.kind === 'failed' && read.code !== 'EIO') return;
+    devices.forgetFragment(name, place);
+    this.losses++;
+    this.metrics?.fragmentsDamaged.inc();
+  }
+
+  /** Null while there are no devices, and so no fragments. */
+  async openIfUsed(): Promise<DeviceSet | null> {
+    const { backend, directory } = this.#deps;
+    const isUsed = this.#opening !== null || hasDevices(backend, directory);
+    return isUsed ? this.#open() : null;
+  }
+
+  #open(): Promise<DeviceSet> {
+    if (this.#isClosed) {
+      return Promise.reject(new ThemisError('THEMIS_CLOSED', `Node ${this.node} was stopped.`));
+    }
+    this.#opening ??= this.#openNow().catch((error: unknown) => {
+      this.#opening = null;
+      throw error;
+    });
+    return this.#opening;
+  }
+
+  async #openNow(): Promise<DeviceSet> {
+    const { backend, identity, directory, kernelName } = this.#deps;
+    const { fileSystem, clock, timers, random } = backend;
+    const devices = await DeviceSet.open({
+      ...identity,
+      fileSystem,
+      clock,
+      timers,
+      random,
+      kernel: backend.kernel.kernel,
+      directory,
+      paths: null,
+      defaultPaths: [`${directory}/device-0`],
+      spares: [],
+      redundancy: '',
+      kernelName,
+      threads: backend.deviceThreads,
+      lockFolder: (path) => backend.lock(path),
+      volumeBytes: backend.volumeBytes,
+    });
+    devices.listener = { deviceChanged: () => this.losses++ };
+    this.#opened = devices;
+    if (this.#isAdmitted) await this.#remakeMissing(devices);
+    return devices;
+  }
+
+  /** The node participates. Until then a missing device can be put back, so none is replaced. */
+  async admit(): Promise<void> {
+    this.#isAdmitted = true;
+    if (this.#opened !== null) await this.#remakeMissing(this.#opened);
+  }
+
+  async #remakeMissing(devices: DeviceSet): Promise<void> {
+    for (const { number, role, state } of devices.devices) {
+      if (role !== 'active' || state !== 'failed') continue;
+      // It lies in the node's folder, so a missing one is gone rather than not mounted.
+      await devices.remakeDevice(number).catch(() => null); // `findings` reports the device.
+    }
+  }
+}
+
+function notSound({ blob, stripe, number }: FragmentName, why: string): ThemisError {
+  const message = `Fragment ${number} of stripe ${stripe} of value ${blob} arrived damaged: ${why}.`;
+  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+}
+
+/** Whether the node in this folder has ever stored a fragment. */
+export function hasDevices({ fileSystem }: Pick<Backend, 'fileSystem'>, folder: string): boolean {
+  // Either may be lost: the table of devices is written again, and fragments are rebuilt.
+  return ['devices', 'device-0'].some((name) => fileSystem.stat(`${folder}/${name}`) !== null);
+}

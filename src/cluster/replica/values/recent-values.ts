@@ -1,0 +1,36 @@
+/** Large values touched within `unnamedValueMs`; a write may be about to name them. */
+import { limits } from '../../../runtime/config/index.js';
+import type { Clock } from '../../../runtime/io/index.js';
+
+export class RecentValues {
+  readonly #clock: Clock;
+  /** Oldest first. */
+  readonly #touchedMs = new Map<number, number>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  touch(value: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [oldest, touchedMs] of this.#touchedMs) {
+      if (nowMs - touchedMs <= limits.unnamedValueMs) break;
+      this.#touchedMs.delete(oldest);
+    }
+    this.#touchedMs.delete(value);
+    this.#touchedMs.set(value, nowMs);
+  }
+
+  has(value: number): boolean {
+    const touchedMs = this.#touchedMs.get(value) ?? Number.NEGATIVE_INFINITY;
+    return this.#clock.monotonicMs() - touchedMs <= limits.unnamedValueMs;
+  }
+
+  delete(value: number): void {
+    this.#touchedMs.delete(value);
+  }
+
+  clear(): void {
+    this.#touchedMs.clear();
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * The large values of one shard at one node, as its store reads and writes them. Only the leader
+ * deletes fragments, although followers apply the same deletions.
+ */
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import {
+  type BlobDraft,
+  type ByteRange,
+  decodeManifest,
+  stripeCount,
+} from '../../../storage/blob/index.js';
+import { type BlobReference, blobOf } from '../../../storage/state/index.js';
+import {
+  type BlobSink,
+  type BlobSource,
+  lostBeforeWrite,
+  noDevices,
+  orInline,
+  type ValueStat,
+  type WriteOperation,
+  type WrittenValue,
+} from '../../../store/contract/index.js';
+import { ValueRepair, type ValueRepairDeps } from './value-repair.js';
+
+export class ShardValues implements BlobSource, BlobSink {
+  readonly #deps: ValueRepairDeps;
+  #inUse = false;
+  readonly devices = noDevices.devices;
+  readonly reports = noDevices.reports;
+  readonly garbageFailure = null;
+  readonly repair = noDevices.repair;
+  readonly addDevice = noDevices.addDevice;
+  readonly replaceDevice = noDevices.replaceDevice;
+  readonly removeDevice = noDevices.removeDevice;
+  readonly openWriteStream = noDevices.openWriteStream;
+
+  /** Runs while this replica serves. */
+  readonly upkeep: ValueRepair;
+
+  constructor(deps: ValueRepairDeps) {
+    this.#deps = deps;
+    this.upkeep = new ValueRepair(deps);
+  }
+
+  get inUse(): boolean {
+    return this.#inUse;
+  }
+
+  /** Call it before this replica leads, once all committed entries are applied. */
+  async prepare(highestUnapplied = 0): Promise<void> {
+    const { catalog, values } = this.#deps;
+    const highest = Math.max(highestUnapplied, await catalog.highest());
+    values.raiseAbove(highest);
+    values.releaseAll();
+    this.#inUse ||= highest > 0;
+  }
+
+  async write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<WrittenValue> {
+    const own = isStable ? value : Uint8Array.from(value);
+    const staged = this.#deps.values.stage([own], undefined, key).then((manifest) => {
+      this.#inUse = true;
+      this.upkeep.repair?.writes(decodeManifest(this.#deps.kernel, manifest).parity);
+      return { blob: blobOf(manifest), manifest };
+    });
+    return orInline(staged, () => (own.length <= limits.valueBytesMax ? own : null));
+  }
+
+  settle({ blob, manifest }: BlobDraft, outcome: 'committed' | 'abandoned'): void {
+    const { values } = this.#deps;
+    if (outcome === 'committed') values.release(blob);
+    else values.remove([manifest]);
+  }
+
+  async keep(manifest: Uint8Array): Promise<void> {
+    const [isKept] = await this.#deps.values.keep([manifest], false);
+    if (isKept !== true) throw lostBeforeWrite();
+    this.#inUse = true;
+  }
+
+  /** Throws THEMIS_SESSION_GAP for a value that is not kept here: an attachment keeps it. */
+  checkKept(operations: readonly WriteOperation[]): void {
+    for (const operation of operations) {
+      if (operation.type !== 'blob') continue;
+      const { blob, parity } = decodeManifest(this.#deps.kernel, operation.value);
+      if (!this.#deps.values.isKept(blob)) throw notKept(blob);
+      this.upkeep.repair?.writes(parity);
+      this.#inUse = true;
+    }
+  }
+
+  /** Filters for values that no reader of this shard needs. Committed entries must be applied. */
+  async unnamed(candidates: readonly number[]): Promise<number[]> {
+    if (candidates.length === 0 || (await this.#hasSnapshotsElsewhere())) return [];
+    const unnamed: number[] = [];
+    for (const value of candidates) {
+      const [next] = await this.#deps.catalog.list(value - 1, 1);
+      if (next?.blob !== value) unnamed.push(value);
+    }
+    return unnamed;
+  }
+
+  /** Called when the log names the values. */
+  named(values: readonly number[]): void {
+    for (const value of values) this.#deps.values.release(value);
+  }
+
+  async read(reference: BlobReference): Promise<Buffer> {
+    const { length } = decodeManifest(this.#deps.kernel, reference.manifest);
+    if (length > limits.valueBytesMax) {
+      const message =
+        `${length} bytes are too many for one answer, a transaction or getEntry in a cluster; ` +
+        'read the value by get or getStream.';
+      throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
+    }
+    const chunks: Buffer[] = [];
+    for await (const chunk of this.readStream(reference, {})) chunks.push(chunk);
+    return chunks.length === 1 ? must(chunks[0], 'there is one') : Buffer.concat(chunks);
+  }
+
+  readSync({ manifest }: BlobReference): Buffer {
+    return this.#deps.values.readSync(manifest);
+  }
+
+  readStream({ manifest }: BlobReference, range: ByteRange): AsyncIterable<Buffer> {
+    return this.#deps.values.read(manifest, range);
+  }
+
+  async stat({ manifest, blob }: BlobReference): Promise<ValueStat> {
+    const layout = decodeManifest(this.#deps.kernel, manifest);
+    const { data, parity, length } = layout;
+    const stripes = stripeCount(layout);
+    const fragments = stripes * (data + parity);
+    const present = await this.#deps.values.presentOf(manifest);
+    return { bytes: length, large: { blob, data, parity, stripes, fragments, present } };
+  }
+
+  unreferenced(blobs: readonly BlobReference[]): void {
+    if (this.#deps.fence().ballot === 0) return;
+    this.#remove(blobs).catch((error: unknown) => {
+      // The node is stopping; the upkeep of each node deletes the rest.
+      if (!isThemisError(error, 'THEMIS_CLOSED')) throw error;
+    });
+  }
+
+  /**
+   * An earlier leader may still serve a snapshot with the values; upkeep then deletes them later.
+   */
+  async #remove(blobs: readonly BlobReference[]): Promise<void> {
+    if (await this.#hasSnapshotsElsewhere()) return;
+    this.#deps.values.remove(blobs.map(({ manifest }) => manifest));
+  }
+
+  #hasSnapshotsElsewhere(): Promise<boolean> {
+    return this.#deps.values.hasSnapshots(this.#deps.fence().group);
+  }
+
+  /** The node closes the shared ClusterValues. */
+  async close(): Promise<void> {
+    return undefined;
+  }
+}
+
+function notKept(value: number): ThemisError {
+  const message = `Value ${value} is not kept here. Attach the session, and send the write again.`;
+  return new ThemisError('THEMIS_SESSION_GAP', message);
+}

@@ -1,0 +1,192 @@
+/**
+ * Repair in a cluster: the leader of a shard runs a ShardRepair over the nodes, a new one for each
+ * leadership, and serves the steps of requested jobs with it.
+ */
+
+import type { ValueRisk } from '../../../protocols/metadata/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { EventRecorder } from '../../../runtime/events/index.js';
+import type { Clock, TimerHandle, Timers } from '../../../runtime/io/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import {
+  decodeManifest,
+  deviceBytes,
+  isInterruption,
+  type RepairMetrics,
+  ShardRepair,
+  stripeCount,
+} from '../../../storage/blob/index.js';
+import type { BlobEntry } from '../../../storage/state/index.js';
+import {
+  nothingRepaired,
+  notLeader,
+  type RepairFence,
+  type RepairPlace,
+  type RepairStep,
+  type RepairStepReport,
+  repairStart,
+} from '../../../store/contract/index.js';
+import type { BlobCatalog } from '../../../store/core/index.js';
+import type { ClusterPlaces } from './cluster-places.js';
+import type { ClusterValues } from './cluster-values.js';
+
+export interface ValueRepairDeps {
+  readonly catalog: BlobCatalog;
+  /** Resolves when the catalog has everything that is committed now. */
+  readonly applied: () => Promise<void>;
+  readonly values: ClusterValues;
+  readonly kernel: Kernel;
+  /** The current leadership; ballot 0 while another replica leads. */
+  readonly fence: () => RepairFence;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly metrics: RepairMetrics;
+  readonly events: EventRecorder;
+}
+
+interface RepairTerm {
+  readonly repair: ShardRepair;
+  readonly places: ClusterPlaces;
+  readonly timer: TimerHandle;
+  /** At the last poll; null makes the next poll retry. */
+  membership: string | null;
+  /** Nodes that the last complete survey asked. */
+  surveyed: readonly number[];
+}
+
+export class ValueRepair {
+  readonly #deps: ValueRepairDeps;
+  #term: RepairTerm | null = null;
+
+  constructor(deps: ValueRepairDeps) {
+    this.#deps = deps;
+  }
+
+  /** Null while another replica leads. */
+  get repair(): ShardRepair | null {
+    return this.#term?.repair ?? null;
+  }
+
+  /** Null while another replica leads, or when every value can lose another fragment. */
+  get risk(): ValueRisk | null {
+    if (this.#term === null) return null;
+    const { repair } = this.#term;
+    const surveyed = repair.isOutdated ? [] : this.#term.surveyed;
+    const { spares } = repair;
+    const [isFragile, isLost] = [spares.includes(0), spares.some((spare) => spare < 0)];
+    const isSafe = surveyed.length > 0 && !isFragile && !isLost;
+    return isSafe ? null : { shard: this.#deps.fence().group, surveyed, isFragile, isLost };
+  }
+
+  /** The first survey waits for the first poll: a node that starts has not met the others yet. */
+  start(): void {
+    if (this.#term !== null) return;
+    const { values, timers } = this.#deps;
+    const fence = this.#deps.fence();
+    const places = values.places(fence);
+    const repair: ShardRepair = new ShardRepair({
+      ...this.#deps,
+      shardId: `${fence.group}`,
+      catalog: { list: (after, count) => this.#list(after, count) },
+      places,
+      blobs: values.pins,
+      isBusy: () => false,
+      listener: {
+        surveying: () => {
+          const { reachable } = places;
+          return () => {
+            if (repair.counts !== null) term.surveyed = reachable;
+          };
+        },
+        failed: (error) => {
+          if (isInterruption(error)) term.membership = null;
+        },
+      },
+    });
+    const timer = timers.every(limits.valuePollMs, () => poll(term));
+    const term: RepairTerm = { repair, places, timer, membership: null, surveyed: [] };
+    this.#term = term;
+  }
+
+  stop(): void {
+    this.#term?.timer.cancel();
+    void this.#term?.repair.stop();
+    this.#term = null;
+  }
+
+  /** Throws THEMIS_NOT_LEADER and THEMIS_UNAVAILABLE, after which the caller repeats the step. */
+  async step(step: RepairStep, at: RepairPlace): Promise<RepairStepReport> {
+    const term = this.#term;
+    if (term === null) throw notLeader(null);
+    try {
+      const page = await this.#list(at.after, step === 'scrub' ? 1 : limits.surveyBatch);
+      const [first] = page;
+      if (step === 'count') return this.#count(page);
+      const isScrub = step === 'scrub' && first !== undefined;
+      const { bytes, next } = isScrub ? await this.#scrub(first, at) : nothingRepaired;
+      if (next !== null) return { ...nothingRepaired, next, bytes };
+      if (term !== this.#term) throw notLeader(null);
+      term.repair.start();
+      const report = await repairPage(term.repair, at.after, page);
+      // The steps may have gone to several leaders, so a survey renews the counts of this one.
+      if (first === undefined) await term.repair.survey();
+      return { ...report, bytes };
+    } catch (error) {
+      throw term === this.#term ? error : notLeader(null);
+    }
+  }
+
+  async #list(after: number, count: number): Promise<readonly BlobEntry[]> {
+    await this.#deps.applied();
+    return this.#deps.catalog.list(after, count);
+  }
+
+  #count(page: readonly BlobEntry[]): RepairStepReport {
+    const { kernel } = this.#deps;
+    const sizes = page.map(({ manifest }) => deviceBytes(decodeManifest(kernel, manifest)));
+    return { ...reportOf(page), bytes: sizes.reduce((sum, bytes) => sum + bytes, 0) };
+  }
+
+  /** Verifies a part of a value, so that a long one shows progress. `next` is null at its end. */
+  async #scrub(
+    { blob, manifest }: BlobEntry,
+    { after, value, stripes }: RepairPlace,
+  ): Promise<Pick<RepairStepReport, 'bytes' | 'next'>> {
+    const count = stripeCount(decodeManifest(this.#deps.kernel, manifest));
+    // The value of the last step may have been deleted.
+    const first = blob === value ? stripes : 0;
+    const end = Math.min(first + limits.verifiedStripesMax, count);
+    const bytes = await this.#deps.values.verify(manifest, first, end);
+    return { bytes, next: end < count ? { after, value: blob, stripes: end } : null };
+  }
+}
+
+function poll(term: RepairTerm): void {
+  const { repair, places } = term;
+  const { membership } = places;
+  if (membership === term.membership) return;
+  term.membership = membership;
+  repair.placesChanged();
+  repair.start();
+}
+
+async function repairPage(
+  repair: ShardRepair,
+  after: number,
+  page: readonly BlobEntry[],
+): Promise<RepairStepReport> {
+  // The empty last page covers queued values that were deleted from the end of the catalog.
+  const range = { after, last: page.at(-1)?.blob ?? Number.POSITIVE_INFINITY };
+  const { repaired, failures } = await repair.repair(range, () => repair.inspect(page));
+  const errors = [...failures.values()];
+  const interruption = errors.find(isInterruption);
+  if (interruption !== undefined) throw interruption;
+  const why = errors.at(-1)?.message ?? null;
+  return { ...reportOf(page), repaired, failed: errors.length, why };
+}
+
+function reportOf(page: readonly BlobEntry[]): RepairStepReport {
+  const last = page.at(-1);
+  const next = last === undefined ? null : { ...repairStart, after: last.blob };
+  return { ...nothingRepaired, next, values: page.length };
+}

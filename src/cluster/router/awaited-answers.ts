@@ -1,0 +1,81 @@
+/** Repeatable calls that wait for remote leaders. They are given up when another node leads. */
+import { limits } from '../../runtime/config/index.js';
+import type { TimerHandle, Timers } from '../../runtime/io/index.js';
+import { notLeader, type ShardService } from '../../store/contract/index.js';
+
+export interface AwaitedAnswer<T> {
+  readonly service: ShardService;
+  readonly answer: Promise<T>;
+  /** Releases the resources of an answer that comes after the call was given up. */
+  readonly discard?: ((late: T) => void) | undefined;
+  /** A healthy leader may hold it back for any time. */
+  readonly isPoll: boolean;
+}
+
+interface Waiting extends Pick<AwaitedAnswer<unknown>, 'service' | 'isPoll'> {
+  readonly reject: (error: unknown) => void;
+}
+
+export class AwaitedAnswers {
+  /** Calls without an answer, and those with one; polls do not count. See SilenceWatch. */
+  open = 0;
+  answers = 0;
+  readonly usualMs = 0;
+  readonly #timers: Timers;
+  readonly #busy: () => void;
+  readonly #waiting = new Set<Waiting>();
+  #pings: TimerHandle | null = null;
+
+  /** `busy` is called when `open` rises. */
+  constructor(timers: Timers, busy: () => void) {
+    this.#timers = timers;
+    this.#busy = busy;
+  }
+
+  add<T>({ service, answer, discard, isPoll }: AwaitedAnswer<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const waiting = { service, isPoll, reject };
+      this.#waiting.add(waiting);
+      if (isPoll) this.#pings ??= this.#timers.every(limits.leaderPingMs, () => this.#ping());
+      else if (++this.open === 1) this.#busy();
+      answer.then(
+        (value) => (this.#end(waiting) ? resolve(value) : discard?.(value)),
+        (error: unknown) => this.#end(waiting) && reject(error),
+      );
+    });
+  }
+
+  /** Rejects the calls to other nodes with THEMIS_NOT_LEADER. */
+  keepOnly(leader: ShardService): void {
+    for (const waiting of this.#waiting) {
+      if (waiting.service.node === leader.node) continue;
+      this.#end(waiting);
+      waiting.reject(notLeader(leader.node));
+    }
+  }
+
+  close(): void {
+    this.#pings?.cancel();
+    this.#pings = null;
+  }
+
+  #end(waiting: Waiting): boolean {
+    if (!this.#waiting.delete(waiting)) return false;
+    if (waiting.isPoll) return true;
+    this.open--;
+    this.answers++;
+    return true;
+  }
+
+  /** A node answers the ping from memory, so its silence counts where that of a poll cannot. */
+  #ping(): void {
+    if (this.open > 0) return;
+    const [poll] = this.#waiting;
+    if (poll === undefined) this.close();
+    else {
+      const { service } = poll;
+      // A failure is an answer, too, and a lost connection fails the poll.
+      this.add({ service, answer: service.promised(), isPoll: false }).catch(() => undefined);
+    }
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * Commits a transaction over leaders in several processes. The node that leads its home shard runs
+ * this; a client does only where that node is of version 0.1.
+ */
+
+import {
+  type CommittingShard,
+  commandOperationBytes,
+  commitProtocols,
+  isNeverLogged,
+  type TransactionOperation,
+  type WriteCheck,
+  whileUnchanged,
+} from '../../protocols/transaction/index.js';
+import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type CallMeter, kinds } from '../../runtime/slo/index.js';
+import { isUserWrite } from '../../storage/state/index.js';
+import {
+  notLeader,
+  type ShardService,
+  type TransactionCommit,
+} from '../../store/contract/index.js';
+import type { Route } from './shard-route.js';
+
+type NumberedPart = TransactionCommit['parts'][number];
+type RouteTo = (shard: number) => Route;
+
+const unchecked: WriteCheck = { check: () => undefined };
+
+/** See NodeCoordinator.commit; it throws what that rejects with. */
+export function coordinate(
+  transaction: TransactionCommit,
+  routeTo: RouteTo,
+): Promise<ThemisError | null> {
+  const [first] = transaction.parts;
+  if (first === undefined) return Promise.resolve(null);
+  const home = routeTo(first.shard).leader.services.find(({ isRemote }) => !isRemote);
+  if (home === undefined) throw notLeader(null);
+  // Throws unless it leads.
+  home.transactionShard();
+  return commitAtHome(transaction, home, routeTo).then(
+    () => null,
+    (error: unknown) => {
+      if (isThemisError(error)) return error;
+      throw error;
+    },
+  );
+}
+
+/** A commit resolves with its refusal, which may be a fault of the store. */
+export function timedCommit(
+  calls: CallMeter | undefined,
+  { parts }: Pick<TransactionCommit, 'parts'>,
+  commit: () => Promise<ThemisError | null>,
+): Promise<ThemisError | null> {
+  const isCall = parts.some(({ operations }) => isUserWrite(operations));
+  if (calls === undefined || !isCall) return commit();
+  const beganMs = calls.beginAttempt(kinds.transaction);
+  return calls.endAttempt(kinds.transaction, beganMs, commit(), (refusal) => refusal);
+}
+
+/**
+ * `home` is the shard of the first part at this node. Its writes have numbers, by which the next
+ * leader tells whether they were made.
+ */
+async function commitAtHome(
+  transaction: TransactionCommit,
+  home: ShardService,
+  routeTo: RouteTo,
+): Promise<void> {
+  const { name, protocol, parts } = transaction;
+  const first = must(parts[0], 'a commit has a part');
+  const shard = home.transactionShard();
+  const { ballot, participant } = shard;
+  const { commits } = routeTo(first.shard);
+  if (parts.length === 1) {
+    const operations = first.operations as readonly TransactionOperation[];
+    return whileUnchanged(shard, first.reads, (check) => {
+      const options = {
+        check,
+        ticket: first.ticket ?? undefined,
+        expiresMs: first.reads.expiresMs,
+      };
+      return commits.write(ballot, options, (numbered) => shard.writeChecked(operations, numbered));
+    });
+  }
+  const routed = partAt(first, routeTo);
+  let isWritten = false;
+  const own: CommittingShard = {
+    ...routed,
+    lock: (id) => home.commits.prepare(id, { ...first, home: null }),
+    decide: async (id, others) => {
+      const writes = isShort(first.operations);
+      await commits.write(ballot, unchecked, (check) =>
+        participant.decide(id, others, check, writes),
+      );
+      isWritten = writes;
+    },
+    finish: async (id, isCommitted) => (isWritten ? undefined : routed.finish(id, isCommitted)),
+    stage: (id, at, others) => {
+      return commits.write(ballot, unchecked, (check) => participant.stage(id, at, others, check));
+    },
+  };
+  const others = parts.slice(1).map((part) => partAt(part, routeTo));
+  return commitProtocols[protocol].commit({ name, home: own, others });
+}
+
+/** A long part goes into the record first, whose bound is the same at every shard. */
+function isShort(operations: NumberedPart['operations']): boolean {
+  let bytes = 0;
+  for (const operation of operations) bytes += commandOperationBytes(operation);
+  return bytes <= limits.decisionWritesBytesMax;
+}
+
+/** The same from any process. */
+export function commitFromAfar(transaction: TransactionCommit, routeTo: RouteTo): Promise<void> {
+  const [first, ...others] = transaction.parts.map((part) => partAt(part, routeTo));
+  const home = must(first, 'a commit has a part');
+  const commit = { name: transaction.name, home, others };
+  if (others.length > 0) return commitProtocols[transaction.protocol].commit(commit);
+  return commitProtocols['two-phase'].commit(commit).catch(advise);
+}
+
+/** From afar, even the large values of a single shard go into its log. */
+function advise(error: unknown): never {
+  if (!isThemisError(error, 'THEMIS_BATCH_TOO_LARGE')) throw error;
+  const message =
+    `${error.message} Nothing was written. A node runs an earlier Themis, where a transaction or ` +
+    'conditional write must fit a log file: write large values with a plain put, or upgrade it.';
+  throw new ThemisError(error.code, message, error);
+}
+
+function partAt({ shard: number, ...part }: NumberedPart, routeTo: RouteTo): CommittingShard {
+  if (part.operations[0]?.type === 'blob') {
+    const message =
+      'A node runs an earlier Themis, which cannot restore this large value. Upgrade it.';
+    throw new ThemisError('THEMIS_CALL_UNKNOWN', message);
+  }
+  const commits = routeTo(number).calls;
+  return {
+    number,
+    lock: (name) => commits.prepare(name, { ...part, home: null }),
+    prepare: (name, home) => commits.prepare(name, { ...part, home }),
+    decide: (name, others) => {
+      return confirmed(commits.decide(name, others), () => commits.areCommitted([name]));
+    },
+    stage: (name, home, others) => {
+      return confirmed(commits.stage(name, home, others), () => commits.areStaged([name]));
+    },
+    finish: (name, isCommitted) => commits.finishAll([{ transaction: name, isCommitted }]),
+    forget: (name) => commits.forget(name),
+    ask: (name, message) => commits.ask(name, message),
+  };
+}
+
+/** When a call has no answer, asks the shard whether it was done. */
+async function confirmed(call: Promise<void>, areDone: AreDone): Promise<void> {
+  try {
+    await call;
+  } catch (error) {
+    if (isNeverLogged(error)) throw error;
+    await unlessDone(error, areDone);
+  }
+}
+
+type AreDone = () => Promise<readonly boolean[]>;
+
+/** The shard may have deleted the record of an ended transaction, so only a yes is certain. */
+export async function unlessDone(cause: unknown, areDone: AreDone): Promise<void> {
+  const [isDone = false] = await areDone().catch(() => []);
+  if (isDone) return;
+  const message =
+    'The connection was lost before the commit was answered; all of the transaction is written, ' +
+    'or nothing. Read before you write again.';
+  throw new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, cause);
+}

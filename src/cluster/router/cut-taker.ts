@@ -1,0 +1,182 @@
+/**
+ * The attempts at one cut. Leaders in this process are held within one tick. A node pauses them,
+ * and a client asks a node to do that, unless this node is of version 0.1. A client's scan first
+ * tries without a pause.
+ */
+import { isThemisError, must } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import type { KeyRange } from '../../storage/state/index.js';
+import type { Cut, PausedShard, ShardService } from '../../store/contract/index.js';
+import { cutUnavailable } from './cut-errors.js';
+import { type HeldShard, HeldVersion } from './held-shard.js';
+import type { KeyPlaces } from './key-places.js';
+import { type HeldShards, pauseShards } from './paused-shards.js';
+import { isLeaderLost, type ShardLeader } from './shard-leader.js';
+import { ShardsCut } from './shards-cut.js';
+import { UnchangedRange, type UnchangedRangeDeps } from './unchanged-range.js';
+
+/** Where a router runs: with all nodes of its cluster, in one of them, or in none. */
+export type RouterForm = 'embedded' | 'node' | 'client';
+
+export interface CutTakerDeps {
+  readonly form: RouterForm;
+  readonly clock: Clock;
+  /** How long the attempts may take, in milliseconds. */
+  readonly waitMs: number;
+  readonly places: () => KeyPlaces;
+  readonly leaderOf: (shard: number) => ShardLeader;
+  /** Resolves when there is a later slot map than this one. */
+  readonly moved: (places: KeyPlaces) => Promise<void>;
+  /** Picks a client's coordinator among the leaders, so that clients use different ones. */
+  readonly pick: number;
+}
+
+/** Pause between two attempts after the first one, in milliseconds. */
+const pauseMs = 20;
+/** The first attempt without a pause may have old versions, or none. */
+const unpausedAttempts = 2;
+
+/** For a cut of which one cursor reads the range. */
+export type ScanOfCut = Pick<UnchangedRangeDeps, 'scans' | 'wanted'>;
+
+export class CutTaker {
+  readonly #deps: CutTakerDeps;
+  readonly #range: KeyRange | null;
+  readonly #startMs: number;
+  #form: RouterForm;
+  #places: KeyPlaces;
+  /** The leaders that the newest attempt needs. */
+  #leaders: readonly ShardLeader[] = [];
+  /** The range lies in one shard, but others decide writes in it. */
+  #needsAll = false;
+  #limitMs: number = limits.shardPauseMs;
+  #attempts = 0;
+  #attemptMs = 0;
+  /** Null once the attempts pause the shards. */
+  #scan: ScanOfCut | null;
+  #conflicts = 0;
+
+  constructor(deps: CutTakerDeps, range: KeyRange | null, scan: ScanOfCut | null) {
+    this.#scan = scan;
+    this.#deps = deps;
+    this.#range = range;
+    this.#form = deps.form;
+    this.#places = deps.places();
+    this.#startMs = deps.clock.monotonicMs();
+  }
+
+  take(): Cut {
+    const { places, leaderOf, pick, clock } = this.#deps;
+    const range = this.#range;
+    this.#attempts++;
+    this.#attemptMs = clock.monotonicMs();
+    this.#places = places();
+    const only = range === null || this.#needsAll ? null : this.#places.shardOfRange(range);
+    const shards = only === null ? this.#places.slots.shards : [only];
+    if (this.#scan !== null && range !== null) {
+      this.#leaders = shards.map(leaderOf);
+      return new UnchangedRange({ ...this.#scan, range, leaders: this.#leaders });
+    }
+    if (this.#form === 'client') {
+      // Another leader at each attempt: any node can coordinate.
+      const leader = leaderOf(shards[(pick + this.#attempts) % shards.length] as number);
+      this.#leaders = [leader];
+      return leader.callNow((service) => {
+        const cut = must(service.coordinator, 'a client has only remote nodes').cut(range);
+        const taken = leader.unlessDeposed(service, must(cut.taken, 'a remote cut takes time'));
+        taken.catch((error) => leader.isLost(service, error));
+        return takenBy(cut, taken);
+      });
+    }
+    this.#leaders = shards.map(leaderOf);
+    const services = this.#leaders.map((leader) => leader.callNow((service) => service));
+    const pause = (service: ShardService, at: number): Promise<PausedShard> => {
+      const paused = service.pause(this.#limitMs, only === null ? undefined : (range ?? undefined));
+      return pausedUnlessDeposed(
+        must(this.#leaders[at], 'a service has its leader'),
+        service,
+        paused,
+      );
+    };
+    const held =
+      this.#form === 'embedded'
+        ? holdShards(services, range !== null)
+        : pauseShards(services, pause, only !== null);
+    return new ShardsCut(held, this.#places);
+  }
+
+  /** See CutAttempts. */
+  recover(error: unknown): Promise<void> {
+    if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return this.#deps.moved(this.#places);
+    if (this.#scan !== null && !isLeaderLost(error)) return this.#recoverScan(this.#scan, error);
+    if (isThemisError(error, 'THEMIS_CALL_UNKNOWN') && this.#form === 'client') this.#form = 'node';
+    else if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.#needsAll = true;
+    else if (isLeaderLost(error)) return this.#whenLed(error);
+    else throw error;
+    return Promise.resolve();
+  }
+
+  async #recoverScan({ scans }: ScanOfCut, error: unknown): Promise<void> {
+    const isConflict = isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT');
+    if (!isConflict && !isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
+    // Only attempts that lost a leader wait before the next one.
+    this.#attempts--;
+    if (isConflict && ++this.#conflicts < unpausedAttempts) return;
+    scans.failed();
+    this.#scan = null;
+  }
+
+  async #whenLed(error: unknown): Promise<void> {
+    const nowMs = this.#deps.clock.monotonicMs();
+    if (nowMs - this.#startMs > this.#deps.waitMs && this.#attempts > 1)
+      throw cutUnavailable(error);
+    // The nodes may be further apart than a pause lasted.
+    const tookMs = Math.ceil(nowMs - this.#attemptMs);
+    this.#limitMs = Math.min(limits.shardPauseMs + tookMs, limits.shardPauseMsMax);
+    if (this.#attempts > 1) await this.#leaders[0]?.pause(pauseMs);
+    // Only a leader answers, so each is known then.
+    await Promise.all(this.#leaders.map((leader) => leader.whenFound()));
+  }
+}
+
+function takenBy(cut: Cut, taken: Promise<void>): Cut {
+  return {
+    taken,
+    getMany: (keys) => cut.getMany(keys),
+    getSync: (key) => cut.getSync(key),
+    iterate: (range) => cut.iterate(range),
+    places: () => cut.places(),
+    release: () => cut.release(),
+  };
+}
+
+function pausedUnlessDeposed(
+  leader: ShardLeader,
+  service: ShardService,
+  answer: Promise<PausedShard>,
+): Promise<PausedShard> {
+  if (!service.isRemote) return answer;
+  return leader
+    .unlessDeposed(service, answer, (late) => late.close())
+    .then((paused) => {
+      return { ...paused, resume: () => leader.unlessDeposed(service, paused.resume()) };
+    });
+}
+
+/** Within one tick. A scan also lets the leaders confirm that they still lead. */
+function holdShards(services: readonly ShardService[], isScan: boolean): HeldShards {
+  const shards: HeldShard[] = [];
+  try {
+    for (const service of services) shards.push(new HeldVersion(service, service.hold()));
+  } catch (error) {
+    for (const shard of shards) shard.release();
+    throw error;
+  }
+  const awaited: unknown[] = shards.flatMap(({ held }) => (typeof held === 'number' ? [] : [held]));
+  if (isScan) for (const service of services) awaited.push(service.getMany([], { kind: 'newest' }));
+  return {
+    shards,
+    taken: awaited.length === 0 ? null : Promise.all(awaited).then(() => undefined),
+  };
+}

@@ -1,0 +1,36 @@
+/** The slot map, read from the leader of the metadata shard. */
+import { readSlots, type SlotMap } from '../../protocols/metadata/index.js';
+import type { SlotSource } from './followed-slots.js';
+import type { ShardLeader } from './shard-leader.js';
+
+export class DirectorySlots implements SlotSource {
+  readonly isPolled = true;
+  readonly #metadata: ShardLeader;
+  #slots: SlotMap;
+  #reading: Promise<void> | null = null;
+
+  constructor(metadata: ShardLeader, slots: SlotMap) {
+    this.#metadata = metadata;
+    this.#slots = slots;
+  }
+
+  get slots(): SlotMap {
+    return this.#slots;
+  }
+
+  refresh(): Promise<void> {
+    this.#reading ??= this.#read().finally(() => {
+      this.#reading = null;
+    });
+    return this.#reading;
+  }
+
+  async #read(): Promise<void> {
+    const slots = await readSlots(async (key) => {
+      const newest = { kind: 'newest' } as const;
+      const [value] = await this.#metadata.call((service) => service.getMany([key], newest));
+      return value;
+    });
+    if (slots !== null && slots.version > this.#slots.version) this.#slots = slots;
+  }
+}

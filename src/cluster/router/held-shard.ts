@@ -1,0 +1,78 @@
+/** The version of a shard that a snapshot holds. Only the node that held it can read it. */
+
+import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
+import {
+  type PendingVersion,
+  type ReadPoint,
+  type ShardService,
+  WaitingCursor,
+} from '../../store/contract/index.js';
+import type { LaterWrites } from './later-writes.js';
+
+export interface HeldShard {
+  readonly group: number;
+  /** The version, or when it is known. */
+  readonly held: number | Promise<number>;
+  /** Known when the cut is taken. */
+  readonly later: LaterWrites | null;
+  getSync(key: Uint8Array): Buffer | undefined;
+  getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
+  iterate(range: KeyRange): StoreCursor;
+  release(): void;
+}
+
+export class HeldVersion implements HeldShard {
+  readonly later = null;
+  readonly #service: ShardService;
+  #held: number | PendingVersion;
+
+  /** `held` is the result of the service's `hold`. */
+  constructor(service: ShardService, held: number | PendingVersion) {
+    this.#service = service;
+    this.#held = held;
+    if (typeof held === 'number') return;
+    held.then(
+      (version) => {
+        this.#held = version;
+      },
+      () => undefined, // Readers get it.
+    );
+  }
+
+  get group(): number {
+    return this.#service.group;
+  }
+
+  get held(): number | Promise<number> {
+    return this.#held;
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    const held = this.#held;
+    return this.#service.getSync(key, typeof held === 'number' ? held : (held.proposed ?? null));
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    return this.#service.getMany(keys, pointAt(await this.#held));
+  }
+
+  iterate(range: KeyRange): StoreCursor {
+    if (typeof this.#held === 'number') return this.#service.iterate(range, pointAt(this.#held));
+    const opened = this.#held.then((version) => this.#service.iterate(range, pointAt(version)));
+    return new WaitingCursor(opened);
+  }
+
+  release(): void {
+    if (typeof this.#held === 'number') this.#service.release(this.#held);
+    else {
+      this.#held.then(
+        (version) => this.#service.release(version),
+        () => undefined, // Nothing is held.
+      );
+    }
+  }
+}
+
+export function pointAt(version: number): ReadPoint {
+  return { kind: 'held', version };
+}

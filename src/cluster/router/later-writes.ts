@@ -1,0 +1,70 @@
+/** Writes that belong to a version, although the shard's log has them after it. */
+
+import {
+  type CommandOperation,
+  isInRange,
+  keyOf,
+  MergedCursor,
+  nameOf,
+} from '../../protocols/transaction/index.js';
+import { compareBytes, ThemisError } from '../../runtime/base/index.js';
+import {
+  BlobReference,
+  filtered,
+  type KeyRange,
+  type StoreCursor,
+  type StoreEntry,
+} from '../../storage/state/index.js';
+import { ListCursor } from '../../store/contract/index.js';
+
+export class LaterWrites {
+  /** Null for a deletion. */
+  readonly #entries = new Map<string, StoreEntry | null>();
+
+  constructor(operations: readonly CommandOperation[]) {
+    for (const operation of operations) {
+      const { type, key, expiresMs } = operation;
+      if (type === 'del') {
+        this.#entries.set(nameOf(key), null);
+        continue;
+      }
+      const bytes = Buffer.from(operation.value);
+      const value = type === 'blob' ? new BlobReference(bytes) : bytes;
+      const entry: StoreEntry = expiresMs === undefined ? [key, value] : [key, value, expiresMs];
+      this.#entries.set(nameOf(key), entry);
+    }
+  }
+
+  get keys(): Uint8Array[] {
+    return Array.from(this.#entries.keys(), keyOf);
+  }
+
+  /** In the order of `keys`; null for a deletion. */
+  get entries(): (StoreEntry | null)[] {
+    return [...this.#entries.values()];
+  }
+
+  /** Overlays these writes on the version's `values`. Throws THEMIS_VALUE_TOO_LARGE. */
+  over(
+    keys: readonly Uint8Array[],
+    values: readonly (Buffer | undefined)[],
+  ): (Buffer | undefined)[] {
+    return keys.map((key, at) => {
+      const entry = this.#entries.get(nameOf(key));
+      if (entry === undefined) return values[at];
+      const [, value] = entry ?? [];
+      if (!(value instanceof BlobReference)) return value;
+      throw new ThemisError('THEMIS_VALUE_TOO_LARGE', 'The value is read in chunks.');
+    });
+  }
+
+  /** Overlays these writes on a cursor of the version. */
+  overCursor(cursor: StoreCursor, range: KeyRange): StoreCursor {
+    const isReverse = range.reverse === true;
+    const own = [...this.#entries]
+      .flatMap(([name, entry]) => (entry !== null && isInRange(name, range) ? [entry] : []))
+      .sort(([a], [b]) => (isReverse ? compareBytes(b, a) : compareBytes(a, b)));
+    const rest = filtered(cursor, ([key]) => !this.#entries.has(nameOf(key)));
+    return new MergedCursor([rest, new ListCursor(own, range)], isReverse);
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * One moment of shards in several processes. A version is an index in the shard's own log, so two
+ * of them cannot be compared. Instead, all shards pause at the same time:
+ *
+ *   1  each holds its newest proposed version. It keeps committing, but acknowledges no later write
+ *   2  when all have answered, they resume. One whose pause has ended early refuses
+ *   3  committed transactions that some shard has not written yet are overlaid
+ *
+ * So a write that a version lacks was not acknowledged before all shards had their versions, and no
+ * version has a write that was called after it. Likewise no version has a transaction's writes
+ * unless home's has the commit; then all others have at least its record.
+ *
+ * Reads are sent with 2, so a moment costs two round trips between nodes, and another one with 3.
+ */
+
+import { committedWrites, recordKeys } from '../../protocols/transaction/index.js';
+import {
+  type KeyRange,
+  pagesOf,
+  type StoreCursor,
+  type StoreEntry,
+} from '../../storage/state/index.js';
+import {
+  committing,
+  type PausedShard,
+  type ShardService,
+  WaitingCursor,
+} from '../../store/contract/index.js';
+import { type HeldShard, pointAt } from './held-shard.js';
+import { LaterWrites } from './later-writes.js';
+
+/** Records of transactions that are read at once. */
+const recordsAtOnce = 1_000;
+
+export interface HeldShards {
+  /** Their reads count only once `taken` has resolved. */
+  readonly shards: readonly HeldShard[];
+  /** See Cut. */
+  readonly taken: Promise<void> | null;
+}
+
+/**
+ * Pauses all shards, or the only one of a range. With `isAlone`, `taken` rejects with
+ * THEMIS_TRANSACTION_CONFLICT if others decide a write in the range.
+ */
+export function pauseShards(
+  services: readonly ShardService[],
+  pauseAt: (service: ShardService, at: number) => Promise<PausedShard>,
+  isAlone: boolean,
+): HeldShards {
+  const pauses = services.map(pauseAt);
+  const paused = Promise.all(pauses);
+  const resume = () => Promise.all(pauses.map(async (pause) => (await pause).resume()));
+  const resumed = paused.then(resume, (error: unknown) => {
+    // The others need not wait.
+    resume().catch(() => undefined);
+    throw error;
+  });
+  const later = paused.then((all) => {
+    if (!all.some(({ hasTransactions }) => hasTransactions)) return;
+    if (isAlone) throw committing();
+    return overlay(shards);
+  });
+  const shards: PausedVersion[] = services.map((service, at) => {
+    return new PausedVersion(service, pauses[at] as Promise<PausedShard>, later);
+  });
+  return { shards, taken: Promise.all([resumed, later]).then(() => undefined) };
+}
+
+async function overlay(shards: readonly PausedVersion[]): Promise<void> {
+  const records = shards.map(async (shard) => [shard.group, await shard.records()] as const);
+  const writes = committedWrites(new Map(await Promise.all(records)));
+  for (const shard of shards) {
+    const own = writes.get(shard.group);
+    if (own !== undefined) shard.later = new LaterWrites(own);
+  }
+}
+
+class PausedVersion implements HeldShard {
+  later: LaterWrites | null = null;
+  readonly #service: ShardService;
+  readonly #paused: Promise<PausedShard>;
+  /** Resolves when `later` is known. */
+  readonly #overlaid: Promise<void>;
+
+  constructor(service: ShardService, paused: Promise<PausedShard>, overlaid: Promise<void>) {
+    this.#service = service;
+    this.#paused = paused;
+    this.#overlaid = overlaid;
+  }
+
+  get group(): number {
+    return this.#service.group;
+  }
+
+  get held(): Promise<number> {
+    return this.#paused.then(({ version }) => version);
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    return this.#service.getSync(key, null);
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    await this.#overlaid;
+    const values = await this.#service.getMany(keys, pointAt(await this.held));
+    return this.later?.over(keys, values) ?? values;
+  }
+
+  iterate(range: KeyRange): StoreCursor {
+    const opened = this.#overlaid.then(async () => {
+      const cursor = this.#service.iterate(range, pointAt(await this.held));
+      return this.later?.overCursor(cursor, range) ?? cursor;
+    });
+    return new WaitingCursor(opened);
+  }
+
+  /** Of the transactions that were committing. */
+  async records(): Promise<StoreEntry[]> {
+    const { hasTransactions, version } = await this.#paused;
+    if (!hasTransactions) return [];
+    const records: StoreEntry[] = [];
+    const cursor = this.#service.iterate(recordKeys, pointAt(version));
+    for await (const entries of pagesOf(cursor, recordsAtOnce)) {
+      for (const entry of entries) records.push(entry);
+    }
+    return records;
+  }
+
+  release(): void {
+    this.#paused.then(
+      (paused) => paused.close(),
+      () => undefined, // Nothing is held.
+    );
+  }
+}

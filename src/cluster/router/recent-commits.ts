@@ -1,0 +1,58 @@
+/** The newest commits that a node has coordinated, for clients whose connection has ended. */
+import { ThemisError } from '../../runtime/base/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import type { CommitOutcome } from '../../store/contract/index.js';
+
+type CommitResult = Promise<ThemisError | null>;
+
+/** Commits of one generation; two are kept. */
+const generationMax = 16_384;
+
+interface CommitGeneration {
+  readonly sinceMs: number;
+  readonly results: Map<string, CommitResult>;
+}
+
+export class RecentCommits {
+  readonly #clock: Clock;
+  #older: CommitGeneration;
+  #newer: CommitGeneration;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#older = this.#generation();
+    this.#newer = this.#generation();
+  }
+
+  /** Calls `commit`, unless the name is known. If that throws, nothing is remembered. */
+  once(name: string, commit: () => CommitResult): CommitResult {
+    const known = this.#find(name);
+    if (known !== undefined) return known;
+    const result = commit();
+    if (this.#newer.results.size === generationMax) {
+      this.#older = this.#newer;
+      this.#newer = this.#generation();
+    }
+    this.#newer.results.set(name, result);
+    return result;
+  }
+
+  async outcomeOf(name: string): Promise<CommitOutcome> {
+    const pastMs = Math.floor(this.#clock.monotonicMs() - this.#older.sinceMs);
+    const failure = await this.once(name, async () => neverCame);
+    return { failure, knownMs: failure === neverCame ? pastMs : null };
+  }
+
+  #find(name: string): CommitResult | undefined {
+    return this.#newer.results.get(name) ?? this.#older.results.get(name);
+  }
+
+  #generation(): CommitGeneration {
+    return { sinceMs: this.#clock.monotonicMs(), results: new Map() };
+  }
+}
+
+const neverCame = new ThemisError(
+  'THEMIS_TRANSACTION_CONFLICT',
+  'The connection was lost before the commit arrived; the transaction has to run again.',
+);

@@ -1,0 +1,114 @@
+/** Attempts at leaders behind connections: see versioned-attempt.ts. */
+
+import type { Attempts } from '../../protocols/transaction/index.js';
+import { isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import type { NodeCoordinator, TransactionCommit } from '../../store/contract/index.js';
+import { commitFromAfar, unlessDone } from './coordinated-commit.js';
+import { HeldVersion } from './held-shard.js';
+import type { Route } from './shard-route.js';
+import { type RemoteShards, VersionedAttempt } from './versioned-attempt.js';
+
+export interface RemoteAttemptsDeps extends Pick<RemoteShards, 'shardOf' | 'shardsOf'> {
+  readonly clock: Clock;
+  readonly routeTo: (shard: number) => Route;
+  /** Coordinates where this process leads home; null in a client. */
+  readonly own: NodeCoordinator | null;
+}
+
+/** How long a client asks a node for the outcome of a commit: until a relay was tried, too. */
+const askMs = 2 * limits.relayAfterMs;
+const askPauseMs = 50;
+
+export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAttempt> {
+  const { routeTo, shardOf, shardsOf } = deps;
+  const shards: RemoteShards = {
+    shardOf,
+    shardsOf,
+    commitsOf: (shard) => routeTo(shard).calls,
+    hold: (shard) => {
+      return routeTo(shard).leader.call(
+        async (service) => new HeldVersion(service, await service.hold()),
+        (late) => late.release(),
+      );
+    },
+    commit: (transaction, sent) => commit(deps, transaction, sent),
+  };
+  return {
+    begin: (attempt) => new VersionedAttempt(shards, attempt),
+    mayHoldShards: false,
+    takeTurn: (shard, keys) => {
+      return routeTo(shard).leader.call(async ({ commits }) => {
+        const ticket = await commits.takeTurn(keys).catch((error: unknown) => {
+          // A client that may only read holds up no writer.
+          if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return null;
+          throw error;
+        });
+        if (ticket === null) return null;
+        // A turn that is not left expires.
+        return { ticket, leave: () => void commits.leaveTurn(ticket).catch(() => undefined) };
+      });
+    },
+  };
+}
+
+async function commit(
+  { routeTo, own, clock }: RemoteAttemptsDeps,
+  unnamed: Omit<TransactionCommit, 'name'>,
+  sent: () => void,
+): Promise<void> {
+  const home = routeTo(must(unnamed.parts[0], 'a commit has a part').shard);
+  const isOverShards = unnamed.parts.length > 1;
+  // A watch that was opened before must have its start at each shard that is written.
+  const gates = unnamed.parts.flatMap(({ shard, operations }) => {
+    return (operations.length > 0 && routeTo(shard).writer.gate()) || [];
+  });
+  if (gates.length > 0) await Promise.all(gates);
+  // Names need no ballot, because a session's number is never reused.
+  const named = home.commits.newName(0);
+  const name = typeof named === 'string' ? named : await named;
+  const transaction = { ...unnamed, name };
+  let failure: ThemisError | null;
+  try {
+    failure = await home.leader.callToEnd((service) => {
+      const coordinator = must(service.coordinator ?? own, 'a node coordinates');
+      const sentMs = clock.monotonicMs();
+      const answered = coordinator.commit(transaction);
+      if (!isOverShards) sent();
+      return answered.catch((error: unknown) => {
+        if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) throw error;
+        return askedOutcome({ coordinator, name, sentMs, error }, home, clock);
+      });
+    });
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_CALL_UNKNOWN')) return commitFromAfar(transaction, routeTo);
+    if (!isOverShards || !isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) throw error;
+    return unlessDone(error, () => home.calls.areCommitted([name]));
+  }
+  if (failure !== null) throw failure;
+}
+
+interface LostAnswer {
+  readonly coordinator: NodeCoordinator;
+  readonly name: string;
+  readonly sentMs: number;
+  readonly error: ThemisError;
+}
+
+/** Asks over a new connection. Throws the error again if the node is gone, or has restarted. */
+async function askedOutcome(
+  { coordinator, name, sentMs, error }: LostAnswer,
+  { leader }: Route,
+  clock: Clock,
+): Promise<ThemisError | null> {
+  for (const endMs = clock.monotonicMs() + askMs; clock.monotonicMs() < endMs; ) {
+    if (leader.isClosed) break;
+    // The caller gets the first error.
+    const outcome = await coordinator.outcomeOf(name).catch(() => null);
+    if (outcome === null) await leader.pause(askPauseMs);
+    else if (outcome.knownMs !== null && outcome.knownMs <= clock.monotonicMs() - sentMs) break;
+    else return outcome.failure;
+  }
+  throw error;
+}

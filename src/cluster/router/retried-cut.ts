@@ -1,0 +1,167 @@
+/**
+ * A cut that is taken again until it succeeds. Reads go to each attempt at once, so that they cost
+ * no round trip of their own, and are repeated at the next one. It is held until its last user has
+ * released it, and its reads and cursors have ended.
+ */
+import { assert, must, Waiters } from '../../runtime/base/index.js';
+import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
+import type { Cut, CutPlace } from '../../store/contract/index.js';
+import { cutUnavailable } from './cut-errors.js';
+import { readInParts } from './read-in-parts.js';
+
+/** The attempts at one cut. */
+export interface CutAttempts {
+  /** Resolves when the first attempt may begin; null for now. */
+  readonly after: Promise<unknown> | null;
+  /** Throws what `taken` would reject with. */
+  take(): Cut;
+  /** Resolves when another attempt may succeed. Throws or rejects to give up. */
+  recover(error: unknown): Promise<void>;
+  /** Called when the first attempt is not taken at once; the result, when the attempts end. */
+  pending(): (isTaken: boolean) => void;
+}
+
+type CutState =
+  | { readonly kind: 'waiting' }
+  | { readonly kind: 'trying' | 'taken'; readonly cut: Cut }
+  | { readonly kind: 'failed'; readonly error: unknown };
+
+export class RetriedCut implements Cut {
+  readonly taken: Promise<void> | null = null;
+  #state: CutState = { kind: 'waiting' };
+  readonly #changed = new Waiters();
+  #users = 1;
+
+  /** Throws an error of the first attempt that `recover` throws. */
+  constructor(attempts: CutAttempts) {
+    let ready = attempts.after;
+    try {
+      const cut = ready === null ? attempts.take() : null;
+      if (cut !== null) this.#state = { kind: cut.taken === null ? 'taken' : 'trying', cut };
+    } catch (error) {
+      ready = attempts.recover(error);
+    }
+    if (this.#state.kind === 'taken') return;
+    this.taken = this.#use(() => this.#take(attempts, ready));
+    this.taken.catch(() => undefined); // Readers get it.
+  }
+
+  /** Adds a user, who calls `release` once. */
+  share(): this {
+    assert(this.#users > 0, 'a cut is shared while it is held');
+    this.#users++;
+    return this;
+  }
+
+  getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    return this.#use(() => readInParts(keys, (part) => this.#read((cut) => cut.getMany(part))));
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    const state = this.#state;
+    if (state.kind === 'failed') throw state.error;
+    if (state.kind === 'waiting') throw cutUnavailable();
+    return state.cut.getSync(key);
+  }
+
+  iterate(range: KeyRange): StoreCursor {
+    this.share();
+    let open: { readonly cut: Cut; readonly cursor: StoreCursor } | null = null;
+    let target: Uint8Array | null = null;
+    let isClosed = false;
+    const cursorAt = (cut: Cut): StoreCursor => {
+      if (open?.cut === cut) return open.cursor;
+      open?.cursor.close().catch(() => undefined); // Its cut has failed.
+      open = { cut, cursor: cut.iterate(range) };
+      if (target !== null) open.cursor.seek(target);
+      return open.cursor;
+    };
+    return {
+      nextv: (count) => this.#read(async (cut) => (isClosed ? [] : cursorAt(cut).nextv(count))),
+      seek: (key) => {
+        target = key;
+        open?.cursor.seek(key);
+      },
+      close: async () => {
+        if (isClosed) return;
+        isClosed = true;
+        // A cursor may throw its error again; one of a failed cut may wait for a lost write.
+        const closed = open?.cursor.close().catch(() => undefined);
+        if (this.#state.kind === 'taken') await closed;
+        this.release();
+      },
+    };
+  }
+
+  places(): readonly CutPlace[] | Promise<readonly CutPlace[]> {
+    const state = this.#state;
+    if (state.kind === 'taken') return state.cut.places();
+    return this.#use(() => this.#read(async (cut) => cut.places()));
+  }
+
+  release(): void {
+    assert(this.#users > 0, 'a cut is released once by each user');
+    if (--this.#users === 0 && this.#state.kind === 'taken') this.#state.cut.release();
+  }
+
+  async #use<T>(work: () => Promise<T>): Promise<T> {
+    this.share();
+    try {
+      return await work();
+    } finally {
+      this.release();
+    }
+  }
+
+  async #take(attempts: CutAttempts, first: Promise<unknown> | null): Promise<void> {
+    const ended = attempts.pending();
+    try {
+      for (let ready = first; ; ) {
+        if (ready !== null) await ready;
+        try {
+          if (this.#state.kind !== 'trying') this.#enter({ kind: 'trying', cut: attempts.take() });
+          await this.#cut.taken;
+          break;
+        } catch (error) {
+          this.#drop({ kind: 'waiting' });
+          ready = attempts.recover(error);
+        }
+      }
+      ended(true);
+    } catch (error) {
+      this.#drop({ kind: 'failed', error });
+      ended(false);
+      throw error;
+    }
+    this.#enter({ kind: 'taken', cut: this.#cut });
+  }
+
+  get #cut(): Cut {
+    const state = this.#state;
+    return must('cut' in state ? state.cut : null, 'an attempt has begun');
+  }
+
+  #drop(next: CutState): void {
+    if (this.#state.kind === 'trying') this.#state.cut.release();
+    this.#enter(next);
+  }
+
+  #enter(state: CutState): void {
+    this.#state = state;
+    this.#changed.wake();
+  }
+
+  async #read<T>(work: (cut: Cut) => Promise<T>): Promise<T> {
+    let early: { readonly cut: Cut; readonly result: Promise<T> } | null = null;
+    for (;;) {
+      const state = this.#state;
+      if (state.kind === 'failed') throw state.error;
+      if (state.kind === 'taken') return early?.cut === state.cut ? early.result : work(state.cut);
+      if (state.kind === 'trying') {
+        early = { cut: state.cut, result: work(state.cut) };
+        early.result.catch(() => undefined); // It counts only if this attempt succeeds.
+      }
+      await this.#changed.wait();
+    }
+  }
+}

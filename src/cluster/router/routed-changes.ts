@@ -1,0 +1,252 @@
+/** The logs of a router's shards for watches, read at their leaders. */
+
+import { generationOf, groupOf } from '../../protocols/metadata/index.js';
+import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import type { KeyRange } from '../../storage/state/index.js';
+import {
+  type ChangeFeed,
+  type ChangePage,
+  type ChangePlace,
+  type CutPlace,
+  type ShardService,
+  type StartVersions,
+  shardSplit,
+  type Versions,
+  type WatchedLogs,
+  type WatchStart,
+} from '../../store/contract/index.js';
+import type { FollowedSlots } from './followed-slots.js';
+import { slotOfRange } from './key-places.js';
+import type { RoutedCuts } from './routed-cuts.js';
+import type { SessionWriter } from './session-writer.js';
+import type { ShardLeader } from './shard-leader.js';
+import { WatchStarts } from './watch-starts.js';
+
+export interface RoutedChangesDeps {
+  readonly clusterId: string;
+  readonly kernel: Kernel;
+  readonly timers: Timers;
+  readonly leaderWaitMs?: number;
+  readonly hold: () => () => void;
+  readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
+  readonly cuts: Pick<RoutedCuts, 'of'>;
+  readonly leaderOf: (shard: number) => ShardLeader;
+  readonly writerOf: (shard: number) => Pick<SessionWriter, 'write'>;
+  /** Nodes are remote, so their versions must be requested. */
+  readonly isRemote: boolean;
+}
+
+/** Longest wait of a watch's start for the locks of transactions, in milliseconds. */
+const locksWaitMs = 500;
+
+export class RoutedChanges implements WatchedLogs {
+  readonly storeId: string;
+  readonly timers: Timers;
+  readonly hold: () => () => void;
+  readonly starts: WatchStarts;
+  readonly #deps: RoutedChangesDeps;
+
+  constructor(deps: RoutedChangesDeps) {
+    const { clusterId, timers, hold, followed, leaderWaitMs = limits.leaderWaitMs } = deps;
+    this.#deps = deps;
+    this.storeId = clusterId;
+    this.timers = timers;
+    this.hold = hold;
+    this.starts = new WatchStarts({
+      timers,
+      followed,
+      leaderWaitMs,
+      newestAt: (shard) => this.#newestAt(shard),
+    });
+  }
+
+  get mapVersion(): number {
+    return this.#deps.followed.current.version;
+  }
+
+  shardsOf(range: KeyRange): readonly number[] {
+    const map = this.#deps.followed.current;
+    const slot = map.only === null ? slotOfRange(range, this.#deps.kernel) : null;
+    return slot === null ? map.shards : [map.ownerOf(slot)];
+  }
+
+  /**
+   * A split gives the upper slots to a group with a higher number than all others. So the slots
+   * between a shard and its parent belong to younger groups.
+   */
+  parentOf(shard: number): number | null {
+    if (generationOf(shard) === 0) return null;
+    const map = this.#deps.followed.current;
+    for (let slot = (map.rangesOf(groupOf(shard))[0]?.first ?? 0) - 1; slot >= 0; slot--) {
+      if (groupOf(map.ownerOf(slot)) < groupOf(shard)) return map.ownerOf(slot);
+    }
+    return null;
+  }
+
+  async originOf(shard: number): Promise<number | null> {
+    try {
+      return await this.#call(shard, (service) => service.origin());
+    } catch (error) {
+      throw isThemisError(error, 'THEMIS_CALL_UNKNOWN') ? shardSplit(error) : error;
+    }
+  }
+
+  newestOf(shard: number): Promise<number> {
+    return this.#following(() => this.#newestAt(this.#numberOf(shard)));
+  }
+
+  async record(shard: number, key: Uint8Array): Promise<Uint8Array | undefined> {
+    return (await this.#call(shard, (service) => service.getMany([key], { kind: 'newest' })))[0];
+  }
+
+  async writeRecord(shard: number, key: Uint8Array, value: Uint8Array): Promise<void> {
+    const number = this.#numberOf(shard);
+    await this.#deps.writerOf(number).write([{ type: 'put', key, value }]);
+    // A shard that was split meanwhile has handed the write to the owner of the key.
+    if (this.#numberOf(shard) !== number) await this.writeRecord(shard, key, value);
+  }
+
+  start({ range, snapshot, isWanted, shown }: WatchStart): StartVersions {
+    if (snapshot !== undefined) return this.#startAt(snapshot, shown);
+    const known = new Map<number, number>();
+    const asked: Promise<Versions>[] = [];
+    for (const shard of this.shardsOf(range)) {
+      const version = this.#localVersion(shard);
+      if (version === null) asked.push(this.starts.ask(shard, isWanted));
+      else known.set(shard, version);
+    }
+    if (asked.length === 0) return known;
+    return Promise.all(asked).then(
+      (parts) => new Map([known, ...parts].flatMap((one) => [...one])),
+    );
+  }
+
+  async feedOf(shard: number): Promise<ChangeFeed> {
+    const map = this.#deps.followed.current;
+    const leader = this.#deps.leaderOf(this.#numberOf(shard));
+    const [service, feed] = await this.#following(() => {
+      return leader.call(async (asked) => [asked, await asked.changes({})] as const);
+    });
+    const ask = <T>(work: () => Promise<T>): Promise<T> => {
+      return this.#following(() => leader.unlessDeposed(service, work()), map);
+    };
+    return {
+      get version() {
+        return feed.version;
+      },
+      read: (place, range) => ask(() => this.#read(shard, feed, place, range)),
+      areGone: (keys) => ask(() => feed.areGone(keys)),
+      follow: () => {
+        const follower = feed.follow();
+        return {
+          next: (edit) => this.#following(() => leader.polled(service, follower.next(edit)), map),
+          wake: () => follower.wake(),
+          close: () => follower.close(),
+        };
+      },
+    };
+  }
+
+  /** Throws THEMIS_ACROSS_SHARDS. */
+  onlyFeed(range: KeyRange): Promise<ChangeFeed> {
+    const [first, ...others] = this.shardsOf(range);
+    if (first !== undefined && others.length === 0) return this.feedOf(first);
+    throw new ThemisError(
+      'THEMIS_ACROSS_SHARDS',
+      'Another process has the store open, and its changes come from several shards: begin both ' +
+        'bounds with the same part in braces, such as {user7}:, or watch in that process.',
+    );
+  }
+
+  #startAt(snapshot: number, shown: WatchStart['shown']): StartVersions {
+    const { cuts, followed } = this.#deps;
+    const versionsOf = (places: readonly CutPlace[]): Versions => {
+      for (const { laterKeys, laterEntries } of places) {
+        for (const [at, key] of laterKeys.entries()) shown(key, laterEntries?.[at] ?? undefined);
+      }
+      return new Map(places.map(({ shard, version }) => [shard, version]));
+    };
+    const places = cuts.of(snapshot).places();
+    if (!(places instanceof Promise)) return versionsOf(places);
+    return places.then(async (all) => {
+      // The node that took the snapshot may know of a split that this router does not.
+      while (all.length > followed.current.shards.length) await followed.follow(followed.current);
+      return versionsOf(all);
+    });
+  }
+
+  /** A leader that caught up by a snapshot lacks older changes, which other replicas may have. */
+  async #read(
+    shard: number,
+    feed: ChangeFeed,
+    place: ChangePlace,
+    range: KeyRange,
+  ): Promise<ChangePage> {
+    try {
+      return await feed.read(place, range);
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
+      for (const service of this.#deps.leaderOf(this.#numberOf(shard)).services) {
+        // If no replica answers, the caller gets the leader's error.
+        const page = await service.history(place.after, range).catch(() => null);
+        if (page !== null && page.upTo > place.after) return page;
+      }
+      throw error;
+    }
+  }
+
+  /** Null unless the leader is in this process, and no transaction has yet to be written there. */
+  #localVersion(shard: number): number | null {
+    const service = this.#deps.isRemote ? null : this.#deps.leaderOf(shard).current;
+    if (service === null || service.version === null) return null;
+    return service.transactionShard().locks.isEmpty ? service.version : null;
+  }
+
+  /**
+   * A transaction is acknowledged before all its shards have written it, so this waits for their
+   * locks; but not for long, since writes wait for the answer.
+   */
+  #newestAt(shard: number): Promise<number> {
+    return this.#deps.leaderOf(shard).call(async (service) => {
+      // Unlike `confirm`, this is refused after a split.
+      const versionNow = async () => (await service.changes({})).version;
+      let timer: TimerHandle | undefined;
+      const despiteLocks = new Promise<void>((resolve) => {
+        timer = this.timers.after(locksWaitMs, resolve);
+      }).then(() => service.getMany([], { kind: 'newest' }).then(versionNow));
+      try {
+        const confirmed = Promise.race([service.confirm(), despiteLocks]);
+        return Math.max(...(await Promise.all([confirmed, versionNow()])));
+      } finally {
+        timer?.cancel();
+      }
+    });
+  }
+
+  /** The number that the shard has in the current map. */
+  #numberOf(shard: number): number {
+    const { shards } = this.#deps.followed.current;
+    const current = shards.find((one) => groupOf(one) === groupOf(shard));
+    return must(current, 'a group that is split keeps slots');
+  }
+
+  #call<T>(shard: number, work: (service: ShardService) => Promise<T>): Promise<T> {
+    return this.#following(() => this.#deps.leaderOf(this.#numberOf(shard)).call(work));
+  }
+
+  /** Prepares the next attempt of a call that fails for a split or a lost connection. */
+  async #following<T>(work: () => Promise<T>, map = this.#deps.followed.current): Promise<T> {
+    const { followed } = this.#deps;
+    try {
+      return await work();
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_SLOT_MOVED')) await followed.follow(map);
+      if (!isThemisError(error, 'THEMIS_CLOSED')) throw error;
+      const message = `The leader of the shard does not answer: ${error.message}`;
+      throw new ThemisError('THEMIS_UNAVAILABLE', message, error);
+    }
+  }
+}

@@ -1,0 +1,94 @@
+/** The part of a shard in transactions over several, at whichever node leads it. */
+
+import { groupOf } from '../../protocols/metadata/index.js';
+import {
+  type ShardCommits,
+  type UnfinishedTransactions,
+  unfinishedOver,
+} from '../../protocols/transaction/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import type { Timers } from '../../runtime/io/index.js';
+import type { ShardService } from '../../store/contract/index.js';
+import type { ShardLeader } from './shard-leader.js';
+
+export function unfinishedAt(
+  leaders: () => Promise<readonly ShardLeader[]>,
+  timers: Timers,
+): UnfinishedTransactions {
+  return unfinishedOver(async () => {
+    return new Map((await leaders()).map((one) => [groupOf(one.group), shownParts(one)]));
+  }, timers);
+}
+
+/** Users see the numbers of groups only. */
+function shownParts(leader: ShardLeader): Pick<ShardCommits, 'parts' | 'resolve'> {
+  const { parts, resolve } = routedCommits(leader);
+  return {
+    resolve,
+    parts: async (wanted) => {
+      return (await parts(wanted)).map(({ home, others, ...part }) => {
+        return { ...part, home: home === null ? null : groupOf(home), others: others.map(groupOf) };
+      });
+    },
+  };
+}
+
+export function routedCommits(
+  leader: Pick<ShardLeader, 'call' | 'callToEnd' | 'unlessDeposed' | 'read' | 'isLost'>,
+): ShardCommits {
+  /**
+   * Makes a call without retries, and resolves to its error or null. A retry would be refused where
+   * the first call succeeded, and a late one would lock keys for an aborted transaction.
+   */
+  const once = (
+    work: (service: ShardService) => Promise<void>,
+  ): Promise<{ readonly error: unknown } | null> => {
+    return leader.callToEnd(async (service) => {
+      try {
+        await work(service);
+        return null;
+      } catch (error) {
+        // The next call goes to another node.
+        leader.isLost(service, error);
+        return { error };
+      }
+    });
+  };
+  return {
+    track: (request) => leader.read(({ commits }) => commits.track(request)),
+    takeTurn: (keys) => leader.call(({ commits }) => commits.takeTurn(keys)),
+    leaveTurn: (ticket) => leader.call(({ commits }) => commits.leaveTurn(ticket)),
+    read: (keys) => leader.call(({ commits }) => commits.read(keys)),
+    checkReads: (reads) => leader.read(({ commits }) => commits.checkReads(reads)),
+    prepare: async (transaction, request) => {
+      const failure = await once((service) => {
+        return leader.unlessDeposed(service, service.commits.prepare(transaction, request));
+      });
+      if (failure !== null) throw notPrepared(failure.error);
+    },
+    decide: async (transaction, others) => {
+      const failure = await once(({ commits }) => commits.decide(transaction, others));
+      if (failure !== null) throw failure.error;
+    },
+    stage: async (transaction, home, others) => {
+      const failure = await once(({ commits }) => commits.stage(transaction, home, others));
+      if (failure !== null) throw failure.error;
+    },
+    forget: (transaction) => leader.call(({ commits }) => commits.forget(transaction)),
+    areCommitted: (transactions) => {
+      return leader.call(({ commits }) => commits.areCommitted(transactions));
+    },
+    areStaged: (transactions) => leader.call(({ commits }) => commits.areStaged(transactions)),
+    ask: (transaction, message) => leader.call(({ commits }) => commits.ask(transaction, message)),
+    finishAll: (ends) => leader.call(({ commits }) => commits.finishAll(ends)),
+    parts: (wanted) => leader.call(({ commits }) => commits.parts(wanted)),
+    resolve: (transaction) => leader.call(({ commits }) => commits.resolve(transaction)),
+  };
+}
+
+/** The transaction is aborted, and runs again at the next leader. */
+function notPrepared(error: unknown): unknown {
+  if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) return error;
+  const message = 'The connection to a shard was lost before the commit; nothing was written.';
+  return new ThemisError('THEMIS_NOT_LEADER', message, error);
+}

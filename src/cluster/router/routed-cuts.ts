@@ -1,0 +1,145 @@
+/** A router's scans and snapshots. Each reads a cut, and none shows a write called after it. */
+import { must } from '../../runtime/base/index.js';
+import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import type { Cut } from '../../store/contract/index.js';
+import { scanLost, snapshotClosed } from './cut-errors.js';
+import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.js';
+import type { ReadOrder } from './read-order.js';
+import { RetriedCut } from './retried-cut.js';
+import { isLeaderLost } from './shard-leader.js';
+import { ScanPoints } from './unchanged-range.js';
+
+export interface RoutedCutsDeps extends CutTakerDeps {
+  readonly order: ReadOrder;
+}
+
+export class RoutedCuts {
+  readonly #deps: RoutedCutsDeps;
+  readonly #snapshots = new Map<number, Cut>();
+  readonly #scans = new ScanPoints();
+  #lastSnapshot = 0;
+  /** At a node: the cut of all shards that is being taken, and the one that waits for it. */
+  #running: Promise<unknown> | null = null;
+  #next: RetriedCut | null = null;
+
+  constructor(deps: RoutedCutsDeps) {
+    this.#deps = deps;
+  }
+
+  /** See NodeCoordinator. */
+  take(range: KeyRange | null): Cut {
+    const { form, places } = this.#deps;
+    const isOneShard = range !== null && places().shardOfRange(range) !== null;
+    return form === 'node' && !isOneShard ? this.#shared() : this.#retried(range, null);
+  }
+
+  /** Returns the number of the snapshot. */
+  acquire(): number {
+    const cut = this.take(null);
+    this.#snapshots.set(++this.#lastSnapshot, cut);
+    return this.#lastSnapshot;
+  }
+
+  release(snapshot: number): void {
+    this.#snapshots.get(snapshot)?.release();
+    this.#snapshots.delete(snapshot);
+  }
+
+  of(snapshot: number): Cut {
+    const cut = this.#snapshots.get(snapshot);
+    if (cut === undefined) throw snapshotClosed();
+    return cut;
+  }
+
+  /** A snapshot that was closed has no entries: the iterator itself refuses it. */
+  iterate(range: KeyRange, snapshot: number): StoreCursor {
+    return this.#snapshots.get(snapshot)?.iterate(range) ?? noEntries;
+  }
+
+  /** While it has returned nothing, a scan starts over once when its nodes are lost. */
+  scan(range: KeyRange): StoreCursor {
+    const isOvertaken = this.#deps.order.watch();
+    let target: Uint8Array | null = null;
+    let asked = 0;
+    const scan = { scans: this.#scans, wanted: () => (target === null ? asked : 0) };
+    const take = (): Cut => {
+      const isUnpaused = this.#deps.form === 'client' && this.#scans.mayTry();
+      return isUnpaused ? this.#retried(range, null, scan) : this.take(range);
+    };
+    let cut = take();
+    let cursor = cursorOf(cut, range);
+    let mayStartOver = true;
+    const nextv = async (count: number): Promise<StoreEntry[]> => {
+      asked = count;
+      try {
+        const entries = await cursor.nextv(count);
+        mayStartOver = false;
+        return entries;
+      } catch (error) {
+        if (!isLeaderLost(error)) throw error;
+        await cut.taken;
+        if (!mayStartOver || isOvertaken()) throw scanLost(error);
+        mayStartOver = false;
+        void cursor.close();
+        cut = take();
+        cursor = cursorOf(cut, range);
+        if (target !== null) cursor.seek(target);
+        return nextv(count);
+      }
+    };
+    return {
+      nextv,
+      seek: (key) => {
+        target = key;
+        cursor.seek(key);
+      },
+      close: () => {
+        mayStartOver = false;
+        return cursor.close();
+      },
+    };
+  }
+
+  /** Callers that come while a cut is being taken share the next one. */
+  #shared(): Cut {
+    if (this.#next !== null) return this.#next.share();
+    const after = this.#running?.then(() => {
+      this.#next = null;
+    });
+    const cut = this.#retried(null, after ?? null);
+    if (after !== undefined) this.#next = cut;
+    const ended = (): void => {
+      if (this.#running === running) this.#running = null;
+    };
+    const running: Promise<void> = must(cut.taken, 'a pause takes time').then(ended, ended);
+    this.#running = running;
+    return cut;
+  }
+
+  #retried(
+    range: KeyRange | null,
+    after: Promise<unknown> | null,
+    scan: ScanOfCut | null = null,
+  ): RetriedCut {
+    const taker = new CutTaker(this.#deps, range, scan);
+    return new RetriedCut({
+      after,
+      take: () => taker.take(),
+      recover: (error) => taker.recover(error),
+      pending: () => this.#deps.order.forCut(range ?? {}),
+    });
+  }
+}
+
+/** The cursor keeps the cut. */
+function cursorOf(cut: Cut, range: KeyRange): StoreCursor {
+  const cursor = cut.iterate(range);
+  cut.release();
+  return cursor;
+}
+
+const noEntries: StoreCursor = {
+  nextv: async () => [],
+  seek: () => undefined,
+  close: async () => undefined,
+};

@@ -1,0 +1,98 @@
+/** Routes the requests for a lease to the arbiter at the leader of its shard. */
+
+import {
+  type LeaseAnswer,
+  LeaseArbiter,
+  type LeaseArbitration,
+  type LeaseRequest,
+  type LeaseStatus,
+  recordKeyOf,
+} from '../../protocols/leases/index.js';
+import { shownVersion } from '../../protocols/metadata/index.js';
+import type { TransactionShard, Transactions } from '../../protocols/transaction/index.js';
+import { must } from '../../runtime/base/index.js';
+import type { Clock, Timers } from '../../runtime/io/index.js';
+import { versionFloorKey } from '../../storage/state/index.js';
+import { notLeader, type ShardService } from '../../store/contract/index.js';
+import type { RouterForm } from './cut-taker.js';
+import type { FollowedSlots } from './followed-slots.js';
+import type { ShardLeader } from './shard-leader.js';
+
+interface RoutedLeasesDeps {
+  readonly form: RouterForm;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly transactions: Transactions;
+  readonly followed: FollowedSlots;
+  readonly shardOf: (key: Uint8Array) => number;
+  readonly leaderOf: (shard: number) => ShardLeader;
+}
+
+export class RoutedLeases implements LeaseArbitration {
+  readonly #deps: RoutedLeasesDeps;
+  /** Null in a client. */
+  readonly #own: LeaseArbiter | null;
+
+  constructor(deps: RoutedLeasesDeps) {
+    const { form, followed, shardOf } = deps;
+    this.#deps = deps;
+    const termOf = (key: Uint8Array) =>
+      followed.call(async () => {
+        const shard = shardOf(key);
+        const { version, sinceMs } = await this.#led(shard).term();
+        return { version: shownVersion(shard, version), sinceMs };
+      });
+    const read = (service: ShardService) => service.getMany([versionFloorKey], { kind: 'newest' });
+    const floorRecordOf = async (key: Uint8Array) =>
+      (await followed.call(() => deps.leaderOf(shardOf(key)).call(read)))[0];
+    this.#own =
+      form === 'client'
+        ? null
+        : new LeaseArbiter({ ...deps, floorRecordOf, termOf: form === 'embedded' ? null : termOf });
+  }
+
+  ask(request: LeaseRequest): Promise<LeaseAnswer> {
+    return this.#atLeader(
+      request.name,
+      (arbiter) => arbiter.ask(request),
+      request.kind === 'acquire',
+    );
+  }
+
+  statusOf(name: string): Promise<LeaseStatus | null> {
+    return this.#atLeader(name, (arbiter) => arbiter.statusOf(name));
+  }
+
+  /** Throws unless this node leads the shard, and the shard has kept its slots. */
+  arbiterOf(shard: number): LeaseArbitration {
+    this.#led(shard);
+    return must(this.#own, 'a node has an arbiter');
+  }
+
+  close(): void {
+    this.#own?.close();
+  }
+
+  #atLeader<T>(
+    name: string,
+    work: (arbiter: LeaseArbitration) => Promise<T>,
+    isPoll = false,
+  ): Promise<T> {
+    const { form, followed, shardOf, leaderOf } = this.#deps;
+    if (form === 'embedded') return work(must(this.#own, 'it has all leaders'));
+    return followed.call(() => {
+      const shard = shardOf(recordKeyOf(name));
+      const leader = leaderOf(shard);
+      const ask = async ({ coordinator }: ShardService) =>
+        work((coordinator ?? this).arbiterOf(shard));
+      if (!isPoll) return leader.call(ask);
+      return leader.callToEnd((service) => leader.polled(service, ask(service)));
+    });
+  }
+
+  #led(shard: number): TransactionShard {
+    const own = this.#deps.leaderOf(shard).services.find(({ isRemote }) => !isRemote);
+    if (own === undefined) throw notLeader(null);
+    return own.transactionShard();
+  }
+}

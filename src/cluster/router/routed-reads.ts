@@ -1,0 +1,114 @@
+/** Reads of keys over shards, all at one moment unless the caller has asked for near replicas. */
+
+import type { Transactions } from '../../protocols/transaction/index.js';
+import { isThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { valueOfKey } from '../../storage/blob/index.js';
+import { BlobReference } from '../../storage/state/index.js';
+import type { Cut } from '../../store/contract/index.js';
+import type { FollowedSlots } from './followed-slots.js';
+import type { KeyPlaces } from './key-places.js';
+import { readInParts } from './read-in-parts.js';
+import type { ReadOrder } from './read-order.js';
+import type { RoutedCuts } from './routed-cuts.js';
+import { readTogether } from './routed-transactions.js';
+import type { ShardLeader } from './shard-leader.js';
+import { readByShard } from './shards-cut.js';
+
+export type ReadNear = (
+  leader: ShardLeader,
+  keys: readonly Uint8Array[],
+) => Promise<(Buffer | undefined)[]>;
+
+export interface RoutedReadsDeps {
+  readonly cuts: RoutedCuts;
+  readonly order: ReadOrder;
+  readonly followed: FollowedSlots;
+  readonly transactions: Transactions;
+  readonly places: () => KeyPlaces;
+  readonly leaderOf: (shard: number) => ShardLeader;
+  readonly whole: (reference: BlobReference) => Promise<Buffer>;
+  /** See RoutedStoreDeps. */
+  readonly readNear: ReadNear | null;
+}
+
+const readAtCutCodes: ReadonlySet<string> = new Set([
+  'THEMIS_TRANSACTION_CONFLICT',
+  'THEMIS_VALUE_TOO_LARGE',
+  'THEMIS_BATCH_TOO_LARGE',
+  'THEMIS_DEADLINE_EXCEEDED',
+]);
+
+const newest = { kind: 'newest' } as const;
+
+export class RoutedReads {
+  readonly #deps: RoutedReadsDeps;
+
+  constructor(deps: RoutedReadsDeps) {
+    this.#deps = deps;
+  }
+
+  async getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
+    const { cuts, order, readNear } = this.#deps;
+    if (snapshot !== undefined) return this.#readCut(cuts.of(snapshot), keys);
+    if (readNear === null && keys.length > limits.readKeysMax) return this.#readNewCut(keys);
+    const isOfShards = readNear === null && !this.#isInOneShard(keys);
+    return order.forKeys(keys, isOfShards, this.#readNewest(keys));
+  }
+
+  #isInOneShard(keys: readonly Uint8Array[]): boolean {
+    const first = keys[0] === undefined ? 0 : this.#deps.places().shardOf(keys[0]);
+    return keys.length < 2 || keys.every((key) => this.#deps.places().shardOf(key) === first);
+  }
+
+  /** At a cut when the keys keep changing, or their values are too long for one answer. */
+  async #readNewest(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    try {
+      return await this.#deps.followed.call(() => this.#readAtLeaders(keys));
+    } catch (error) {
+      if (!isThemisError(error) || !readAtCutCodes.has(error.code)) throw error;
+    }
+    return this.#readNewCut(keys);
+  }
+
+  #readNewCut(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    const [only] = keys.length === 1 ? keys : [];
+    const cut = this.#deps.cuts.take(only === undefined ? null : { gte: only, lte: only });
+    return this.#readCut(cut, keys).finally(() => cut.release());
+  }
+
+  #readAtLeaders(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    const { readNear } = this.#deps;
+    if (readNear !== null) {
+      return readByShard(keys, this.#deps.places(), (shard, own) => {
+        return readInParts(own, (part) => readNear(this.#deps.leaderOf(shard), part));
+      });
+    }
+    const [first] = keys;
+    if (first === undefined) return Promise.resolve([]);
+    if (!this.#isInOneShard(keys)) return readTogether(this.#deps.transactions, keys);
+    const leader = this.#deps.leaderOf(this.#deps.places().shardOf(first));
+    return leader.read((service) => service.getMany(keys, newest));
+  }
+
+  async #readCut(cut: Cut, keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    try {
+      return await cut.getMany(keys);
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_VALUE_TOO_LARGE')) throw error;
+    }
+    const values: (Buffer | undefined)[] = [];
+    for (const key of keys) {
+      const cursor = cut.iterate({ gte: key, lte: key });
+      try {
+        const [, value] = (await cursor.nextv(1))[0] ?? [];
+        values.push(
+          value instanceof BlobReference ? await valueOfKey(key, this.#deps.whole(value)) : value,
+        );
+      } finally {
+        await cursor.close();
+      }
+    }
+    return values;
+  }
+}

@@ -1,0 +1,502 @@
+/**
+ * A store over the shards of a cluster, wherever their nodes are: keys are spread over shards by
+ * their slots, and the leader of a shard answers for it. Writes of several shards are transactions,
+ * and scans and snapshots read cuts.
+ */
+
+import type { SlotMap } from '../../protocols/metadata/index.js';
+import { type SagaMeter, silentSagaMeter } from '../../protocols/saga/index.js';
+import type {
+  TransactionPeer,
+  Transactions,
+  UnfinishedTransactions,
+} from '../../protocols/transaction/index.js';
+import { isThemisError, must } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import type { CallMeter } from '../../runtime/slo/index.js';
+import { type ByteRange, namingKey } from '../../storage/blob/index.js';
+import {
+  BlobReference,
+  type KeyRange,
+  type StoreCursor,
+  versionFloorKey,
+} from '../../storage/state/index.js';
+import {
+  type BlobSource,
+  type ChangeFeed,
+  type NodeCoordinator,
+  noDevices,
+  notFound,
+  type PublicStore,
+  SnapshotLeases,
+  type StoreSpace,
+  type StreamSource,
+  type ValueStat,
+  ValueWriter,
+  Watches,
+  type WriteOperation,
+} from '../../store/contract/index.js';
+import { coordinate, timedCommit } from './coordinated-commit.js';
+import type { RouterForm } from './cut-taker.js';
+import { FollowedSlots, type SlotSource } from './followed-slots.js';
+import { KeyPlaces } from './key-places.js';
+import { ReadOrder } from './read-order.js';
+import { RecentCommits } from './recent-commits.js';
+import { RoutedChanges } from './routed-changes.js';
+import { type ClearedShards, clearRange, clearScanned } from './routed-clear.js';
+import { unfinishedAt } from './routed-commits.js';
+import { RoutedCuts } from './routed-cuts.js';
+import { RoutedLeases } from './routed-leases.js';
+import { type ReadNear, RoutedReads } from './routed-reads.js';
+import { RoutedRepair } from './routed-repair.js';
+import { spaceOf } from './routed-space.js';
+import { routedTransactions, writeBlind } from './routed-transactions.js';
+import { RoutedValues, unnamedAt, wholeOf } from './routed-values.js';
+import type { ShardLeader } from './shard-leader.js';
+import { type Route, type RouteDeps, routeOf } from './shard-route.js';
+import { SilentShards } from './silent-shards.js';
+import { WaitingBatches } from './waiting-batches.js';
+import { movedApart } from './write-errors.js';
+
+export interface RoutedStoreDeps extends RouteDeps {
+  readonly kernel: Kernel;
+  readonly clock: Clock;
+  /** Hexadecimal. */
+  readonly clusterId: string;
+  readonly source: SlotSource;
+  readonly form: RouterForm;
+  /** Reads that need not see the newest writes. Null: the leader of a shard answers all. */
+  readonly readNear?: ReadNear | null;
+  /** Absent where remote nodes grant them. */
+  readonly leases?: SnapshotLeases;
+  /** Absent where no sagas run. */
+  readonly sagaMeter?: SagaMeter;
+  /** Times the commits that a node coordinates. */
+  readonly commitCalls?: CallMeter;
+  readonly inlineBytesMax?: number | undefined;
+  readonly conflicted?: () => void;
+}
+
+/** The stores built on this one get the remaining methods from their nodes. */
+type Routed = Omit<
+  PublicStore,
+  'status' | 'health' | 'events' | 'metrics' | 'observe' | 'takeSnapshot'
+>;
+
+export class RoutedStore implements Routed {
+  readonly #deps: RoutedStoreDeps;
+  readonly #routes = new Map<number, Route>();
+  readonly #values: RoutedValues;
+  readonly #repair: RoutedRepair;
+  readonly #writer: ValueWriter;
+  readonly #batches = new WaitingBatches();
+  readonly #cuts: RoutedCuts;
+  readonly #commits: RecentCommits;
+  readonly #reads: RoutedReads;
+  readonly #order: ReadOrder;
+  readonly #followed: FollowedSlots;
+  readonly #changes: RoutedChanges;
+  readonly watches: Watches;
+  /** Without a new slot map, and without the order of reads. */
+  readonly #runner: Transactions;
+  #knownPlaces: KeyPlaces | null = null;
+  readonly transactions: Transactions;
+  readonly arbitration: RoutedLeases;
+  /** A node's service to its clients. */
+  readonly coordinator: NodeCoordinator = {
+    cut: (range) => this.#cuts.take(range),
+    commit: async (transaction) => {
+      const commit = () => coordinate(transaction, (shard) => this.routeTo(shard));
+      const timed = () => timedCommit(this.#deps.commitCalls, transaction, commit);
+      return this.#commits.once(transaction.name, timed);
+    },
+    outcomeOf: (name) => this.#commits.outcomeOf(name),
+    arbiterOf: (shard) => this.arbitration.arbiterOf(shard),
+  };
+  readonly unfinished: UnfinishedTransactions;
+  readonly sagaMeter: SagaMeter;
+  readonly leases: SnapshotLeases;
+
+  constructor(deps: RoutedStoreDeps) {
+    this.#deps = deps;
+    this.leases = deps.leases ?? new SnapshotLeases({ ...deps, secondsMax: 0 });
+    this.sagaMeter = deps.sagaMeter ?? silentSagaMeter;
+    const { form, clock, timers, source } = deps;
+    this.unfinished = unfinishedAt(async () => {
+      return (await this.#followed.newestShards()).map((shard) => this.routeTo(shard).leader);
+    }, timers);
+    this.#commits = new RecentCommits(clock);
+    const shards = {
+      places: () => this.#places,
+      leaderOf: (shard: number) => this.routeTo(shard).leader,
+    };
+    this.#order = new ReadOrder({
+      timers,
+      silent: new SilentShards(shards, timers),
+      // The callers of a node send single calls, which have no order.
+      holdWrites: form === 'node' ? null : (keys) => this.#writer.holdWrites(keys),
+    });
+    this.#cuts = new RoutedCuts({
+      ...shards,
+      order: this.#order,
+      form,
+      clock,
+      moved: ({ slots }) => this.#followed.follow(slots),
+      waitMs: deps.leaderWaitMs ?? limits.leaderWaitMs,
+      pick: Math.floor(clock.monotonicMs()),
+    });
+    this.#runner = this.#createRunner();
+    this.transactions = {
+      run: (work, budget) => {
+        const ordered = this.#order.afterReads(work);
+        // A shard that has given slots away begins no transaction, and prepares none.
+        return this.#followed.call(() => this.#runner.run(ordered, budget));
+      },
+      close: () => this.#runner.close(),
+    };
+    this.#followed = new FollowedSlots({
+      source,
+      timers,
+      hold: deps.hold,
+      policy: deps.policy,
+      found: (shard) => this.routeTo(shard).leader.whenFound(),
+      writerOf: (shard) => this.#routes.get(shard)?.writer,
+      write: (operations) => this.#writeMoved(operations),
+    });
+    this.#changes = new RoutedChanges({
+      ...deps,
+      followed: this.#followed,
+      cuts: this.#cuts,
+      leaderOf: (shard) => this.routeTo(shard).leader,
+      writerOf: (shard) => this.routeTo(shard).writer,
+      isRemote: form !== 'embedded',
+    });
+    this.watches = new Watches(this.#changes);
+    this.#reads = new RoutedReads({
+      ...shards,
+      order: this.#order,
+      cuts: this.#cuts,
+      followed: this.#followed,
+      transactions: this.#runner,
+      whole: (reference) => this.whole(reference),
+      readNear: deps.readNear ?? null,
+    });
+    const leaderOf = (key: Uint8Array) => this.routeTo(this.shardOf(key)).leader;
+    this.#values = new RoutedValues(leaderOf);
+    this.#repair = new RoutedRepair({ clock: deps.clock, leaders: () => this.leaders, leaderOf });
+    this.#writer = this.#createWriter();
+    this.arbitration = this.#createArbitration();
+  }
+
+  /** Resolves when every shard has a leader. */
+  async whenServed(): Promise<void> {
+    await Promise.all(this.leaders.map((leader) => leader.whenFound()));
+  }
+
+  put(key: Uint8Array, value: Uint8Array): Promise<void> {
+    this.#order.write([key]);
+    return this.#writer.put(key, value);
+  }
+
+  delete(key: Uint8Array): Promise<void> {
+    this.#order.write([key]);
+    return this.#writer.delete(key);
+  }
+
+  write(operations: readonly WriteOperation[]): Promise<void> {
+    if (operations.length === 0) return Promise.resolve();
+    this.#order.write(operations.map(({ key }) => key));
+    if (this.#shardsOf(operations).size < 2) return this.#writer.write(operations);
+    const number = this.#batches.called();
+    return this.#writer.writeInTurn(operations, (own) => this.#writeAcross(own, number));
+  }
+
+  #writeAcross(operations: readonly WriteOperation[], number = this.#batches.called()) {
+    const shards = this.#shardsOf(operations);
+    return this.#batches.run({ number, shards }, async () => {
+      // Earlier writes must reach the logs first, because a commit bypasses the sessions.
+      const keys = operations.map(({ key }) => key);
+      await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
+      await this.#followed.call(() => writeBlind(this.#runner, operations));
+    });
+  }
+
+  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
+    const slots = this.#slots;
+    this.#order.write(keys);
+    return this.#writer.afterWrites(keys, async () => {
+      const shards = new Set(keys.map((key) => this.shardOf(key)));
+      await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
+      // A new slot map hands writes over to other shards.
+      await (this.#slots === slots ? write() : this.afterWrites(keys, write));
+    });
+  }
+
+  putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
+    this.#order.write([key]);
+    return this.#writer.putStream(key, source, expiresMs, this);
+  }
+
+  /** Must not delete later writes of others, so a move of slots after its marks fails it. */
+  clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
+    this.#order.write(range);
+    return this.#writer.clear(range, { limit, snapshot }, (release) => {
+      let isMarked = false;
+      const marked = (): void => {
+        isMarked = true;
+        release();
+      };
+      const shards: ClearedShards = {
+        all: () => this.#all(),
+        routeTo: (shard) => this.routeTo(shard),
+        shardOf: (key) => this.shardOf(key),
+        iterate: (scanned) => this.iterate(scanned, snapshot),
+        marked,
+      };
+      const isWholeRange = limit === Number.POSITIVE_INFINITY && snapshot === undefined;
+      const clear = () => (isWholeRange ? clearRange : clearScanned)(shards, range, limit);
+      return this.#followed.call(clear, () => !isMarked);
+    });
+  }
+
+  /** Reads at the last known leader, without confirming its leadership. */
+  getSync(key: Uint8Array, snapshot?: number): Buffer | undefined {
+    if (snapshot !== undefined) return this.#cuts.of(snapshot).getSync(key);
+    const { leader } = this.routeTo(this.shardOf(key));
+    return this.#followed.callNow(() => leader.callNow((service) => service.getSync(key, null)));
+  }
+
+  get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
+    return this.getMany([key], snapshot).then((values) => values[0]);
+  }
+
+  async has(key: Uint8Array, snapshot?: number): Promise<boolean> {
+    return (await this.get(key, snapshot)) !== undefined;
+  }
+
+  getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
+    return this.#reads.getMany(keys, snapshot);
+  }
+
+  async hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]> {
+    return (await this.getMany(keys, snapshot)).map((value) => value !== undefined);
+  }
+
+  async *getStream(
+    key: Uint8Array,
+    range: ByteRange,
+    snapshot?: number,
+  ): AsyncGenerator<Buffer, void, undefined> {
+    const { leader } = this.routeTo(this.shardOf(key));
+    // The open cursor keeps its value from being deleted.
+    const cursor = this.iterate({ gte: key, lte: key }, snapshot);
+    try {
+      const [entry] = await cursor.nextv(1);
+      if (entry === undefined) throw notFound(key);
+      const [, value] = entry;
+      if (value instanceof BlobReference) yield* this.#values.read(leader, value.manifest, range);
+      else yield value.subarray(range.start, range.end);
+    } catch (error) {
+      // An expired cursor no longer protects the value: report the expiry instead.
+      if (isThemisError(error, 'THEMIS_BLOB_LOST')) await cursor.nextv(1);
+      throw namingKey(key, error);
+    } finally {
+      await cursor.close();
+    }
+  }
+
+  stat(key: Uint8Array): Promise<ValueStat | undefined> {
+    return this.#followed.call(() => {
+      return this.routeTo(this.shardOf(key)).leader.read((service) => service.stat(key));
+    });
+  }
+
+  /** Sums over the shards, as their leaders keep them. */
+  get space(): StoreSpace {
+    return spaceOf(() => this.#followed.withNewest(async () => this.leaders));
+  }
+
+  get leaders(): ShardLeader[] {
+    return this.#all().map(({ leader }) => leader);
+  }
+
+  get blobs(): BlobSource {
+    return {
+      ...noDevices,
+      inUse: true,
+      readStream: (reference, range) => this.#readValue(reference, range),
+      repair: (...job) => this.#followed.withNewest(() => this.#repair.run(...job)),
+    };
+  }
+
+  whole(reference: BlobReference): Promise<Buffer> {
+    return wholeOf(this.#readValue(reference, {}));
+  }
+
+  /** Any node reads any value. */
+  #readValue({ manifest }: BlobReference, range: ByteRange): AsyncGenerator<Buffer> {
+    return this.#values.read(must(this.leaders[0], 'a cluster has shards'), manifest, range);
+  }
+
+  iterate(range: KeyRange, snapshot?: number): StoreCursor {
+    return snapshot === undefined ? this.#cuts.scan(range) : this.#cuts.iterate(range, snapshot);
+  }
+
+  /** A number that stands for one version of each shard. */
+  acquireSnapshot(): number {
+    return this.#cuts.acquire();
+  }
+
+  releaseSnapshot(snapshot: number): void {
+    this.#cuts.release(snapshot);
+  }
+
+  async writeFloor(value: Uint8Array, writeAt?: (shard: number) => Promise<void>): Promise<void> {
+    const slots = this.#slots;
+    const operations = [{ type: 'put', key: versionFloorKey, value }] as const;
+    await Promise.all(
+      slots.shards.map(writeAt ?? ((at) => this.routeTo(at).writer.write(operations))),
+    );
+    // A shard that was split meanwhile has handed its write to the owner of the key.
+    if (this.#slots !== slots) await this.writeFloor(value, writeAt);
+  }
+
+  /** Those of the large values that no shard names. */
+  unnamed(values: readonly number[]): Promise<readonly number[]> {
+    return this.#followed.call(() => unnamedAt(this.leaders, values));
+  }
+
+  changes(range: KeyRange): Promise<ChangeFeed> {
+    return this.#changes.onlyFeed(range);
+  }
+
+  /** A shard as a peer in transactions. */
+  peerOf(shard: number): TransactionPeer {
+    return this.routeTo(shard).calls;
+  }
+
+  /** Unlike `close`, waits for leaders: as long as each write does. */
+  async drain(): Promise<void> {
+    const slots = this.#slots;
+    await this.#writer.close();
+    await Promise.all(Array.from(this.#routes.values(), ({ writer }) => writer.whenEnded()));
+    if (this.#slots !== slots) await this.drain();
+  }
+
+  /** Waits for the answers to pending writes, as far as there are leaders. */
+  async close(): Promise<void> {
+    this.watches.close();
+    this.arbitration.close();
+    this.transactions.close();
+    await this.#writer.close();
+    const routes = [...this.#routes.values()];
+    await Promise.all(routes.map(({ writer }) => writer.answered()));
+    await this.#followed.close();
+    for (const { leader, writer } of routes) {
+      writer.close();
+      leader.close();
+    }
+  }
+
+  #createWriter(): ValueWriter {
+    return new ValueWriter({
+      committer: {
+        put: (key, value) => this.#write([{ type: 'put', key, value }]),
+        delete: (key) => this.#write([{ type: 'del', key }]),
+        write: (operations) => this.#write(operations),
+        openWriters: 0,
+        allProposed: async () => undefined,
+      },
+      writeIfSplit: (all) => (this.#shardsOf(all).size < 2 ? null : this.#writeAcross(all)),
+      blobs: this.#values,
+      timers: this.#deps.timers,
+      inlineBytesMax: this.#deps.inlineBytesMax ?? limits.clusterInlineBytesMax,
+      rejected: () => undefined,
+    });
+  }
+
+  #createArbitration(): RoutedLeases {
+    return new RoutedLeases({
+      ...this.#deps,
+      transactions: this.transactions,
+      followed: this.#followed,
+      shardOf: (key) => this.shardOf(key),
+      leaderOf: (shard) => this.routeTo(shard).leader,
+    });
+  }
+
+  #createRunner(): Transactions {
+    const { form, clock, timers, hold, conflicted } = this.#deps;
+    return routedTransactions({
+      clock,
+      timers,
+      hold,
+      isLocal: form === 'embedded',
+      own: form === 'node' ? this.coordinator : null,
+      conflicted,
+      shardOf: (key) => this.shardOf(key),
+      shardOfRange: (range) => this.#places.shardOfRange(range),
+      all: () => this.#slots.shards,
+      routeTo: (shard) => this.routeTo(shard),
+    });
+  }
+
+  #shardsOf(operations: readonly WriteOperation[]): ReadonlySet<number> {
+    const { only } = this.#slots;
+    if (only !== null) return new Set([only]);
+    return new Set(operations.map(({ key }) => this.shardOf(key)));
+  }
+
+  #write(operations: readonly WriteOperation[]): Promise<void> {
+    const [first, ...others] = operations;
+    const shard = this.shardOf(must(first, 'a write has an operation').key);
+    if (others.some(({ key }) => this.shardOf(key) !== shard)) throw movedApart();
+    return this.routeTo(shard).writer.write(operations);
+  }
+
+  /** A write that its shard refused, because it does not own the keys any more. */
+  #writeMoved(operations: readonly WriteOperation[]): Promise<void> {
+    if (this.#shardsOf(operations).size < 2) return this.#write(operations);
+    // Staged fragments are kept for one leader only, so they cannot span shards.
+    if (operations.some(({ type }) => type === 'blob')) throw movedApart();
+    return this.write(operations);
+  }
+
+  /** The route to a shard, whether or not the slot map names it. */
+  routeTo(shard: number): Route {
+    let route = this.#routes.get(shard);
+    if (route === undefined) {
+      route = routeOf(shard, this.#deps, {
+        // The caller of the write gets the error.
+        moved: () => void this.#followed.moved(shard).catch(() => undefined),
+        gate: () => this.#changes.starts.gate(shard),
+        writeAlone: (operations) => writeBlind(this.#runner, operations),
+      });
+      this.#routes.set(shard, route);
+    }
+    return route;
+  }
+
+  /** Routes to all shards that own keys. */
+  #all(): Route[] {
+    return this.#slots.shards.map((shard) => this.routeTo(shard));
+  }
+
+  get #slots(): SlotMap {
+    return this.#followed.current;
+  }
+
+  get #places(): KeyPlaces {
+    const slots = this.#slots;
+    if (this.#knownPlaces?.slots !== slots) {
+      this.#knownPlaces = new KeyPlaces(slots, this.#deps.kernel);
+    }
+    return this.#knownPlaces;
+  }
+
+  shardOf(key: Uint8Array): number {
+    return this.#places.shardOf(key);
+  }
+}

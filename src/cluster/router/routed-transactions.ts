@@ -1,0 +1,90 @@
+/** Transactions over the shards of a router. */
+
+import {
+  type Attempt,
+  defaultBudget,
+  localAttempts,
+  readingWork,
+  type TransactionOperation,
+  TransactionRunner,
+  type TransactionShards,
+  type Transactions,
+  type WriteCheck,
+} from '../../protocols/transaction/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock, Timers } from '../../runtime/io/index.js';
+import type { KeyRange } from '../../storage/state/index.js';
+import type { NodeCoordinator, WriteOperation } from '../../store/contract/index.js';
+import { remoteAttempts } from './remote-attempts.js';
+import type { Route } from './shard-route.js';
+
+interface RoutedTransactionsDeps extends Pick<TransactionShards, 'shardOf' | 'shardOfRange'> {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Keeps the process alive until the returned function is called. */
+  readonly hold: () => () => void;
+  readonly conflicted: (() => void) | undefined;
+  readonly all: () => readonly number[];
+  readonly routeTo: (shard: number) => Route;
+  /** Whether all nodes are in this process. */
+  readonly isLocal: boolean;
+  /** See RemoteAttemptsDeps. */
+  readonly own: NodeCoordinator | null;
+}
+
+export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
+  const { timers, hold, conflicted, all, routeTo, shardOf, shardOfRange } = deps;
+  const runner = { timers, hold, conflicted };
+  if (!deps.isLocal) {
+    const shardsOf = (range: KeyRange) => {
+      const only = shardOfRange(range);
+      return only === null ? all() : [only];
+    };
+    return new TransactionRunner({ ...runner, attempts: remoteAttempts({ ...deps, shardsOf }) });
+  }
+  const shards: TransactionShards = {
+    shardOf,
+    shardOfRange,
+    open: (shard) => {
+      const { leader, writer } = routeTo(shard);
+      const [{ served }, gate] = [leader, writer.gate()];
+      if (served !== null && gate === null) return served.transactionShard();
+      const open = () => leader.call(async (service) => service.transactionShard());
+      return gate?.then(open) ?? open();
+    },
+    write: (shard, leader, operations, check) => {
+      const write = (numbered: WriteCheck) => leader.writeChecked(operations, numbered);
+      return routeTo(shard).commits.write(leader.ballot, check, write);
+    },
+    several: {
+      all,
+      nameAt: (home, { ballot }) => routeTo(home).commits.newName(ballot),
+      peerOf: (shard) => routeTo(shard).calls,
+      decide: (home, { ballot }, check, write) => routeTo(home).commits.write(ballot, check, write),
+    },
+  };
+  return new TransactionRunner({ ...runner, attempts: localAttempts(shards) });
+}
+
+/** A batch over several shards is a transaction that reads nothing. */
+export function writeBlind(
+  transactions: Transactions,
+  operations: readonly WriteOperation[],
+): Promise<void> {
+  const commit = (attempt: Attempt) => attempt.commit(operations as TransactionOperation[]);
+  return transactions.run({ run: async () => undefined, commit }, defaultBudget);
+}
+
+/** Attempts of a read of several shards; after them a snapshot is cheaper. */
+const readAttemptsMax = 2;
+
+/** Reads keys of several shards at one moment, without pausing any of them. */
+export function readTogether(
+  transactions: Transactions,
+  keys: readonly Uint8Array[],
+): Promise<(Buffer | undefined)[]> {
+  const work = readingWork((attempt) => attempt.getMany(keys));
+  // Long enough that a missing leader is reported as that.
+  const timeoutMs = 2 * limits.leaderWaitMs;
+  return transactions.run(work, { timeoutMs, attemptsMax: readAttemptsMax });
+}

@@ -1,0 +1,498 @@
+/**
+ * The writes of one session to the leader of a shard. They keep their bytes and numbers until they
+ * are answered. When a leader is lost, the session is attached to the next one: writes in its log
+ * are answered, and the rest are sent again in order, with the same numbers.
+ *
+ * A write whose key is locked leaves the session: see aside-writes.ts.
+ *
+ * A shard that has given slots away refuses writes that name its former number. Its log shows in
+ * the same way which writes were made; the rest stay here until `leave`.
+ */
+
+import type { LoadLimit } from '../../network/resilience/index.js';
+import {
+  assert,
+  fellSilent,
+  isThemisError,
+  must,
+  ThemisError,
+  Waiters,
+} from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { asInternal } from '../../storage/state/index.js';
+import {
+  checkedBytes,
+  copyOf,
+  lostBeforeWrite,
+  type SessionPlace,
+  type ShardService,
+  type WriteOperation,
+} from '../../store/contract/index.js';
+import { type AsideWrite, AsideWrites, type AsideWritesDeps } from './aside-writes.js';
+import { type KeptCommand, KeptOperations, operationsOf } from './kept-operations.js';
+import type { ShardLeader } from './shard-leader.js';
+import { isRefusal, keepsFailing, mayBeRepeated, outcomeUnknown } from './write-errors.js';
+
+interface UnansweredWrite {
+  /** Rises with the calls. */
+  readonly number: number;
+  readonly command: KeptCommand;
+  /** Memory that it takes. */
+  readonly bytes: number;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+  /** In the session; 0 before it is sent. */
+  sequence: number;
+  /** The attachment whose leader may have logged it. */
+  sentTo: SessionAttachment | null;
+  isAnswered: boolean;
+  /** It waits for a gate, or for an earlier write that does. */
+  isHeld: boolean;
+  /** The leader has refused it, because a key is locked. */
+  isLocked: boolean;
+  /** It names large values. */
+  readonly hasValues: boolean;
+}
+
+/** The session at the leader that takes its writes. */
+interface SessionAttachment {
+  readonly service: ShardService;
+  readonly client: number;
+}
+
+/** A write that is not in the log of its shard, and never will be. */
+export interface LeftWrite extends Pick<UnansweredWrite, 'resolve' | 'reject'> {
+  readonly operations: readonly WriteOperation[];
+}
+
+export interface SessionWriterDeps {
+  /** Without it, a write of a locked key stays in the session. */
+  readonly writeAlone?: AsideWritesDeps['writeAlone'];
+  /** Called when the shard has given slots away; the owner must then call `leave`. */
+  readonly moved: () => void;
+  /** Counts the writes, and refuses them past saturation. */
+  readonly load?: LoadLimit | null;
+  /** A write is sent once this resolves, and fails if it rejects. Null: at once. */
+  readonly gate?: () => Promise<void> | null;
+  /** It copies another shard: its writes are no calls. For large values see ValueService.keep. */
+  readonly isMover?: boolean;
+  /** Memory of writes without an answer. */
+  readonly bytesMax?: number;
+  /** Writes of one session. */
+  readonly sequenceMax?: number;
+}
+
+/** Minimum number of answered writes that are removed at once. */
+const trimmedMin = 16;
+
+export class SessionWriter {
+  readonly #leader: ShardLeader;
+  readonly #moved: SessionWriterDeps['moved'];
+  readonly #load: LoadLimit | null;
+  readonly #gate: () => Promise<void> | null;
+  /** Resolves when the last held write is released; null without one. */
+  #held: Promise<void> | null = null;
+  readonly #bytesMax: number;
+  readonly #sequenceMax: number;
+  readonly #kept = new KeptOperations();
+  readonly #aside: AsideWrites;
+  readonly #mayLeave: boolean;
+  readonly #isMover: boolean;
+  #calls = 0;
+  /** In the order of their calls, answered ones included; all before `#from` are answered. */
+  readonly #writes: UnansweredWrite[] = [];
+  #from = 0;
+  /** Answered writes that were removed from `#writes`. */
+  #trimmed = 0;
+  /** Each waits for the first `count` writes; ascending. */
+  readonly #onEnded: { readonly count: number; readonly resolve: () => void }[] = [];
+  /** Writes without an answer, and their memory. */
+  #open = 0;
+  #bytes = 0;
+  /** Unanswered writes that have a sequence number. */
+  #sent = 0;
+  #client: number | null = null;
+  #attached: SessionAttachment | null = null;
+  #isAttaching = false;
+  /** Attachments that were lost since a write was answered, and the reason for the last. */
+  #losses = 0;
+  #loss: unknown = null;
+  /** Of the newest write that has a number. */
+  #sequence = 0;
+  /** Of the newest write that was sent and not refused. */
+  #after = 0;
+  readonly #onAnswered = new Waiters();
+  #closed: ThemisError | null = null;
+  /** The shard no longer accepts writes. */
+  #isOver = false;
+  /** Woken when it is known which writes are in the shard's log. */
+  readonly #onSettled = new Waiters();
+
+  constructor(leader: ShardLeader, deps: SessionWriterDeps) {
+    this.#leader = leader;
+    this.#moved = deps.moved;
+    this.#isMover = deps.isMover === true;
+    this.#gate = deps.gate ?? (() => null);
+    const rejoin = (write: AsideWrite): void => {
+      if (this.#closed !== null) write.reject(this.#closed);
+      else this.#add(write, write.bytes - limits.writerWaitingBytes);
+    };
+    this.#aside = new AsideWrites({
+      writeAlone: (all) => must(deps.writeAlone, 'writes may leave')(all),
+      rejoin,
+    });
+    this.#mayLeave = deps.writeAlone !== undefined;
+    this.#bytesMax = deps.bytesMax ?? limits.writersWaitingBytesMax;
+    this.#sequenceMax = deps.sequenceMax ?? limits.sessionWritesMax;
+    this.#load = deps.load ?? null;
+    if (this.#load === null) return;
+    // The former leader may stay silent until its connection fails.
+    leader.onFound((service) => {
+      if (this.#attached !== null && this.#attached.service !== service) this.#detach();
+    });
+  }
+
+  /** Writes an atomic batch once. Its bytes may change when the call has returned. */
+  write(operations: readonly WriteOperation[]): Promise<void> {
+    if (this.#closed !== null) throw this.#closed;
+    const commandBytes = checkedBytes(operations, limits.commandBytesMax);
+    const bytes = commandBytes + limits.writerWaitingBytes;
+    const waiting = this.#bytes + this.#aside.bytes;
+    if (waiting > 0 && waiting + bytes > this.#bytesMax) throw this.#overloaded();
+    // Manifests of values that are stored already add no load worth refusing.
+    const refusal = namesValues(operations) ? null : (this.#load?.refusal() ?? null);
+    if (refusal !== null) return refusal;
+    const number = ++this.#calls;
+    return new Promise((resolve, reject) => {
+      const write = { number, operations, bytes, resolve, reject };
+      if (!this.#followsAside(number, operations)) this.#add(write, commandBytes);
+      else this.#aside.add({ ...write, operations: operations.map(copyOf) }, false);
+    });
+  }
+
+  #add({ number, operations, bytes, resolve, reject }: AsideWrite, commandBytes: number): void {
+    const command = this.#kept.keep(operations, commandBytes);
+    const hasValues = namesValues(operations);
+    const write: UnansweredWrite = {
+      number,
+      command,
+      bytes,
+      hasValues,
+      resolve,
+      reject,
+      sequence: 0,
+      sentTo: null,
+      isAnswered: false,
+      isHeld: false,
+      isLocked: false,
+    };
+    this.#writes.push(write);
+    this.#open++;
+    this.#bytes += bytes;
+    this.#leader.asked();
+    this.#load?.began();
+    const gate = this.#gate();
+    if (gate !== null || this.#held !== null) this.#holdBack(write, gate);
+    if (this.#isOver) return;
+    if (this.#attached === null) void this.#attach();
+    else this.#send(this.#attached, write, operations);
+  }
+
+  /** For writes that bypass the session: see SessionWriterDeps. */
+  gate(): Promise<void> | null {
+    return this.#gate();
+  }
+
+  /** Its writes wait for `leave`. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** Stops sending to the shard; resolves when it is known which writes are in its log. */
+  async settled(): Promise<void> {
+    const settled = this.#onSettled.wait();
+    this.#endShard();
+    await settled;
+    while (!this.#aside.isEmpty) await this.#aside.changed();
+  }
+
+  /** Hands over, in the order of their calls, the writes that the shard does not have. */
+  leave(): LeftWrite[] {
+    this.#isOver = false;
+    return this.#unanswered().map((write) => {
+      this.#end(write);
+      const { command, resolve, reject } = write;
+      return { operations: operationsOf(command), resolve, reject };
+    });
+  }
+
+  /**
+   * Resolves when the writes so far have an outcome or were handed over; null when all have. With
+   * `keys`, those that wait for the locks of other keys do not count.
+   */
+  whenEnded(keys?: readonly Uint8Array[]): Promise<void> | null {
+    if (this.#open === 0 && this.#aside.isEmpty) return null;
+    return this.#ended(this.#calls + 1, keys);
+  }
+
+  async #ended(next: number, keys: readonly Uint8Array[] | undefined): Promise<void> {
+    const hasAside = () => this.#aside.hasBefore(next, keys);
+    for (;;) {
+      const { rejoined } = this.#aside;
+      await this.#whenEndedInSession();
+      if (hasAside()) await this.#aside.changed();
+      else if (rejoined === this.#aside.rejoined) return;
+    }
+  }
+
+  #whenEndedInSession(): Promise<void> | null {
+    if (this.#open === 0) return null;
+    const count = this.#trimmed + this.#writes.length;
+    return new Promise((resolve) => this.#onEnded.push({ count, resolve }));
+  }
+
+  /** Resolves when every write has an answer, or the leader is lost. */
+  async answered(): Promise<void> {
+    const isTaken = this.#attached !== null || this.#leader.current !== null;
+    if (this.#open > 0 && isTaken) await this.#onAnswered.wait();
+  }
+
+  close(): void {
+    this.#closed = new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
+    this.#attached = null;
+    this.#rejectAll(this.#unanswered(), this.#closed);
+    this.#aside.close(this.#closed);
+  }
+
+  #unanswered(): UnansweredWrite[] {
+    return this.#writes.filter(({ isAnswered }) => !isAnswered);
+  }
+
+  #holdBack(write: UnansweredWrite, gate: Promise<void> | null): void {
+    write.isHeld = true;
+    const release = (): void => {
+      write.isHeld = false;
+      if (this.#held === held) this.#held = null;
+      if (write.isAnswered || this.#attached === null || this.#isOver) return;
+      this.#sendAgain(this.#attached, write);
+    };
+    const held: Promise<void> = Promise.resolve(this.#held)
+      .then(() => gate)
+      .catch((error: unknown) => this.#rejectAll([write], error))
+      .then(release);
+    this.#held = held;
+  }
+
+  #send(
+    attached: SessionAttachment,
+    write: UnansweredWrite,
+    operations: readonly WriteOperation[],
+  ): void {
+    assert(attached === this.#attached, 'a write goes to the current attachment');
+    assert(!write.isAnswered, 'an answered write is not sent again');
+    if (write.isHeld) return;
+    if (write.sequence === 0) {
+      // The session has no number left: another one is opened when all of this one are answered.
+      if (this.#sequence === this.#sequenceMax) return;
+      write.sequence = ++this.#sequence;
+      this.#sent++;
+    } else this.#leader.countRetries('write');
+    const { sequence } = write;
+    const after = this.#after;
+    this.#after = sequence;
+    write.sentTo = attached;
+    const sent = this.#isMover ? operations.map(asInternal) : operations;
+    attached.service.write({ client: attached.client, sequence, after, operations: sent }).then(
+      () => this.#written(write),
+      (error: unknown) => this.#failed(attached, write, after, error),
+    );
+  }
+
+  #written(write: UnansweredWrite): void {
+    if (this.#end(write)) write.resolve();
+  }
+
+  #failed(
+    attached: SessionAttachment,
+    write: UnansweredWrite,
+    after: number,
+    error: unknown,
+  ): void {
+    if (isRefusal(error) && write.sentTo === attached) write.sentTo = null;
+    const isLocked = isThemisError(error) && error.hints.isLocked === true;
+    write.isLocked ||= isLocked && this.#mayLeave && !write.hasValues;
+    // The session was attached again meanwhile, and that attachment settles the write.
+    if (this.#attached !== attached) return;
+    if (isThemisError(error, 'THEMIS_SLOT_MOVED')) {
+      this.#endShard();
+      this.#moved();
+    } else if (mayBeRepeated(error)) {
+      this.#losses += fellSilent(error) ? limits.silentAttachmentWeight : 1;
+      this.#loss = error;
+      this.#detach();
+    } else {
+      // Otherwise the next write would find a gap, and the session would attach again.
+      if (this.#after === write.sequence) this.#after = after;
+      if (this.#end(write)) write.reject(error);
+    }
+  }
+
+  /** Attaches again, to find out which writes are in the shard's log. */
+  #endShard(): void {
+    this.#isOver = true;
+    this.#detach();
+  }
+
+  /** False for one that was answered before. */
+  #end(write: UnansweredWrite): boolean {
+    if (write.isAnswered) return false;
+    write.isAnswered = true;
+    this.#open--;
+    this.#bytes -= write.bytes;
+    this.#trimAnswered();
+    this.#leader.answered();
+    this.#load?.ended();
+    this.#losses = 0;
+    if (write.sequence !== 0) this.#sent--;
+    assert(this.#sent >= 0 && this.#sent <= this.#open, 'sent writes are among the open ones');
+    assert(this.#open > 0 || this.#bytes === 0, 'no memory is counted without an open write');
+    if (this.#open === 0) this.#onAnswered.wake();
+    if (this.#sent === 0 && this.#sequence === this.#sequenceMax) this.#renew();
+    return true;
+  }
+
+  /** Removes the answered prefix; answers mostly come in order. */
+  #trimAnswered(): void {
+    while (this.#writes[this.#from]?.isAnswered === true) this.#from++;
+    const ended = this.#trimmed + this.#from;
+    while ((this.#onEnded[0]?.count ?? Number.POSITIVE_INFINITY) <= ended) {
+      this.#onEnded.shift()?.resolve();
+    }
+    if (this.#from < trimmedMin || this.#from * 2 < this.#writes.length) return;
+    this.#writes.splice(0, this.#from);
+    this.#trimmed = ended;
+    this.#from = 0;
+  }
+
+  /** Everything of the session is answered: the next writes belong to a new one. */
+  #renew(): void {
+    this.#client = null;
+    this.#sequence = 0;
+    this.#detach();
+  }
+
+  #detach(): void {
+    this.#attached = null;
+    this.#onAnswered.wake();
+    void this.#attach();
+  }
+
+  async #attach(): Promise<void> {
+    if (this.#isAttaching) return;
+    this.#isAttaching = true;
+    while (this.#mustAttach) await this.#attachNext();
+    this.#isAttaching = false;
+    if (this.#isOver) this.#onSettled.wake();
+  }
+
+  get #mustAttach(): boolean {
+    if (this.#attached !== null || this.#closed !== null) return false;
+    return this.#isOver ? this.#sent > 0 : this.#open > 0;
+  }
+
+  async #attachNext(): Promise<void> {
+    if (this.#losses > 1) await this.#leader.backOff(this.#losses, this.#loss);
+    if (!this.#mustAttach) return;
+    const waiting = this.#unanswered();
+    const client = this.#client;
+    try {
+      if (this.#losses >= limits.fruitlessAttachmentsMax) throw keepsFailing(this.#loss);
+      // The work changes the session, so it must not go on at two nodes.
+      await this.#leader.callToEnd(async (service) => {
+        const place = await this.#leader.unlessDeposed(service, service.attachSession(client));
+        await this.#keepValues(service, place);
+        this.#resume(service, place);
+      });
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_SESSION_GAP')) return;
+      if (!isThemisError(error, 'THEMIS_SESSION_EXPIRED')) {
+        this.#rejectAll(waiting, error);
+        return;
+      }
+      this.#expire(error);
+    }
+  }
+
+  /** The leader takes only writes whose large values it keeps. */
+  async #keepValues(service: ShardService, { newest }: SessionPlace): Promise<void> {
+    for (const write of this.#unanswered()) {
+      const isWritten = write.sequence !== 0 && write.sequence <= newest;
+      if (!write.hasValues || isWritten) continue;
+      const named = operationsOf(write.command).flatMap((one) => {
+        return one.type === 'blob' ? [one.value] : [];
+      });
+      const kept = service.values.keep(named, this.#isMover);
+      const areKept = await this.#leader.unlessDeposed(service, kept);
+      if (areKept.every(Boolean) || !this.#end(write)) continue;
+      write.reject(lostBeforeWrite());
+    }
+  }
+
+  /** Writes that no leader may have logged continue in a new session. */
+  #expire(error: unknown): void {
+    this.#client = null;
+    this.#sequence = 0;
+    for (const write of this.#unanswered()) {
+      if (write.sentTo !== null && this.#end(write)) write.reject(error);
+      else write.sequence = 0;
+    }
+    this.#sent = 0;
+  }
+
+  #resume(service: ShardService, { client, newest }: SessionPlace): void {
+    if (this.#closed !== null) return;
+    const attached = { service, client };
+    this.#client = client;
+    this.#attached = attached;
+    this.#after = newest;
+    for (const write of this.#unanswered()) {
+      if (this.#attached !== attached) return;
+      if (write.sequence !== 0 && write.sequence <= newest) this.#written(write);
+      else if (!this.#isOver) this.#sendAgain(attached, write);
+    }
+  }
+
+  #sendAgain(attached: SessionAttachment, write: UnansweredWrite): void {
+    const operations = operationsOf(write.command);
+    if (!write.isLocked && !this.#followsAside(write.number, operations)) {
+      this.#send(attached, write, operations);
+      return;
+    }
+    this.#aside.add({ ...write, operations }, write.isLocked);
+    this.#end(write);
+  }
+
+  #followsAside(number: number, operations: readonly WriteOperation[]): boolean {
+    if (this.#aside.isEmpty) return false;
+    const keys = operations.map(({ key }) => key);
+    return this.#aside.hasBefore(number, keys);
+  }
+
+  #rejectAll(writes: readonly UnansweredWrite[], error: unknown): void {
+    for (const write of writes) {
+      if (!this.#end(write)) continue;
+      write.reject(write.sentTo === null ? error : outcomeUnknown(error));
+    }
+  }
+
+  #overloaded(): ThemisError {
+    const message =
+      `${this.#open} writes of ${this.#bytes} bytes have no answer yet; await some of them ` +
+      'before you write more.';
+    return new ThemisError('THEMIS_OVERLOADED', message);
+  }
+}
+
+function namesValues(operations: readonly WriteOperation[]): boolean {
+  return operations.some(({ type }) => type === 'blob');
+}

@@ -1,0 +1,78 @@
+/** A cut that this process reads at the shards' leaders, by the slot map of its moment. */
+
+import { MergedCursor } from '../../protocols/transaction/index.js';
+import { groupBy, must } from '../../runtime/base/index.js';
+import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
+import type { Cut, CutPlace } from '../../store/contract/index.js';
+import type { HeldShard } from './held-shard.js';
+import type { KeyPlaces } from './key-places.js';
+import type { HeldShards } from './paused-shards.js';
+
+export class ShardsCut implements Cut {
+  readonly taken: Promise<void> | null;
+  readonly #shards: ReadonlyMap<number, HeldShard>;
+  /** Keys that move later are read at their former shard. */
+  readonly #places: KeyPlaces;
+
+  constructor({ shards, taken }: HeldShards, places: KeyPlaces) {
+    this.taken = taken;
+    this.#shards = new Map(shards.map((shard) => [shard.group, shard]));
+    this.#places = places;
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    return readByShard(keys, this.#places, (shard, own) => this.#held(shard).getMany(own));
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    return this.#held(this.#places.shardOf(key)).getSync(key);
+  }
+
+  iterate(range: KeyRange): StoreCursor {
+    const only = this.#places.shardOfRange(range);
+    const shards = only === null ? [...this.#shards.values()] : [this.#held(only)];
+    const cursors = shards.map((shard) => shard.iterate(range));
+    return new MergedCursor(cursors, range.reverse === true);
+  }
+
+  places(): readonly CutPlace[] | Promise<readonly CutPlace[]> {
+    const shards = [...this.#shards.values()];
+    const placesAt = (versions: readonly number[]): CutPlace[] => {
+      return shards.map(({ group: shard, later }, at) => {
+        const version = versions[at] as number;
+        return { shard, version, laterKeys: later?.keys ?? [], laterEntries: later?.entries ?? [] };
+      });
+    };
+    const held = shards.map((shard) => shard.held);
+    if (held.every((version) => typeof version === 'number')) return placesAt(held);
+    return Promise.all(held).then(async (versions) => {
+      await this.taken;
+      return placesAt(versions);
+    });
+  }
+
+  release(): void {
+    for (const shard of this.#shards.values()) shard.release();
+  }
+
+  #held(shard: number): HeldShard {
+    return must(this.#shards.get(shard), 'a cut has every shard that it is read at');
+  }
+}
+
+/** Reads the keys of each shard with one call, all at once. */
+export async function readByShard(
+  keys: readonly Uint8Array[],
+  places: KeyPlaces,
+  read: (shard: number, keys: readonly Uint8Array[]) => Promise<(Buffer | undefined)[]>,
+): Promise<(Buffer | undefined)[]> {
+  const values: (Buffer | undefined)[] = new Array(keys.length).fill(undefined);
+  const byShard = groupBy(keys.keys(), (at) => places.shardOf(keys[at] as Uint8Array));
+  const reads = Array.from(byShard, async ([shard, indexes]) => {
+    const wanted = indexes.map((at) => keys[at] as Uint8Array);
+    const found = await read(shard, wanted);
+    for (const [i, at] of indexes.entries()) values[at] = found[i];
+  });
+  await Promise.all(reads);
+  return values;
+}

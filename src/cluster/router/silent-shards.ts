@@ -1,0 +1,52 @@
+/** Tells a read that waits for a lost shard from one that is slow at all of them. */
+import { limits } from '../../runtime/config/index.js';
+import { runTimers, type Timers, within } from '../../runtime/io/index.js';
+import type { KeyRange } from '../../storage/state/index.js';
+import type { KeyPlaces } from './key-places.js';
+import type { ShardLeader } from './shard-leader.js';
+
+export interface SilentShardsDeps {
+  readonly places: () => KeyPlaces;
+  readonly leaderOf: (shard: number) => ShardLeader;
+}
+
+/** A distant shard gets the time of so many of its usual answers, beyond that of an election. */
+const usualAnswers = 2;
+
+export class SilentShards {
+  readonly #deps: SilentShardsDeps;
+  readonly #timers: Pick<Timers, 'after'>;
+  /** The round of probes that is under way; all who ask meanwhile share it. */
+  #round: Promise<readonly number[]> | null = null;
+
+  constructor(deps: SilentShardsDeps, timers: Timers) {
+    this.#deps = deps;
+    this.#timers = runTimers(timers);
+  }
+
+  /** Whether a shard is silent while one that has some of these keys answers. */
+  async areElsewhere(keys: KeyRange | readonly Uint8Array[]): Promise<boolean> {
+    const places = this.#deps.places();
+    const { shards } = places.slots;
+    const only = 'length' in keys ? null : places.shardOfRange(keys);
+    if (only !== null || shards.length === 1) return false;
+    const own = 'length' in keys ? keys.map((key) => places.shardOf(key)) : shards;
+    this.#round ??= this.#silentOf(shards).finally(() => {
+      this.#round = null;
+    });
+    const silent = await this.#round;
+    return silent.length > 0 && own.some((shard) => !silent.includes(shard));
+  }
+
+  async #silentOf(shards: readonly number[]): Promise<readonly number[]> {
+    const probes = shards.map((shard) => {
+      const leader = this.#deps.leaderOf(shard);
+      const waitMs = limits.leaderElectionMs + Math.ceil(usualAnswers * leader.usualMs);
+      const probe = leader.read((service) => service.getMany([], { kind: 'newest' }));
+      // A refusal is no silence.
+      const answered = Promise.allSettled([probe]).then(() => []);
+      return within(this.#timers, waitMs, answered, () => [shard]);
+    });
+    return (await Promise.all(probes)).flat();
+  }
+}

@@ -1,0 +1,405 @@
+/**
+ * One run of a callback whose shards are behind connections. It reads at their leaders, which
+ * record later writes meanwhile, and sends its reads and writes to one node that commits them.
+ *
+ * The reads of one shard are of one moment. Under snapshot isolation so are those of all shards:
+ * whenever another shard joins, all confirm that nothing read has changed. A serializable attempt
+ * saves that round trip, and runs again if the commit finds a change, whether it returned or threw.
+ */
+
+import { shownVersion } from '../../protocols/metadata/index.js';
+import {
+  type AttemptDeps,
+  endedError,
+  firstExpiry,
+  isRefused,
+  type KeySpan,
+  keyOf,
+  MergedCursor,
+  nameOf,
+  type Reads,
+  type RunningAttempt,
+  type ShardCommits,
+  spanOf,
+  TransactionCursor,
+  type TransactionOperation,
+  type ValueRead,
+  WriteSet,
+  withWritten,
+  writeConflict,
+  writesByShard,
+  writtenKeys,
+} from '../../protocols/transaction/index.js';
+import {
+  groupBy,
+  isThemisError,
+  must,
+  SerialQueue,
+  ThemisError,
+} from '../../runtime/base/index.js';
+import { type KeyRange, readBy, type StoreCursor } from '../../storage/state/index.js';
+import type { TransactionCommit } from '../../store/contract/index.js';
+import type { HeldShard } from './held-shard.js';
+import { isLeaderLost } from './shard-leader.js';
+import { ShardLedger } from './shard-ledger.js';
+
+/** The shards of a cluster, for transactions over several of them. */
+export interface RemoteShards {
+  shardOf(key: Uint8Array): number;
+  /** The shards that may have keys of the range. */
+  shardsOf(range: KeyRange): readonly number[];
+  commitsOf(shard: number): ShardCommits;
+  /** The newest version at the shard's leader. */
+  hold(shard: number): Promise<HeldShard>;
+  /** Calls `sent` when later reads of a commit within one shard would see it. */
+  commit(transaction: Omit<TransactionCommit, 'name'>, sent: () => void): Promise<void>;
+}
+
+/** One call to each of some shards. */
+interface Wanted {
+  readonly keys: ReadonlyMap<number, readonly Uint8Array[]>;
+  readonly span?: KeySpan;
+  readonly withVersions?: boolean;
+}
+
+/** Keys of one call for versions. Its answer has their values, too. */
+const versionsAtOnce = 128;
+const nothingRead = { keys: [], ranges: [], tracked: null } as const;
+const noKeys: Reads = { keys: [], spans: [] };
+
+export class VersionedAttempt implements RunningAttempt {
+  readonly unlocked = null;
+  readonly #shards: RemoteShards;
+  readonly #deps: AttemptDeps;
+  readonly #isSerializable: boolean;
+  readonly #writes = new WriteSet();
+  readonly #known = new Map<string, ValueRead>();
+  readonly #ledgers = new Map<number, ShardLedger>();
+  /** Under snapshot isolation no read may be in flight while the shards confirm the others. */
+  readonly #fetches = new SerialQueue();
+  /** By shard: the keys of a call that is not sent yet. */
+  readonly #versionsWanted = new Map<number, { keys: Uint8Array[]; fetched: Promise<void> }>();
+  /** Versions that open cursors read. */
+  readonly #held = new Set<HeldShard>();
+  #hasHeld = false;
+  readonly #cursors = new Set<StoreCursor>();
+  #committed: readonly TransactionOperation[] = [];
+  /** When values that were read expire, by the names of their keys; null for none. */
+  #expiries: Map<string, number> | null = null;
+  /** The earliest of those times. */
+  #expiresMs = Number.POSITIVE_INFINITY;
+  /** The same for each cursor, and under null for the reads of keys. */
+  readonly #expiresMsBy = new Map<StoreCursor | null, number>();
+  /** The latest time at which a key was found absent. */
+  #absentMs = 0;
+  #ended: (() => ThemisError) | null = null;
+  #isCommitting = false;
+  conflict: ThemisError | null = null;
+
+  constructor(shards: RemoteShards, deps: AttemptDeps) {
+    this.#shards = shards;
+    this.#deps = deps;
+    this.#isSerializable = deps.protocol.isolation === 'serializable';
+  }
+
+  get isOpen(): boolean {
+    return this.#ended === null && !this.#isCommitting;
+  }
+
+  get operations(): TransactionOperation[] {
+    return this.#writes.operations();
+  }
+
+  touched(): Map<number, Reads> {
+    const names = [...this.#writes.names(), ...this.#committed.map(({ key }) => nameOf(key))];
+    const written = groupBy(names, (name) => this.#shards.shardOf(keyOf(name)));
+    return withWritten(this.#ledgers.values(), written);
+  }
+
+  async get(key: Uint8Array): Promise<Buffer | undefined> {
+    const [value] = await this.getMany([key]);
+    return value;
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    this.#checkCallback();
+    const names = keys.map(nameOf);
+    const own = names.map((name) => this.#writes.get(name));
+    const unknown = names.filter((name, at) => own[at] === undefined && !this.#known.has(name));
+    if (unknown.length > 0) await this.#fetch({ keys: this.#byShard(unknown.map(keyOf)) });
+    // Another read may have fetched the values, and still wait for their confirmation.
+    else if (!this.#isSerializable) await this.#fetches.take(async () => this.#checkOpen());
+    return names.map((name, at) => {
+      if (own[at] !== undefined) return own[at] ?? undefined;
+      const { value } = must(this.#known.get(name), 'it was read');
+      return value === undefined ? undefined : Buffer.from(value);
+    });
+  }
+
+  async versionOf(key: Uint8Array): Promise<number> {
+    this.#checkCallback();
+    const name = nameOf(key);
+    const known = this.#known.get(name);
+    if (known === undefined || (known.value !== undefined && known.version === 0)) {
+      await this.#fetchVersion(keyOf(name));
+    }
+    const { version } = must(this.#known.get(name), 'it was read');
+    return shownVersion(this.#shards.shardOf(key), version);
+  }
+
+  expiryOf(key: Uint8Array): number | undefined {
+    const name = nameOf(key);
+    if (this.#writes.get(name) !== undefined) return this.#writes.expiryOf(name);
+    return this.#known.get(name)?.expiresMs || undefined;
+  }
+
+  iterate(range: KeyRange): StoreCursor {
+    this.#checkCallback();
+    const shards = this.#shards.shardsOf(range);
+    const ledgers = () => shards.map((shard) => must(this.#ledgers.get(shard), 'it was opened'));
+    let unchecked: KeySpan[] = [];
+    const cursor = new TransactionCursor({
+      checkOpen: () => this.#checkCallback(),
+      open: () => this.#orConflict(this.#openCursor(shards, range)),
+      range,
+      own: this.#writes.cursor(range),
+      track: (span) => {
+        for (const { spans } of ledgers()) spans.push(span);
+      },
+      check: (span) => unchecked.push({ ...span }),
+      closed: () => this.#cursors.delete(cursor),
+    });
+    this.#cursors.add(cursor);
+    // The cursor reads a later version than the keys before it, so each page is validated.
+    return readBy(cursor, async (count) => {
+      const entries = await this.#orConflict(cursor.nextv(count));
+      for (const [key, , expiresMs = 0] of entries) {
+        if (expiresMs > 0) this.#noteExpiry(nameOf(key), expiresMs, cursor);
+      }
+      const spans = unchecked;
+      unchecked = [];
+      // The page leaves out what has expired, so nothing that was read elsewhere may have.
+      const beforeMs = this.#expiryBeside(cursor);
+      if (spans.length > 0) await this.#confirm(ledgers(), { keys: [], spans }, beforeMs);
+      return entries;
+    });
+  }
+
+  write(operations: readonly TransactionOperation[]): void {
+    this.#checkCallback();
+    for (const operation of operations) this.#writes.add(operation);
+  }
+
+  endCallback(): void {
+    this.#isCommitting = true;
+  }
+
+  end(error = endedError): void {
+    this.#ended ??= error;
+    for (const cursor of this.#cursors) cursor.close().catch(() => undefined); // It reads no more.
+    this.#cursors.clear();
+    this.#release(this.#held);
+  }
+
+  async commit(operations: readonly TransactionOperation[]): Promise<void> {
+    this.#checkOpen();
+    this.#committed = operations;
+    if (operations.length === 0) return this.#commitReads();
+    const written = writesByShard(operations, this.#shards);
+    const shards = [...written.keys()].sort((a, b) => a - b);
+    if (!this.#isSerializable) await this.#joinMoment(shards);
+    const { tickets, protocol, proposed } = this.#deps;
+    for (const { number, isEmpty } of this.#isSerializable ? this.#ledgers.values() : []) {
+      if (!isEmpty && !written.has(number)) shards.push(number);
+    }
+    const expiresMs = this.#commitBeforeMs(operations);
+    const parts = shards.map((shard) => {
+      const own = written.get(shard) ?? [];
+      const guarded = this.#isSerializable ? undefined : writtenKeys(own);
+      const unchanged = this.#ledgers.get(shard)?.unchanged(guarded) ?? nothingRead;
+      const reads = expiresMs === undefined ? unchanged : { ...unchanged, expiresMs };
+      return { shard, reads, operations: own, ticket: tickets.get(shard) ?? null };
+    });
+    try {
+      await this.#shards.commit({ protocol: protocol.name, parts }, proposed);
+    } catch (error) {
+      if (isRefused(error)) this.conflict = error;
+      throw error;
+    }
+  }
+
+  /** Reads that are of one moment already need only their leaders' word that they still lead. */
+  async #commitReads(): Promise<void> {
+    const ledgers = [...this.#ledgers.values()];
+    if (ledgers.length === 1) await this.#confirm(ledgers, noKeys);
+    else if (this.#isSerializable) await this.#confirm(ledgers);
+  }
+
+  /** Written keys must be unchanged since the moment of the reads, so their shards need a point. */
+  async #joinMoment(shards: readonly number[]): Promise<void> {
+    if (this.#ledgers.size === 0) return;
+    const missing = shards.filter((shard) => !this.#ledgers.has(shard));
+    if (missing.length > 0) await this.#fetch({ keys: withoutKeys(missing) });
+  }
+
+  async #openCursor(shards: readonly number[], range: KeyRange): Promise<StoreCursor> {
+    await this.#fetch({ keys: withoutKeys(shards), span: spanOf(range) });
+    const opened = shards.map(async (number) => {
+      const shard = await this.#shards.hold(number);
+      this.#held.add(shard);
+      this.#hasHeld = true;
+      if (this.#ended !== null) this.end();
+      this.#checkOpen();
+      this.#ledgers.get(number)?.held(await shard.held);
+      return shard;
+    });
+    const held = await Promise.all(opened);
+    this.#checkOpen();
+    const cursors = held.map((shard) => shard.iterate(range));
+    const merged = new MergedCursor(cursors, range.reverse === true);
+    return {
+      nextv: (count) => merged.nextv(count),
+      seek: (target) => merged.seek(target),
+      close: () => merged.close().finally(() => this.#release(held)),
+    };
+  }
+
+  #release(shards: Iterable<HeldShard>): void {
+    for (const shard of shards) if (this.#held.delete(shard)) shard.release();
+  }
+
+  /** The keys that are asked for together share calls: a batch may have 65,536 conditions. */
+  #fetchVersion(key: Uint8Array): Promise<void> {
+    const shard = this.#shards.shardOf(key);
+    const open = this.#versionsWanted.get(shard);
+    if (open !== undefined && open.keys.length < versionsAtOnce) {
+      open.keys.push(key);
+      return open.fetched;
+    }
+    const keys = [key];
+    const fetched = Promise.resolve().then(() => {
+      this.#versionsWanted.delete(shard);
+      return this.#fetch({ keys: new Map([[shard, keys]]), withVersions: true });
+    });
+    this.#versionsWanted.set(shard, { keys, fetched });
+    return fetched;
+  }
+
+  #fetch(wanted: Wanted): Promise<void> {
+    if (this.#isSerializable) return this.#track(wanted);
+    return this.#fetches.take(async () => {
+      const count = this.#ledgers.size;
+      // Otherwise a shard that is named late finds the earlier reads changed in every attempt.
+      const early = withoutKeys(count === 0 ? this.#deps.shardsBefore : []);
+      await this.#track({ ...wanted, keys: new Map([...early, ...wanted.keys]) });
+      const ledgers = [...this.#ledgers.values()];
+      const isNew = ledgers.length > count || ledgers.some(({ isTracked }) => !isTracked);
+      if (isNew && ledgers.length > 1) await this.#confirm(ledgers);
+    });
+  }
+
+  async #track({ keys: byShard, span, withVersions = false }: Wanted): Promise<void> {
+    // The commit comes after the callback, and may wait for a turn.
+    const keepMs = 2 * this.#deps.timeoutMs;
+    const reads = Array.from(byShard, async ([shard, keys]) => {
+      const request = { keys, span: span ?? null, withVersions, keepMs };
+      const read = await this.#shards.commitsOf(shard).track(request);
+      const ledger = this.#ledgers.get(shard) ?? new ShardLedger(shard, read.point);
+      this.#ledgers.set(shard, ledger);
+      const names = keys.map(nameOf);
+      if (!ledger.add(keys, names, read)) throw writeConflict();
+      for (const [at, name] of names.entries()) {
+        const value = must(read.values[at], 'each key has an answer');
+        if (value.expiresMs > 0) this.#noteExpiry(name, value.expiresMs, null);
+        if (value.value === undefined) this.#absentMs = Math.max(this.#absentMs, read.wallMs);
+        const known = this.#known.get(name);
+        if (known === undefined) this.#known.set(name, value);
+        else if (known.value !== undefined && known.version === 0 && withVersions) {
+          // It has expired meanwhile.
+          if (value.version === 0) throw writeConflict();
+          this.#known.set(name, value);
+        }
+      }
+    });
+    try {
+      await Promise.all(reads);
+      // An absent key may have expired together with a value that was read before that time.
+      if (this.#absentMs >= this.#expiresMs) throw writeConflict();
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflict ??= error;
+      throw error;
+    }
+    this.#checkOpen();
+  }
+
+  /** Rejects with a conflict unless the leaders confirm that `reads`, or all, are unchanged. */
+  async #confirm(
+    ledgers: readonly ShardLedger[],
+    reads?: Reads,
+    expiresMs?: number,
+  ): Promise<void> {
+    const checks = ledgers.map((ledger) => {
+      const unchanged = ledger.unchanged(reads);
+      const timed = expiresMs === undefined ? unchanged : { ...unchanged, expiresMs };
+      return this.#shards.commitsOf(ledger.number).checkReads(timed);
+    });
+    try {
+      await Promise.all(checks);
+    } catch (error) {
+      if (isRefused(error)) this.conflict ??= error;
+      throw error;
+    }
+  }
+
+  /** A node that is lost takes its cursors with it, so the callback runs again at other nodes. */
+  async #orConflict<T>(work: Promise<T>): Promise<T> {
+    try {
+      return await work;
+    } catch (error) {
+      this.#checkOpen();
+      if (!isLeaderLost(error) || !this.#hasHeld) throw error;
+      const message = 'A node was lost that the transaction reads; it has to run again.';
+      this.conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, error);
+      throw this.conflict;
+    }
+  }
+
+  #noteExpiry(name: string, expiresMs: number, by: StoreCursor | null): void {
+    this.#expiresMsBy.set(by, Math.min(this.#expiresMsBy.get(by) ?? expiresMs, expiresMs));
+    this.#expiries ??= new Map();
+    this.#expiries.set(name, expiresMs);
+    this.#expiresMs = Math.min(this.#expiresMs, expiresMs);
+  }
+
+  /** Its own entries do not count, or no scan of many short-lived values would end. */
+  #expiryBeside(cursor: StoreCursor): number | undefined {
+    let first: number | undefined;
+    for (const [by, ms] of this.#expiresMsBy) if (by !== cursor) first = Math.min(first ?? ms, ms);
+    return first;
+  }
+
+  /** Every shard validates before this time, so all locks are held before a value expires. */
+  #commitBeforeMs(operations: readonly TransactionOperation[]): number | undefined {
+    if (this.#expiries === null) return undefined;
+    const guarded = this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)];
+    return firstExpiry(this.#expiries, guarded);
+  }
+
+  #byShard(keys: readonly Uint8Array[]): Map<number, Uint8Array[]> {
+    return groupBy(keys, (key) => this.#shards.shardOf(key));
+  }
+
+  #checkCallback(): void {
+    this.#checkOpen();
+    if (this.#isCommitting) throw endedError();
+  }
+
+  #checkOpen(): void {
+    if (this.#ended !== null) throw this.#ended();
+    if (this.conflict !== null) throw this.conflict;
+  }
+}
+
+function withoutKeys(shards: readonly number[]): Map<number, readonly Uint8Array[]> {
+  return new Map(shards.map((shard) => [shard, []]));
+}

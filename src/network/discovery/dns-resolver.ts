@@ -1,0 +1,110 @@
+/** Endpoints from the DNS: all addresses of one host, or all hosts of a service. */
+import { codeOf, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  type BackgroundFiles,
+  type Clock,
+  type NameLookup,
+  pause,
+  type Timers,
+} from '../../runtime/io/index.js';
+import { addressOf, isReachable, type Resolver } from './endpoint.js';
+
+/** One endpoint for each A and AAAA record, as a headless service of Kubernetes has them. */
+export function hostResolver(names: NameLookup, host: string, port: number): Resolver {
+  return {
+    source: `The DNS for ${host}`,
+    async resolve() {
+      const addresses = await names.addresses(host).catch(unresolved(host));
+      return addresses.map((address) => ({ address: addressOf(address, port), zone: null }));
+    },
+  };
+}
+
+/**
+ * One endpoint for each SRV record that names one: the target "." says that there is no service.
+ * Priorities and weights are ignored: the balancer chooses.
+ */
+export function serviceResolver(deps: ServiceDeps, service: string): Resolver {
+  return {
+    source: `The DNS for ${service}`,
+    async resolve() {
+      const records = await searchService(deps, service).catch(unresolved(service));
+      const addresses = records.map(({ host, port }) =>
+        host === '.' ? '' : addressOf(host, port),
+      );
+      return addresses.filter(isReachable).map((address) => ({ address, zone: null }));
+    },
+  };
+}
+
+interface ServiceDeps {
+  readonly names: NameLookup;
+  readonly files: BackgroundFiles;
+}
+
+/** Node applies the search domains of the system to the names of hosts only. */
+async function searchService({ names, files }: ServiceDeps, service: string) {
+  try {
+    return await names.services(service);
+  } catch (error) {
+    if (service.endsWith('.') || !isAbsent(error)) throw error;
+    for (const domain of await searchDomains(files)) {
+      try {
+        return await names.services(`${service}.${domain}`);
+      } catch (other) {
+        if (!isAbsent(other)) throw other;
+      }
+    }
+    throw error;
+  }
+}
+
+function isAbsent(error: unknown): boolean {
+  return codeOf(error) === 'ENOTFOUND' || codeOf(error) === 'ENODATA';
+}
+
+/** None if the file cannot be read. Its last `search` or `domain` counts. */
+async function searchDomains(files: BackgroundFiles): Promise<string[]> {
+  const bytes = await files
+    .read('/etc/resolv.conf', limits.endpointsFileBytesMax)
+    .catch(() => null); // The caller reports that the name does not resolve.
+  const lines = Buffer.from(bytes ?? [])
+    .toString()
+    .matchAll(/^(?:search|domain)[ \t]([^#;\n]*)/gm);
+  return [...lines].at(-1)?.[1]?.match(/[^\s.]\S*/g) ?? [];
+}
+
+/**
+ * Resolves when the host has an address: the record of a new machine may appear after its processes
+ * have started. Throws THEMIS_PORT_UNAVAILABLE after `limits.hostWaitMs`.
+ */
+export async function waitForHost(
+  host: string,
+  deps: { readonly names: NameLookup; readonly clock: Clock; readonly timers: Timers },
+): Promise<void> {
+  const { names, clock, timers } = deps;
+  const endMs = clock.monotonicMs() + limits.hostWaitMs;
+  for (;;) {
+    try {
+      await names.addresses(host);
+      return;
+    } catch (error) {
+      if (clock.monotonicMs() >= endMs) {
+        const advice = 'Correct the name, or listen on 0.0.0.0 and advertise it.';
+        const message = `Cannot listen on ${host}: ${messageOf(error)}. ${advice}`;
+        throw new ThemisError('THEMIS_PORT_UNAVAILABLE', message, error);
+      }
+    }
+    await pause(timers, limits.discoveryMsMin);
+  }
+}
+
+/** Callers wait and retry after THEMIS_UNAVAILABLE: a name that is well formed may appear later. */
+function unresolved(name: string): (error: unknown) => never {
+  return (error) => {
+    const code = codeOf(error) === 'EBADNAME' ? 'THEMIS_CONFIG_INVALID' : 'THEMIS_UNAVAILABLE';
+    const message = `${name} does not resolve (${messageOf(error)}); check the name and the DNS.`;
+    throw new ThemisError(code, message, error);
+  };
+}

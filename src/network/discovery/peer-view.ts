@@ -1,0 +1,47 @@
+/** A peer as one client sees it. */
+import { limits } from '../../runtime/config/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { type CallOutcome, LatencyWindow } from '../resilience/index.js';
+import type { Endpoint } from './endpoint.js';
+
+const slowest = 0.99;
+
+export class PeerView {
+  readonly address: string;
+  readonly zone: string | null;
+  inFlight = 0;
+  /** The number of its newest call among those of its balancer; 0 before the first. */
+  lastCall = 0;
+  readonly #clock: Clock;
+  readonly #latencies = new LatencyWindow(slowest, 0);
+  #latencyMs = 0;
+  #observedMs: number;
+
+  constructor({ address, zone }: Endpoint, clock: Clock) {
+    this.address = address;
+    this.zone = zone;
+    this.#clock = clock;
+    this.#observedMs = clock.monotonicMs();
+  }
+
+  /** The typical latency. It decays, so that a peer that was slow is tried again. */
+  get latencyMs(): number {
+    const ageMs = this.#clock.monotonicMs() - this.#observedMs;
+    return this.#latencyMs * 0.5 ** (ageMs / limits.latencyHalfLifeMs);
+  }
+
+  /** The 99th percentile, in milliseconds. */
+  get slowestMs(): number {
+    return this.#latencies.percentileMs;
+  }
+
+  /** A failure counts as a slow answer: a peer that fails fast must not look like the best one. */
+  observe(tookMs: number, outcome: CallOutcome): void {
+    const costMs = outcome === 'failure' ? Math.max(tookMs, limits.failureCostMs) : tookMs;
+    this.#latencies.observe(costMs);
+    const usualMs = this.latencyMs;
+    // Rises at once, falls slowly.
+    this.#latencyMs = costMs > usualMs ? costMs : usualMs + (costMs - usualMs) / 8;
+    this.#observedMs = this.#clock.monotonicMs();
+  }
+}

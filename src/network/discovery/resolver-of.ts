@@ -1,0 +1,77 @@
+/**
+ * Parses the addresses that users give for a cluster:
+ *
+ *   host:port                          a node; several make a list
+ *   file:/etc/themis/nodes             a file with one a line
+ *   dns:themis.example.org:7100        all addresses of a host
+ *   srv:_themis._tcp.example.org       all hosts of a service
+ *   etcd:10.0.0.1:2379,10.0.0.2:2379/themis    keys below a prefix (etcd-address.ts)
+ */
+import { hostPortOf, ThemisError } from '../../runtime/base/index.js';
+import {
+  type BackgroundFiles,
+  type NameLookup,
+  nodeJsonCalls,
+  systemNames,
+  type Timers,
+} from '../../runtime/io/index.js';
+import { lookUp } from './discovery.js';
+import { hostResolver, serviceResolver } from './dns-resolver.js';
+import { isReachable, type Resolver } from './endpoint.js';
+import { etcdAddressOf } from './etcd-address.js';
+import type { EtcdDeps } from './etcd-gateway.js';
+import { etcdResolver } from './etcd-resolver.js';
+import { fileResolver } from './file-resolver.js';
+
+export interface ResolverDeps extends EtcdDeps {
+  readonly names: NameLookup;
+}
+
+/** Throws THEMIS_CONFIG_INVALID for anything else. */
+export function resolverOf(places: readonly string[], deps: ResolverDeps): Resolver {
+  const [first = ''] = places;
+  if (places.length === 1 && !isReachable(first)) return resolverOfSource(first, deps);
+  const wrong = places.find((place) => !isReachable(place));
+  if (wrong !== undefined || places.length === 0) throw invalid(wrong ?? '');
+  const endpoints = places.map((address) => ({ address, zone: null }));
+  return { resolve: async () => endpoints };
+}
+
+/** The addresses that the places stand for now, for a command that asks once. */
+export async function addressesAt(
+  places: readonly string[],
+  files: BackgroundFiles,
+  timers: Timers,
+): Promise<string[]> {
+  const deps = { files, timers, names: systemNames(), calls: nodeJsonCalls() };
+  return (await lookUp(resolverOf(places, deps), timers)).map(({ address }) => address);
+}
+
+function resolverOfSource(source: string, deps: ResolverDeps): Resolver {
+  const { files, names } = deps;
+  const [, scheme, rest = ''] = /^(file|dns|srv|etcds?):(.+)$/.exec(source) ?? [];
+  if (scheme === 'file') return fileResolver(files, rest);
+  if (scheme === 'srv') return serviceResolver(deps, rest);
+  if (scheme === 'dns') {
+    const address = hostPortOf(rest);
+    if (address !== null && address.port > 0)
+      return hostResolver(names, address.host, address.port);
+  }
+  const etcd = etcdAddressOf(source);
+  if (etcd !== null) return etcdResolver(deps, etcd);
+  throw invalid(source);
+}
+
+const etcdForm = 'HOST:PORT,HOST:PORT/PREFIX, without // before the hosts or / after the prefix';
+const formsByScheme: ReadonlyMap<string, string> = new Map([
+  ['dns', 'dns:NAME:PORT, as the only place'],
+  ['etcd', `etcd:${etcdForm}`],
+  ['etcds', `etcds:${etcdForm}`],
+]);
+
+function invalid(place: string): ThemisError {
+  const [scheme = ''] = place.split(':');
+  const forms = formsByScheme.get(scheme) ?? 'host:port, or one of file:, dns:, srv: and etcd:';
+  const message = `${JSON.stringify(place)} names no node; write ${forms} (docs/CLIENT.md).`;
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

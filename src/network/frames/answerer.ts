@@ -1,0 +1,94 @@
+/**
+ * The answering end. It begins calls in their order, and begins no more while answers wait that the
+ * caller has not read: a slow reader holds up itself, and takes bounded memory.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import type { BodyReader } from '../../runtime/codec/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { FramePort } from '../../runtime/io/index.js';
+import { Connection, type ConnectionDeps } from './connection.js';
+import { kinds, writeError } from './message.js';
+
+/** Body of the answer; undefined for none. */
+export type PendingAnswer = Promise<Uint8Array | undefined> | Promise<void>;
+
+/** Begins a call. The arguments may be read until it returns; a thrown error becomes the answer. */
+export type Serve = (method: number, body: BodyReader) => PendingAnswer;
+
+export interface AnswererDeps extends ConnectionDeps {
+  readonly serve: Serve;
+  /** Called when the caller is gone, to close its open resources. */
+  readonly ended: () => void;
+}
+
+export class Answerer {
+  readonly #connection: Connection;
+  readonly #serve: Serve;
+  #open = 0;
+  #isEnded = false;
+
+  constructor(port: FramePort, deps: AnswererDeps) {
+    this.#serve = deps.serve;
+    const isBusy = (): boolean => this.#connection.out.waitingBytes > limits.answersWaitingBytesMax;
+    this.#connection = new Connection(
+      port,
+      {
+        get isBusy() {
+          return isBusy();
+        },
+        received: (kind, number, body) => this.#received(kind, number, body),
+        ended: () => {
+          if (this.#isEnded) return;
+          this.#isEnded = true;
+          deps.ended();
+        },
+      },
+      deps,
+    );
+  }
+
+  /** Calls without an answer. */
+  get openCalls(): number {
+    return this.#isEnded ? 0 : this.#open;
+  }
+
+  /** Ends the connection after the queued answers. */
+  close(error: ThemisError): void {
+    this.#connection.fail(error);
+  }
+
+  #received(kind: number, number: number, body: BodyReader): void {
+    if (kind !== kinds.call) {
+      const message = `A message of kind ${kind} came, and only calls are answered.`;
+      throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+    }
+    const { out } = this.#connection;
+    let answer: PendingAnswer;
+    try {
+      answer = this.#serve(body.u8(), body);
+    } catch (error) {
+      this.#fail(number, error);
+      return;
+    }
+    this.#open++;
+    answer.then(
+      (result) => {
+        this.#open--;
+        if (this.#isEnded) return;
+        if (result === undefined) out.done(number);
+        else out.answer(number, result);
+      },
+      (error: unknown) => {
+        this.#open--;
+        this.#fail(number, error);
+      },
+    );
+  }
+
+  #fail(number: number, error: unknown): void {
+    if (this.#isEnded) return;
+    const { out } = this.#connection;
+    writeError(out.begin(kinds.failure, number), error);
+    out.end();
+  }
+}

@@ -1,0 +1,228 @@
+/**
+ * The calling end: any number of calls at a time. They are answered in any order; the other end
+ * begins them in the order in which they were made.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import type { BodyReader, BodyWriter } from '../../runtime/codec/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type FramePort, RunDeadline, type Timers } from '../../runtime/io/index.js';
+import { Connection, type ConnectionDeps } from './connection.js';
+import { kinds, type MethodNumber, readError } from './message.js';
+import { OpenCalls } from './open-calls.js';
+
+/** Reads an answer; `null` for a call that succeeded and answers nothing. */
+export type Decode<T> = (body: BodyReader | null) => T;
+
+export interface CallerDeps extends ConnectionDeps {
+  /** To be called for every call: keeps the process alive until it is answered. */
+  readonly keep: () => void;
+}
+
+interface OpenCall {
+  readonly number: number;
+  resolve: (value: never) => void;
+  reject: (error: ThemisError) => void;
+  readonly decode: Decode<unknown>;
+  /** It may have taken effect when its answer is lost. */
+  readonly isWrite: boolean;
+}
+
+const nothing: Decode<void> = () => undefined;
+
+export class Caller {
+  readonly #connection: Connection;
+  readonly #keep: () => void;
+  readonly #timers: Timers;
+  readonly #open = new OpenCalls<OpenCall>();
+  /** Called when the connection ends, with the reason. */
+  readonly #onEnd = new Set<(error: ThemisError) => void>();
+  #next = 0;
+  #resources = 0;
+  #pins = 0;
+  #ended: ThemisError | null = null;
+
+  constructor(port: FramePort, deps: CallerDeps) {
+    this.#keep = deps.keep;
+    this.#timers = deps.timers;
+    const listener = {
+      isBusy: false,
+      received: (kind: number, number: number, body: BodyReader) =>
+        this.#received(kind, number, body),
+      ended: (error: ThemisError) => this.#end(error),
+    };
+    this.#connection = new Connection(port, listener, deps);
+  }
+
+  /** Cursors and snapshots that would be lost with the connection. */
+  get pins(): number {
+    return this.#pins;
+  }
+
+  /** Marks the connection as in use until the returned function is called. */
+  pin(): () => void {
+    this.#pins++;
+    let isPinned = true;
+    return () => {
+      if (isPinned) this.#pins--;
+      isPinned = false;
+    };
+  }
+
+  /** Calls that are not answered. */
+  get openCalls(): number {
+    return this.#open.size;
+  }
+
+  /** A number for something that is opened at the other end. */
+  newResource(): number {
+    return ++this.#resources;
+  }
+
+  /** See Connection. */
+  get hasGreeting(): boolean {
+    return this.#connection.hasGreeting;
+  }
+
+  /** Why the connection ended; null while it is open. */
+  get ended(): ThemisError | null {
+    return this.#ended;
+  }
+
+  /**
+   * Begins a call: its arguments are written next, and then `read` or `write` is called. Throws the
+   * error that ended the connection, and THEMIS_OVERLOADED.
+   */
+  begin(method: MethodNumber): BodyWriter {
+    if (this.#ended !== null) throw this.#ended;
+    const { out } = this.#connection;
+    if (
+      this.#open.size >= limits.openCallsMax ||
+      out.waitingBytes > limits.writersWaitingBytesMax
+    ) {
+      const message = `${this.#open.size} calls wait for their answers; await some of them first.`;
+      throw new ThemisError('THEMIS_OVERLOADED', message);
+    }
+    return this.beginAlways(method);
+  }
+
+  /** The same for a call that makes room: it is not refused for others that wait. */
+  beginAlways(method: MethodNumber): BodyWriter {
+    if (this.#ended !== null) throw this.#ended;
+    this.#keep();
+    do this.#next = (this.#next + 1) >>> 0;
+    while (this.#open.get(this.#next) !== undefined);
+    const body = this.#connection.out.begin(kinds.call, this.#next);
+    body.u8(method);
+    return body;
+  }
+
+  /** Ends a call that changes nothing. */
+  read<T>(decode: Decode<T>): Promise<T> {
+    return this.#send(decode, false);
+  }
+
+  /** Ends a call that changes something; without its answer it fails with THEMIS_OUTCOME_UNKNOWN. */
+  write(): Promise<void>;
+  write<T>(decode: Decode<T>): Promise<T>;
+  write(decode: Decode<unknown> = nothing): Promise<unknown> {
+    return this.#send(decode, true);
+  }
+
+  /** Calls back when the connection ends, until the returned function is called. */
+  onEnd(listener: (error: ThemisError) => void): () => void {
+    this.#onEnd.add(listener);
+    return () => this.#onEnd.delete(listener);
+  }
+
+  /**
+   * Resolves when the writes that were called are answered. An end that answers none of them for
+   * limits.closeStalledMs is not awaited.
+   */
+  async written(): Promise<void> {
+    const writes = this.#open.all(this.#next).filter(({ isWrite }) => isWrite);
+    if (writes.length === 0) return;
+    let answers = 0;
+    let answersBefore = -1;
+    await new Promise<void>((resolve) => {
+      const wait = (): RunDeadline =>
+        new RunDeadline(this.#timers, limits.closeStalledMs, () => {
+          if (answers === answersBefore) end();
+          else deadline = wait();
+          answersBefore = answers;
+        });
+      let deadline = wait();
+      const end = (): void => {
+        deadline.cancel();
+        resolve();
+      };
+      const answered = (): void => {
+        if (++answers === writes.length) end();
+      };
+      for (const call of writes) {
+        const { resolve: accept, reject } = call;
+        call.resolve = (value) => {
+          accept(value);
+          answered();
+        };
+        call.reject = (error) => {
+          reject(error);
+          answered();
+        };
+      }
+    });
+  }
+
+  close(): void {
+    this.#connection.close(new ThemisError('THEMIS_CLOSED', 'The store was closed.'));
+  }
+
+  #send<T>(decode: Decode<T>, isWrite: boolean): Promise<T> {
+    this.#connection.out.end();
+    const number = this.#next;
+    return new Promise<T>((resolve, reject) => {
+      this.#open.add({ number, resolve, reject, decode, isWrite });
+    });
+  }
+
+  #received(kind: number, number: number, body: BodyReader): void {
+    if (kind === kinds.done) {
+      const count = body.u32();
+      for (let i = 0; i < count; i++) {
+        const { resolve, decode } = this.#taken((number + i) >>> 0);
+        resolve(decode(null) as never);
+      }
+      return;
+    }
+    const call = this.#taken(number);
+    if (kind === kinds.answer) call.resolve(call.decode(body) as never);
+    else if (kind === kinds.failure) call.reject(readError(body));
+    else throw unexpected(`a message of kind ${kind} came to a caller`);
+  }
+
+  #taken(number: number): OpenCall {
+    const call = this.#open.take(number);
+    if (call === undefined) throw unexpected(`call ${number} was answered, and never made`);
+    return call;
+  }
+
+  #end(error: ThemisError): void {
+    if (this.#ended !== null) return;
+    this.#ended = error;
+    const open = this.#open.all(this.#next);
+    for (const { number } of open) this.#open.take(number);
+    const wasSent = error.hints.wasSent !== false;
+    for (const { reject, isWrite } of open) {
+      reject(isWrite && wasSent ? unknownOutcome(error) : error);
+    }
+    for (const listener of this.#onEnd) listener(error);
+  }
+}
+
+function unknownOutcome(cause: ThemisError): ThemisError {
+  const message = `${cause.message} What was written last may or may not be there.`;
+  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, cause);
+}
+
+function unexpected(what: string): ThemisError {
+  return new ThemisError('THEMIS_MESSAGE_INVALID', `The other end broke the protocol: ${what}.`);
+}

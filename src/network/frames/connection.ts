@@ -1,0 +1,262 @@
+/**
+ * One end of a connection: parses frames, and sends the hello and heartbeats. Both ends are built
+ * on it.
+ *
+ * A frame is checked as a whole before any of its messages is handled. A malformed one ends the
+ * connection. After a number of messages the event loop turns, and later frames wait in order.
+ */
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { type BodyReader, bodyReader } from '../../runtime/codec/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { FramePort, TimerHandle, Timers } from '../../runtime/io/index.js';
+import { headBytes, kinds, mark, protocols, readError, writeError } from './message.js';
+import { FrameOutbox } from './outbox.js';
+
+export interface ConnectionDeps {
+  readonly timers: Timers;
+  /** How long the other end may be silent, in milliseconds. Default limits.callerIdleMs. */
+  readonly idleMs?: number;
+  /** Sent in the hello; the other end reads it with `greetingOf`, or ignores it. */
+  readonly greeting?: Uint8Array;
+}
+
+export interface ConnectionListener {
+  /** A message of one of the kinds that carry calls. The body may be read during the call only. */
+  received(kind: number, number: number, body: BodyReader): void;
+  /** Whether to stop reading until the other end has read the pending output. */
+  readonly isBusy: boolean;
+  /** The last callback. Open calls fail with `error`. */
+  ended(error: ThemisError): void;
+}
+
+/**
+ * The idle timeout is counted in this many checks, so that time in a suspended process does not
+ * count.
+ */
+const idleChecks = 4;
+
+/** A burst of calls must not keep a node from its heartbeats. */
+const messagesAtOnce = 1_024;
+
+interface Parts {
+  readonly chunks: Buffer[];
+  bytes: number;
+}
+
+export class Connection {
+  /** Whether the hello of the other end has come, with a greeting. */
+  hasGreeting = false;
+  readonly out: FrameOutbox;
+  readonly #port: FramePort;
+  readonly #listener: ConnectionListener;
+  readonly #body = bodyReader();
+  readonly #parts = new Map<number, Parts>();
+  readonly #idleTimer: TimerHandle;
+  readonly #timers: Timers;
+  /** Frames, or their rest, that wait for the next turn of the event loop. */
+  readonly #waiting: Buffer[] = [];
+  #messagesLeft = messagesAtOnce;
+  #partBytes = 0;
+  #isPaused = false;
+  #isGreeted = false;
+  #silentChecks = 0;
+  #error: ThemisError | null = null;
+
+  constructor(port: FramePort, listener: ConnectionListener, deps: ConnectionDeps) {
+    const { timers, idleMs = limits.callerIdleMs } = deps;
+    this.#port = port;
+    this.#timers = timers;
+    this.#listener = listener;
+    this.out = new FrameOutbox(port, (task) => timers.defer(task));
+    port.listener = {
+      received: (frame) => this.#arrived(frame),
+      drained: () => {
+        this.out.drained();
+        if (this.#isPaused) this.#adjustPause();
+      },
+      ended: (error) => {
+        this.#messagesLeft = Number.POSITIVE_INFINITY;
+        this.#take();
+        this.#end(this.#error ?? lost(error));
+      },
+    };
+    this.#idleTimer = timers.every(Math.max(1, Math.floor(idleMs / idleChecks)), () =>
+      this.#look(idleMs),
+    );
+    const hello = this.out.begin(kinds.hello, mark);
+    hello.u8(protocols.oldest);
+    hello.u8(protocols.newest);
+    if (deps.greeting !== undefined) hello.rest(deps.greeting);
+    this.out.end();
+  }
+
+  /** Ends the connection after flushing its output. */
+  close(error = new ThemisError('THEMIS_CLOSED', 'The connection was closed.')): void {
+    if (this.#error !== null) return;
+    this.#error = error;
+    this.out.flush();
+    this.#port.end();
+    this.#end(error);
+  }
+
+  /** Ends the connection, and sends the error to the other end. */
+  fail(error: ThemisError): void {
+    if (this.#error !== null) return;
+    writeError(this.out.begin(kinds.farewell, 0), error);
+    this.out.end();
+    this.close(error);
+  }
+
+  #arrived(bytes: Uint8Array): void {
+    this.#silentChecks = 0;
+    if (this.#error !== null) return;
+    this.#take(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+    this.#adjustPause();
+  }
+
+  #adjustPause(): void {
+    const isPaused = this.#waiting.length > 1 || this.#listener.isBusy;
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    if (isPaused) this.#port.pause();
+    else this.#port.resume();
+  }
+
+  /** Handles the waiting frames, and then one that has arrived, as far as this turn allows. */
+  #take(arrived?: Buffer): void {
+    try {
+      if (arrived !== undefined) {
+        checkForm(arrived);
+        this.#waiting.push(arrived);
+      }
+      while (this.#mayTake && this.#waiting.length > 0) {
+        this.#takeFrame(this.#waiting.shift() as Buffer);
+      }
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      this.fail(error);
+    }
+  }
+
+  get #mayTake(): boolean {
+    return this.#messagesLeft > 0 && this.#error === null;
+  }
+
+  #takeFrame(frame: Buffer): void {
+    let at = 0;
+    while (at < frame.length && this.#mayTake) {
+      if (--this.#messagesLeft === 0) this.#timers.defer(this.#nextTurn);
+      const start = at + headBytes;
+      const end = start + frame.readUInt32LE(at);
+      this.#dispatch(frame[at + 4] as number, frame.readUInt32LE(at + 5), frame, start, end);
+      at = end;
+    }
+    if (at < frame.length) this.#waiting.unshift(frame.subarray(at));
+  }
+
+  readonly #nextTurn = (): void => {
+    this.#messagesLeft = messagesAtOnce;
+    this.#take();
+    if (this.#error === null) this.#adjustPause();
+  };
+
+  #dispatch(kind: number, number: number, frame: Buffer, start: number, end: number): void {
+    if (!this.#isGreeted) {
+      this.#greeted(kind, number, this.#body.reset(frame, start, end));
+      return;
+    }
+    switch (kind) {
+      case kinds.beat:
+        return;
+      case kinds.part:
+        this.#addPart(number, frame.subarray(start, end));
+        return;
+      case kinds.farewell:
+        this.close(readError(this.#body.reset(frame, start, end)));
+        return;
+      default: {
+        const parts = this.#parts.size === 0 ? undefined : this.#parts.get(number);
+        if (parts === undefined) this.#body.reset(frame, start, end);
+        else this.#body.reset(this.#joined(number, parts, frame.subarray(start, end)));
+        this.#listener.received(kind, number, this.#body);
+      }
+    }
+  }
+
+  #greeted(kind: number, number: number, body: BodyReader): void {
+    if (kind !== kinds.hello || number !== mark) {
+      throw new ThemisError(
+        'THEMIS_FORMAT_NEWER',
+        'The other end does not speak the protocol of this version; use the same version of ' +
+          'Themis on both ends.',
+      );
+    }
+    const [oldest, newest] = [body.u8(), body.u8()];
+    this.#isGreeted = true;
+    this.hasGreeting = body.left > 0;
+    if (oldest <= protocols.newest && newest >= protocols.oldest) return;
+    throw new ThemisError(
+      'THEMIS_FORMAT_NEWER',
+      `One end speaks the protocols ${oldest} to ${newest}, the other one ${protocols.oldest} to ` +
+        `${protocols.newest}; upgrade the older one.`,
+    );
+  }
+
+  #addPart(number: number, part: Buffer): void {
+    const parts = this.#parts.get(number) ?? { chunks: [], bytes: 0 };
+    parts.chunks.push(part);
+    parts.bytes += part.length;
+    this.#partBytes += part.length;
+    this.#parts.set(number, parts);
+    if (this.#partBytes <= limits.messageInPartsBytesMax) return;
+    const message = `Messages of more than ${limits.messageInPartsBytesMax} bytes came in parts.`;
+    throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+  }
+
+  #joined(number: number, { chunks, bytes }: Parts, last: Buffer): Buffer {
+    this.#parts.delete(number);
+    this.#partBytes -= bytes;
+    return Buffer.concat([...chunks, last], bytes + last.length);
+  }
+
+  #look(idleMs: number): void {
+    if (!this.#isPaused) this.#silentChecks++;
+    if (this.#silentChecks > idleChecks) {
+      const message = `The other end gave no sign of life for ${idleMs} ms.`;
+      this.fail(new ThemisError('THEMIS_CLOSED', message));
+      return;
+    }
+    this.out.begin(kinds.beat, 0);
+    this.out.end();
+  }
+
+  #end(error: ThemisError): void {
+    this.#error = error;
+    this.#idleTimer.cancel();
+    this.#parts.clear();
+    this.#listener.ended(error);
+  }
+}
+
+/** The greeting in the first frame of a connection; null if its hello has none. */
+export function greetingOf(frame: Buffer): BodyReader | null {
+  const start = headBytes + 2;
+  if (frame.length <= start || frame[4] !== kinds.hello) return null;
+  const end = Math.min(frame.length, headBytes + frame.readUInt32LE(0));
+  return end > start ? bodyReader().reset(frame, start, end) : null;
+}
+
+/** Throws THEMIS_MESSAGE_INVALID unless the frame consists of whole messages. */
+export function checkForm(frame: Buffer): void {
+  let at = 0;
+  while (at + headBytes <= frame.length) at += headBytes + frame.readUInt32LE(at);
+  if (at === frame.length) return;
+  const message = `A frame of ${frame.length} bytes came that does not consist of messages.`;
+  throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+}
+
+function lost(cause: Error | null): ThemisError {
+  if (isThemisError(cause)) return cause;
+  const message = 'The other end closed the connection.';
+  return new ThemisError('THEMIS_CLOSED', message, cause ?? undefined);
+}

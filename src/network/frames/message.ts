@@ -1,0 +1,54 @@
+/**
+ * Messages of a connection. A frame holds any number of them, in sequence, integers little-endian:
+ *
+ *   | length u32 | kind u8 | number u32 | body |
+ *
+ *   hello     first of both ends; `number` is the mark: | oldest protocol u8 | newest u8 |, then
+ *             an optional greeting that the layer above defines
+ *   call      `number` is chosen by the caller; | method u8 | arguments |
+ *   done      calls from `number` on succeeded and answer nothing: | count u32 |
+ *   answer    the result of a call
+ *   failure   | code | text | hints as JSON |
+ *   part      beginning of the body of the next message with this number
+ *   beat      heartbeat
+ *   farewell  why the sender ends the connection, as in a failure
+ */
+import { isErrorCode, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
+import type { BodyReader, BodyWriter } from '../../runtime/codec/index.js';
+
+export const headBytes = 9;
+
+export const kinds = {
+  hello: 1,
+  call: 2,
+  done: 3,
+  answer: 4,
+  failure: 5,
+  part: 6,
+  beat: 7,
+  farewell: 8,
+} as const;
+
+/** `THMS`. */
+export const mark = 0x53_4d_48_54;
+
+/** Protocols that this version speaks. The first one was JSON. */
+export const protocols = { oldest: 2, newest: 2 } as const;
+
+/** The method of a call; the answering end defines the methods. */
+export type MethodNumber = number;
+
+export function writeError(out: BodyWriter, error: unknown): void {
+  const isOurs = isThemisError(error);
+  out.text(isOurs ? error.code : 'THEMIS_ASSERTION');
+  out.text(messageOf(error));
+  out.rest(Buffer.from(JSON.stringify(isOurs ? error.hints : {})));
+}
+
+/** Codes that this version does not have mean that the other end is newer. */
+export function readError(body: BodyReader): ThemisError {
+  const name = body.text();
+  const code = isErrorCode(name) ? name : 'THEMIS_FORMAT_NEWER';
+  const message = body.text();
+  return new ThemisError(code, message, undefined, body.json() as ThemisError['hints']);
+}

@@ -1,0 +1,188 @@
+/**
+ * The output of one end of a connection. Messages of one tick share frames. Long answers are sent
+ * in parts, round-robin, each part after the waiting short messages: so no answer delays the others
+ * for long.
+ */
+
+import { BodyWriter } from '../../runtime/codec/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { FramePort } from '../../runtime/io/index.js';
+import { headBytes, kinds } from './message.js';
+
+/** A frame is sent when it has this many bytes, or when the tick ends. */
+const frameBytes = 64 * 1024;
+/** Frames share memory: most are short, and large allocations trigger V8's collector. */
+const roomBytesMin = 4 * 1024;
+const noRoom = Buffer.alloc(0);
+
+/** An answer that is sent in parts. */
+interface LongAnswer {
+  readonly number: number;
+  readonly body: Uint8Array;
+  at: number;
+}
+
+export class FrameOutbox {
+  readonly #port: FramePort;
+  readonly #defer: (task: () => void) => void;
+  /** Small at first: many connections carry one short call. */
+  #open = new BodyWriter(2 * roomBytesMin);
+  /** The next frame needs new memory; it is taken when a message follows. */
+  #isUsedUp = false;
+  #messageAt = 0;
+  /** A message is being written. */
+  #isOpen = false;
+  /** Where the last message begins if it is a `done` and ends the frame; -1 otherwise. */
+  #doneAt = -1;
+  #full: Uint8Array[] = [];
+  #long: LongAnswer[] = [];
+  #waitingBytes = 0;
+  #hasRoom = true;
+  #isDeferred = false;
+
+  constructor(port: FramePort, defer: (task: () => void) => void) {
+    this.#port = port;
+    this.#defer = defer;
+  }
+
+  /** Bytes that the connection has not taken. */
+  get waitingBytes(): number {
+    return this.#waitingBytes + this.#open.at;
+  }
+
+  /** Begins a message; the body is written next, and then `end` called, both in this tick. */
+  begin(kind: number, number: number): BodyWriter {
+    // The writer of the previous message threw: discard that message.
+    if (this.#isOpen) this.#open.at = this.#messageAt;
+    this.#isOpen = true;
+    if (this.#open.at >= frameBytes) this.#seal();
+    if (this.#isUsedUp) this.#open = new BodyWriter(frameBytes);
+    this.#isUsedUp = false;
+    const out = this.#open;
+    this.#messageAt = out.at;
+    this.#doneAt = -1;
+    out.u32(0);
+    out.u8(kind);
+    out.u32(number);
+    return out;
+  }
+
+  end(): void {
+    this.#isOpen = false;
+    const out = this.#open;
+    const bodyBytes = out.at - this.#messageAt - headBytes;
+    if (bodyBytes > limits.messagePartBytes) this.#split();
+    else out.setU32(this.#messageAt, bodyBytes);
+    if (this.#isDeferred) return;
+    this.#isDeferred = true;
+    this.#defer(this.#flushLater);
+  }
+
+  /** A call succeeded, and answers nothing. Calls that end in order share a message. */
+  done(number: number): void {
+    const out = this.#open;
+    if (this.#doneAt >= 0) {
+      const countAt = this.#doneAt + headBytes;
+      const count = out.getU32(countAt);
+      if ((out.getU32(this.#doneAt + 5) + count) >>> 0 === number) {
+        out.setU32(countAt, count + 1);
+        return;
+      }
+    }
+    this.begin(kinds.done, number).u32(1);
+    this.end();
+    this.#doneAt = this.#messageAt;
+  }
+
+  answer(number: number, body: Uint8Array): void {
+    if (body.length <= frameBytes) {
+      this.begin(kinds.answer, number).rest(body);
+      this.end();
+      return;
+    }
+    this.#long.push({ number, body, at: 0 });
+    this.#waitingBytes += body.length;
+    this.flush();
+  }
+
+  /** The connection takes frames again. */
+  drained(): void {
+    this.#hasRoom = true;
+    this.flush();
+  }
+
+  /** Sends queued frames until the connection applies backpressure. */
+  flush(): void {
+    while (this.#hasRoom) {
+      if (this.#full.length === 0 && this.#open.at > 0) this.#sealOpen();
+      const frame = this.#full.shift() ?? this.#nextPart();
+      if (frame === null) return;
+      this.#waitingBytes -= frame.length;
+      this.#hasRoom = this.#port.send(frame);
+    }
+  }
+
+  readonly #flushLater = (): void => {
+    this.#isDeferred = false;
+    this.flush();
+  };
+
+  #seal(): void {
+    this.#sealOpen();
+    this.flush();
+  }
+
+  #sealOpen(): void {
+    const frame = this.#open.view();
+    const { left } = this.#open;
+    // The next frame is about as long as this one.
+    this.#isUsedUp = left.length < Math.max(roomBytesMin, 2 * frame.length);
+    this.#open = new BodyWriter(this.#isUsedUp ? noRoom : left);
+    this.#doneAt = -1;
+    this.#waitingBytes += frame.length;
+    this.#full.push(frame);
+  }
+
+  /** Cuts the long message that ends the frame; nothing overtakes it. */
+  #split(): void {
+    const out = this.#open;
+    const [kind, number] = [
+      out.view()[this.#messageAt + 4] as number,
+      out.getU32(this.#messageAt + 5),
+    ];
+    const body = out.view(this.#messageAt + headBytes);
+    out.at = this.#messageAt;
+    if (out.at > 0) this.#sealOpen();
+    for (let at = 0; at < body.length; at += limits.messagePartBytes) {
+      const isLast = at + limits.messagePartBytes >= body.length;
+      const part = body.subarray(at, at + limits.messagePartBytes);
+      const frame = messageFrame(isLast ? kind : kinds.part, number, part);
+      this.#waitingBytes += frame.length;
+      this.#full.push(frame);
+    }
+    this.#open = new BodyWriter(noRoom);
+    this.#isUsedUp = true;
+    this.#messageAt = 0;
+  }
+
+  #nextPart(): Uint8Array | null {
+    const long = this.#long.shift();
+    if (long === undefined) return null;
+    const { number, body, at } = long;
+    const part = body.subarray(at, at + limits.messagePartBytes);
+    long.at += part.length;
+    const isLast = long.at === body.length;
+    if (!isLast) this.#long.push(long);
+    this.#waitingBytes += headBytes;
+    return messageFrame(isLast ? kinds.answer : kinds.part, number, part);
+  }
+}
+
+function messageFrame(kind: number, number: number, body: Uint8Array): Uint8Array {
+  const frame = new BodyWriter(headBytes + body.length);
+  frame.u32(body.length);
+  frame.u8(kind);
+  frame.u32(number);
+  frame.rest(body);
+  return frame.view();
+}

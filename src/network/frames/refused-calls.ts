@@ -1,0 +1,45 @@
+/** Takes calls out of frames, and answers them with a failure in place of the other end. */
+import type { ThemisError } from '../../runtime/base/index.js';
+import { type BodyReader, BodyWriter, bodyReader } from '../../runtime/codec/index.js';
+import { checkForm } from './connection.js';
+import { headBytes, kinds, writeError } from './message.js';
+
+export class RefusedCalls {
+  readonly #refusalOf: (body: BodyReader) => ThemisError | null;
+  readonly #body = bodyReader();
+  /** The refusal, or null, of each call whose first part has passed. */
+  readonly #inParts = new Map<number, ThemisError | null>();
+
+  /** `refusalOf` gets the method and the first arguments of each call; its errors propagate. */
+  constructor(refusalOf: (body: BodyReader) => ThemisError | null) {
+    this.#refusalOf = refusalOf;
+  }
+
+  /** The rest of a frame and its failures, perhaps none. Throws THEMIS_MESSAGE_INVALID. */
+  split(frame: Buffer): { readonly passed: Uint8Array; readonly failures: Uint8Array } {
+    checkForm(frame);
+    const [passed, failures] = [new BodyWriter(frame.length), new BodyWriter(headBytes)];
+    for (let at = 0, end = 0; at < frame.length; at = end) {
+      end = at + headBytes + frame.readUInt32LE(at);
+      const [kind, number] = [frame[at + 4], frame.readUInt32LE(at + 5)];
+      const isCall = kind === kinds.call || kind === kinds.part;
+      const known = isCall ? this.#inParts.get(number) : null;
+      const refusal =
+        known === undefined ? this.#refusalOf(this.#body.reset(frame, at + headBytes, end)) : known;
+      if (kind === kinds.part) this.#inParts.set(number, refusal);
+      else if (kind === kinds.call) this.#inParts.delete(number);
+      if (refusal === null) passed.rest(frame.subarray(at, end));
+      else if (kind === kinds.call) writeFailure(failures, number, refusal);
+    }
+    return { passed: passed.view(), failures: failures.view() };
+  }
+}
+
+function writeFailure(out: BodyWriter, number: number, error: ThemisError): void {
+  const start = out.at;
+  out.u32(0);
+  out.u8(kinds.failure);
+  out.u32(number);
+  writeError(out, error);
+  out.setU32(start, out.at - start - headBytes);
+}

@@ -1,0 +1,57 @@
+/** A caller's open resources at the answering end, by the numbers that the caller chose. */
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+
+export interface Resource {
+  /** Releases the resource without waiting. */
+  close(): void;
+}
+
+type Kind<T> = abstract new (...args: never[]) => T;
+
+export class Resources {
+  readonly #open = new Map<number, Resource>();
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  add<T extends Resource>(number: number, resource: T): T {
+    const isTaken = this.#open.has(number);
+    if (!isTaken && this.#open.size < limits.openResourcesMax) {
+      this.#open.set(number, resource);
+      return resource;
+    }
+    resource.close();
+    if (isTaken) throw new ThemisError('THEMIS_MESSAGE_INVALID', `Number ${number} is in use.`);
+    const message = `${this.#open.size} iterators, streams and transactions are open; close some.`;
+    throw new ThemisError('THEMIS_OVERLOADED', message);
+  }
+
+  /** Undefined when it is closed. */
+  find<T extends Resource>(number: number, kind: Kind<T>): T | undefined {
+    const resource = this.#open.get(number);
+    return resource instanceof kind ? resource : undefined;
+  }
+
+  /** Throws THEMIS_MESSAGE_INVALID unless it is open, and of this kind. */
+  get<T extends Resource>(number: number, kind: Kind<T>): T {
+    const resource = this.find(number, kind);
+    if (resource !== undefined) return resource;
+    const message = `Nothing of this kind is open under the number ${number}.`;
+    throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+  }
+
+  /** Ignores a number that is not open: the resource may have closed itself. */
+  close(number: number): void {
+    const resource = this.#open.get(number);
+    this.#open.delete(number);
+    resource?.close();
+  }
+
+  closeAll(): void {
+    const open = [...this.#open.values()];
+    this.#open.clear();
+    for (const resource of open) resource.close();
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * A circuit breaker, as a pure step function:
+ *
+ *   closed      calls go through. Five failures within a minute open it; each success takes one
+ *               back, so that a few failures among thousands of calls cut off no healthy peer.
+ *   open        calls are refused for 30 seconds.
+ *   half-open   one probe at a time. Two successes close the breaker, a failure opens it again.
+ *
+ * A call that has no other peer left may probe after 250 ms. So a cluster that restarts is found
+ * again at once, and an unreachable one gets four calls a second.
+ */
+import { limits } from '../../runtime/config/index.js';
+
+export type BreakerState =
+  /** Times of failures, oldest first. */
+  | { readonly kind: 'closed'; readonly failuresMs: readonly number[] }
+  | { readonly kind: 'open'; readonly openedMs: number }
+  | { readonly kind: 'half-open'; readonly successes: number; readonly isProbing: boolean };
+
+export type Admission = 'refused' | 'call' | 'probe';
+
+/** `neutral`: the call ended without evidence of the peer's health. */
+export type CallOutcome = 'success' | 'failure' | 'neutral';
+
+export const closedBreaker: BreakerState = { kind: 'closed', failuresMs: [] };
+
+export interface Admitted {
+  readonly admission: Admission;
+  readonly state: BreakerState;
+}
+
+/** `isLastResort`: the caller has no other peer left. */
+export function admit(state: BreakerState, nowMs: number, isLastResort: boolean): Admitted {
+  switch (state.kind) {
+    case 'closed':
+      return { admission: 'call', state };
+    case 'open': {
+      const openMs = isLastResort ? limits.breakerLastResortMs : limits.breakerOpenMs;
+      if (nowMs < state.openedMs + openMs) return { admission: 'refused', state };
+      return { admission: 'probe', state: { kind: 'half-open', successes: 0, isProbing: true } };
+    }
+    case 'half-open':
+      if (state.isProbing) return { admission: 'refused', state };
+      return { admission: 'probe', state: { ...state, isProbing: true } };
+  }
+}
+
+/** The state after an admitted call. Only its probe moves a breaker that is not closed. */
+export function settle(
+  state: BreakerState,
+  admission: Admission,
+  outcome: CallOutcome,
+  nowMs: number,
+): BreakerState {
+  if (state.kind === 'closed') return settleClosed(state.failuresMs, outcome, nowMs);
+  if (state.kind === 'open' || admission !== 'probe') return state;
+  if (outcome === 'failure') return { kind: 'open', openedMs: nowMs };
+  const successes = state.successes + (outcome === 'success' ? 1 : 0);
+  if (successes >= limits.breakerSuccesses) return closedBreaker;
+  return { kind: 'half-open', successes, isProbing: false };
+}
+
+function settleClosed(
+  before: readonly number[],
+  outcome: CallOutcome,
+  nowMs: number,
+): BreakerState {
+  if (before.length === 0 && outcome !== 'failure') return closedBreaker;
+  const failuresMs = before.filter((atMs) => atMs > nowMs - limits.breakerWindowMs);
+  if (outcome === 'success') failuresMs.shift();
+  if (outcome === 'failure') failuresMs.push(nowMs);
+  if (failuresMs.length >= limits.breakerFailures) return { kind: 'open', openedMs: nowMs };
+  return { kind: 'closed', failuresMs };
+}

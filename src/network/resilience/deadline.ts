@@ -1,0 +1,25 @@
+/** A deadline in monotonic time. Clocks differ between machines, so peers receive `leftMs`. */
+import type { Clock } from '../../runtime/io/index.js';
+
+export class Deadline {
+  readonly #clock: Clock;
+  readonly #atMs: number;
+
+  private constructor(clock: Clock, atMs: number) {
+    this.#clock = clock;
+    this.#atMs = atMs;
+  }
+
+  static after(clock: Clock, delayMs: number): Deadline {
+    return new Deadline(clock, clock.monotonicMs() + delayMs);
+  }
+
+  /** Milliseconds until then, never below 0. */
+  get leftMs(): number {
+    return Math.max(0, this.#atMs - this.#clock.monotonicMs());
+  }
+
+  get isPassed(): boolean {
+    return this.leftMs === 0;
+  }
+}

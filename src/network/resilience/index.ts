@@ -1,0 +1,26 @@
+/**
+ * resilience: calls to peers that may be slow, overloaded or gone.
+ *
+ *   CallPolicy    the budget, breakers, pauses and metrics that all calls of a process share
+ *   PeerCalls     a read at any of several peers: deadline, retries, hedges
+ *   LoadLimit     refuses calls past a peer's saturation
+ *   SharedLoad    the same at a node, over the calls of many clients
+ *   SilenceWatch  notices a peer that stops answering
+ *
+ * The router's ShardLeader applies the same policy to calls that only a leader answers.
+ *
+ * Invariants:
+ * - No I/O: callers send and connect; clock, timers and random numbers are injected.
+ * - Every table is bounded.
+ *
+ * May import: base, config, io, telemetry.
+ */
+export { CallAttempt } from './attempt.js';
+export type { CallOutcome } from './breaker.js';
+export { CallPolicy } from './call-policy.js';
+export { Deadline } from './deadline.js';
+export { LatencyWindow } from './latency-window.js';
+export type { LoadLimit } from './load-limit.js';
+export { PeerCalls, type PeerChoice } from './peer-calls.js';
+export { LoadShare, SharedLoad } from './shared-load.js';
+export { SilenceWatch } from './silence-watch.js';

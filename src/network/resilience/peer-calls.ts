@@ -1,0 +1,188 @@
+/**
+ * Reads that any of several peers can answer. A read has one deadline. Within it:
+ *
+ *   choose a peer whose breaker admits the call -> send -> answer
+ *     no answer after the 95th percentile: send it to a second peer as well
+ *     the peer answers no call at all: do so without budget, and choose other peers first
+ *     a transient failure: wait with full jitter, and begin again with another peer
+ *
+ * Invariants:
+ * - The promise settles by the deadline, and retries never outlast it.
+ * - Retries and hedges together stay within the budget, except hedges that leave a silent peer.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { pause } from '../../runtime/io/index.js';
+import { CallAttempt } from './attempt.js';
+import type { CallOutcome } from './breaker.js';
+import { finalFailure, isRepeatable, outcomeOf, retryAfterMs } from './call-failure.js';
+import type { CallPolicy } from './call-policy.js';
+import type { Deadline } from './deadline.js';
+import { hedge, type Sent } from './hedge.js';
+import { LatencyWindow } from './latency-window.js';
+import { SilentPeers } from './silent-peers.js';
+
+/** A read that is slower than this quantile is also sent to a second peer. */
+const hedgeShare = 0.95;
+/** A peer is silent after so many times that quantile. */
+const silenceFactor = 4;
+
+/** The peers that can answer a call, and how one of them is chosen. */
+export interface PeerChoice {
+  /** A peer that is not among `avoided`, or null when there is none. */
+  choose(avoided: ReadonlySet<string>): string | null;
+  began(peer: string): void;
+  /** Follows each `began`. */
+  ended(peer: string, tookMs: number, outcome: CallOutcome): void;
+}
+
+export interface PeerCall<T> {
+  readonly deadline: Deadline;
+  readonly peers: PeerChoice;
+  readonly send: (attempt: CallAttempt) => Promise<T>;
+}
+
+interface SentTo<T> extends Sent<T> {
+  readonly peer: string;
+}
+
+export class PeerCalls {
+  readonly #policy: CallPolicy;
+  readonly #readLatency = new LatencyWindow(hedgeShare, limits.firstHedgeMs);
+  readonly #silent = new SilentPeers();
+  readonly #hold: () => () => void;
+  #running = 0;
+  #release: () => void = () => undefined;
+
+  /** `hold` keeps the process alive until the function that it returns is called. */
+  constructor(policy: CallPolicy, hold: () => () => void) {
+    this.#policy = policy;
+    this.#hold = hold;
+  }
+
+  /** Rejects with the last failure; with THEMIS_UNAVAILABLE when no peer may be asked. */
+  async run<T>(call: PeerCall<T>): Promise<T> {
+    if (this.#running === 0) this.#release = this.#hold();
+    this.#running++;
+    try {
+      return await this.#runAll(call);
+    } finally {
+      this.#running--;
+      if (this.#running === 0) this.#release();
+    }
+  }
+
+  async #runAll<T>(call: PeerCall<T>): Promise<T> {
+    this.#policy.countCall();
+    const tried = new Set<string>();
+    for (let retry = 0; ; retry++) {
+      try {
+        return await this.#tryOnce(call, tried);
+      } catch (error) {
+        if (retry === limits.retriesMax || !isRepeatable(error)) {
+          throw finalFailure(error);
+        }
+        const delayMs = Math.ceil(retryAfterMs(error) + this.#policy.peerPauseMs(retry));
+        if (delayMs >= call.deadline.leftMs || !this.#policy.takeBudget()) {
+          throw finalFailure(error);
+        }
+        await pause(this.#policy.timers, delayMs);
+        this.#policy.metrics.retries.read.inc();
+      }
+    }
+  }
+
+  #tryOnce<T>(call: PeerCall<T>, tried: Set<string>): Promise<T> {
+    const first = this.#send(call, tried, true);
+    if (first === null) {
+      const message = 'No node takes calls now; check that the nodes run, then retry.';
+      return Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', message));
+    }
+    return hedge(this.#policy.timers, {
+      first,
+      delayMs: this.#readLatency.percentileMs,
+      sendSecond: (isRepeated) => this.#sendSecond(call, tried, first.peer, isRepeated),
+      repeatMs: this.#silenceMs,
+      ended: (winner) => this.#policy.metrics.hedges[winner === 'second' ? 'won' : 'lost'].inc(),
+    });
+  }
+
+  get #silenceMs(): number {
+    const usualMs = silenceFactor * this.#readLatency.percentileMs;
+    return Math.min(Math.max(usualMs, limits.leaderSilenceMs), limits.firstHedgeMs);
+  }
+
+  #silentPeers(): Set<string> {
+    return this.#silent.since(this.#policy.clock.monotonicMs() - this.#silenceMs);
+  }
+
+  /** Hedges only to an untried peer that answers: a slow one does not need more work. */
+  #sendSecond<T>(
+    call: PeerCall<T>,
+    tried: Set<string>,
+    first: string,
+    isRepeated: boolean,
+  ): Sent<T> | null {
+    const silent = this.#silentPeers();
+    if (call.peers.choose(new Set([...tried, ...silent])) === null) return null;
+    if (!silent.has(first) && (isRepeated || !this.#policy.takeBudget())) return null;
+    return this.#send(call, tried, false);
+  }
+
+  /** Sends to an untried peer. With `mayRepeat`, failing that to a silent or a tried one. */
+  #send<T>(call: PeerCall<T>, tried: Set<string>, mayRepeat: boolean): SentTo<T> | null {
+    const { peers } = call;
+    const sendBy = (avoided: Set<string>, isLastResort: boolean): SentTo<T> | null => {
+      for (;;) {
+        const peer = peers.choose(avoided);
+        if (peer === null) return null;
+        avoided.add(peer);
+        const admission = this.#policy.breakers.admit(peer, isLastResort);
+        if (admission === 'refused') continue;
+        tried.add(peer);
+        return this.#sendTo(call, peer, (outcome) => {
+          this.#policy.breakers.settle(peer, admission, outcome);
+        });
+      }
+    };
+    const avoided = this.#silentPeers();
+    for (const peer of tried) avoided.add(peer);
+    const sent = sendBy(avoided, false);
+    if (sent !== null || !mayRepeat) return sent;
+    return sendBy(new Set(tried), false) ?? sendBy(new Set(), false) ?? sendBy(new Set(), true);
+  }
+
+  #sendTo<T>(call: PeerCall<T>, peer: string, settled: (outcome: CallOutcome) => void): SentTo<T> {
+    const { deadline, peers, send } = call;
+    const beganMs = this.#policy.clock.monotonicMs();
+    const attempt = new CallAttempt(peer, deadline);
+    peers.began(peer);
+    this.#silent.began(peer, beganMs);
+    let lostMs: number | null = null;
+    const end = (outcome: CallOutcome): void => {
+      const nowMs = this.#policy.clock.monotonicMs();
+      const tookMs = nowMs - beganMs;
+      // A read that lost to its hedge counts until then: a peer that hangs must not delay hedges.
+      const isMeasured = outcome === 'success' || attempt.isAborted;
+      if (isMeasured) this.#readLatency.observe((lostMs ?? nowMs) - beganMs);
+      this.#silent.ended(peer, nowMs, outcome === 'success');
+      settled(outcome);
+      peers.ended(peer, tookMs, outcome);
+    };
+    const answer = attempt.run(this.#policy.timers, send).then(
+      (value) => {
+        end('success');
+        return value;
+      },
+      (error: unknown) => {
+        end(outcomeOf(error, attempt.isAborted, this.#policy.clock.monotonicMs() - beganMs));
+        throw error;
+      },
+    );
+    const abort = (): void => {
+      lostMs = this.#policy.clock.monotonicMs();
+      attempt.abort();
+    };
+    return { peer, answer, abort };
+  }
+}

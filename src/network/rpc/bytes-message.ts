@@ -1,0 +1,54 @@
+/**
+ * Messages with `repeated bytes ... = 1` alone: frames of a session, packets of the consensus. They
+ * are decoded without a copy.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+
+/** Field 1, length-delimited. */
+const tag = 0x0a;
+
+export function encodeBytesMessage(parts: readonly Uint8Array[]): Uint8Array {
+  let size = 0;
+  for (const { length } of parts) size += 1 + varintBytes(length) + length;
+  const message = Buffer.allocUnsafe(size);
+  let at = 0;
+  for (const part of parts) {
+    message[at++] = tag;
+    let rest = part.length;
+    for (; rest > 0x7f; rest >>>= 7) message[at++] = (rest & 0x7f) | 0x80;
+    message[at++] = rest;
+    message.set(part, at);
+    at += part.length;
+  }
+  return message;
+}
+
+function varintBytes(value: number): number {
+  let bytes = 1;
+  for (let rest = value; rest > 0x7f; rest >>>= 7) bytes++;
+  return bytes;
+}
+
+/** Views of the message. Throws THEMIS_MESSAGE_INVALID for anything else in it. */
+export function decodeBytesMessage(message: Uint8Array): Uint8Array[] {
+  const parts: Uint8Array[] = [];
+  let at = 0;
+  while (at < message.length) {
+    if (message[at++] !== tag) throw invalid();
+    let length = 0;
+    for (let shift = 1; ; shift *= 0x80) {
+      const byte = message[at++];
+      if (byte === undefined || shift > 0x80 ** 4) throw invalid();
+      length += (byte & 0x7f) * shift;
+      if (byte < 0x80) break;
+    }
+    if (at + length > message.length) throw invalid();
+    parts.push(message.subarray(at, at + length));
+    at += length;
+  }
+  return parts;
+}
+
+function invalid(): ThemisError {
+  return new ThemisError('THEMIS_MESSAGE_INVALID', 'A message holds something other than frames.');
+}

@@ -1,0 +1,168 @@
+/** The client's end of a connection that speaks `themis/1`. Idle, it keeps no process alive. */
+import { ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import {
+  type ByteSocket,
+  encryptedBytesRead,
+  RunDeadline,
+  type Timers,
+} from '../../../runtime/io/index.js';
+import { RecordReader, type RecordTaker } from '../bare/record-reader.js';
+import { RecordWriter } from '../bare/record-writer.js';
+import { checkLength, headersBody, malformed, recordKinds, statusOfBody } from '../bare/records.js';
+import { errorOf } from '../error-status.js';
+import { statusCodes } from '../status-codes.js';
+import {
+  type ClientCall,
+  type ClientConnection,
+  type ConnectionOwner,
+  silentFor,
+} from './client-call.js';
+
+export class BareClientConnection implements ClientConnection, RecordTaker {
+  readonly #socket: ByteSocket;
+  readonly #address: string;
+  readonly #timers: Timers;
+  readonly #owner: ConnectionOwner;
+  readonly #reader = new RecordReader(this);
+  readonly #writer: RecordWriter;
+  /** Until its status has come, even if it was cancelled. */
+  #call: ClientCall | null = null;
+  /** From a beat until something comes. */
+  #silence: RunDeadline | null = null;
+  /** Consecutive looks that sent no beat, since no call waited. */
+  #restingLooks = 0;
+  #isPaused = false;
+  #isClosed = false;
+
+  /** Both ends of the socket have greeted. */
+  constructor(socket: ByteSocket, address: string, timers: Timers, owner: ConnectionOwner) {
+    this.#socket = socket;
+    this.#address = address;
+    this.#timers = timers;
+    this.#owner = owner;
+    this.#writer = new RecordWriter(socket, timers);
+    const looks = timers.every(limits.rpcKeepaliveMs, () => {
+      if (!this.#skipsLook()) this.#look();
+    });
+    socket.on('data', (chunk) => this.push(chunk));
+    socket.on('drain', () => this.#call?.drained());
+    socket.on('error', (error) => this.close(error));
+    socket.on('close', () => {
+      looks.cancel();
+      this.close();
+    });
+    socket.unref();
+  }
+
+  push(chunk: Buffer): void {
+    this.#endSilence();
+    try {
+      if (!this.#isClosed) this.#reader.push(chunk);
+    } catch (error) {
+      if (!(error instanceof ThemisError)) throw error;
+      this.close(error);
+    }
+  }
+
+  begin(call: ClientCall): void {
+    this.#call = call;
+    this.#socket.ref();
+    this.#writer.write(recordKinds.open, headersBody(call.headers));
+  }
+
+  send(message: Uint8Array): boolean {
+    this.#writer.write(recordKinds.message, message);
+    return this.#writer.hasRoom;
+  }
+
+  halfClose(): void {
+    this.#writer.write(recordKinds.end);
+  }
+
+  cancel(): void {
+    this.#writer.write(recordKinds.cancel);
+    this.#rest();
+  }
+
+  pause(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    this.#endSilence();
+    if (isPaused) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  close(reason?: Error): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#endSilence();
+    this.#socket.destroy();
+    this.#owner.closed(this, reason ?? null);
+    this.#call?.lose(this.#address, reason ?? null);
+  }
+
+  admit(kind: number, length: number): boolean {
+    checkLength(kind, length, limits.rpcMessageBytesMax);
+    return !this.#isClosed;
+  }
+
+  take(kind: number, body: Buffer): void {
+    const call = this.#call;
+    if (kind === recordKinds.beat) return;
+    if (kind === recordKinds.farewell) this.#part(errorOf(statusOfBody(body)));
+    else if (call === null) throw malformed('The server answered no call.');
+    else if (kind === recordKinds.message) call.receive(body);
+    else if (kind === recordKinds.accepted) call.accepted();
+    else if (kind === recordKinds.status) {
+      const status = statusOfBody(body);
+      this.#call = null;
+      this.#rest();
+      call.finish(status.code === 0 ? null : errorOf(status));
+      if (!this.#isClosed) this.#owner.free(this, status.code === statusCodes.UNAUTHENTICATED);
+    } else throw malformed(`A server sends no record of kind ${kind}.`);
+  }
+
+  #part(reason: ThemisError): void {
+    const call = this.#call;
+    this.#call = null;
+    this.close(reason);
+    call?.finish(new ThemisError(reason.code, reason.message, undefined, { wasSent: false }));
+  }
+
+  #rest(): void {
+    this.pause(false);
+    this.#socket.unref();
+  }
+
+  #skipsLook(): boolean {
+    const isResting = this.#call === null && this.#silence === null;
+    return isResting && ++this.#restingLooks < limits.rpcIdleBeatMs / limits.rpcKeepaliveMs;
+  }
+
+  #look(): void {
+    if (this.#isClosed) return;
+    this.#restingLooks = 0;
+    if (this.#silence === null && !this.#isPaused) this.#awaitSign();
+    if (this.#writer.hasRoom) this.#writer.write(recordKinds.beat);
+  }
+
+  /** A busy process needs several turns of its event loop to send a beat and read the answer. */
+  #awaitSign(): void {
+    const bytes = encryptedBytesRead(this.#socket);
+    const judge = (): void => {
+      if (this.#silence !== silence) return;
+      if (encryptedBytesRead(this.#socket) > bytes) this.#awaitSign();
+      else this.close(silentFor(limits.rpcKeepaliveMs));
+    };
+    // Deferred: a process that was suspended first reads what came meanwhile.
+    const passed = (): void => this.#timers.defer(judge);
+    const silence: RunDeadline = new RunDeadline(this.#timers, limits.rpcKeepaliveMs, passed);
+    this.#silence = silence;
+  }
+
+  #endSilence(): void {
+    this.#silence?.cancel();
+    this.#silence = null;
+  }
+}

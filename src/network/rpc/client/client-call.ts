@@ -1,0 +1,168 @@
+/**
+ * The client's end of a call, on either carrier. It ends once, with the server's status or with
+ * the failure that prevented one.
+ *
+ * Invariant: a call that the server cannot have begun fails with THEMIS_UNAVAILABLE, and one that
+ * was sent whole with THEMIS_OUTCOME_UNKNOWN.
+ */
+import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import {
+  type FramePort,
+  noListener,
+  RunDeadline,
+  type TimerHandle,
+  type Timers,
+} from '../../../runtime/io/index.js';
+import type { CallHeaders } from '../server-stream.js';
+
+/** Carries one call at a time. */
+export interface ClientConnection {
+  begin(call: ClientCall): void;
+  /** False when the caller should wait for `drained`. */
+  send(message: Uint8Array): boolean;
+  halfClose(): void;
+  cancel(): void;
+  pause(isPaused: boolean): void;
+  /** Fails an open call with the reason. */
+  close(reason?: Error): void;
+}
+
+export interface ConnectionOwner {
+  /** The connection is established, or its call has ended. */
+  free(connection: ClientConnection, isRefused?: boolean): void;
+  /** The last callback. `cause`: null when the server closed it. */
+  closed(connection: ClientConnection, cause: unknown): void;
+}
+
+type ClientCallState =
+  | { readonly kind: 'waiting'; readonly messages: Uint8Array[]; bytes: number }
+  | { readonly kind: 'open'; readonly connection: ClientConnection }
+  | { readonly kind: 'ended' };
+
+export class ClientCall implements FramePort {
+  readonly headers: CallHeaders;
+  #state: ClientCallState = { kind: 'waiting', messages: [], bytes: 0 };
+  #isHalfClosed = false;
+  #isPaused = false;
+  #deadline: TimerHandle | null = null;
+  listener = noListener;
+  /** Called when the call has a connection. */
+  began = (): void => undefined;
+  /** Called when the server has accepted a call that streams both ways. */
+  accepted = (): void => undefined;
+  /** Called when the call is cancelled while it waits for a connection. */
+  abandoned = (): void => undefined;
+
+  constructor(headers: CallHeaders) {
+    this.headers = headers;
+  }
+
+  expireAfter(timeoutMs: number, timers: Timers): void {
+    this.#deadline = new RunDeadline(timers, timeoutMs, () => {
+      const message = `The server did not answer within ${timeoutMs} ms.`;
+      this.cancel(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
+    });
+  }
+
+  /** False when the call has ended meanwhile. */
+  beginOn(connection: ClientConnection): boolean {
+    const state = this.#state;
+    if (state.kind !== 'waiting') return false;
+    this.#state = { kind: 'open', connection };
+    this.began();
+    connection.begin(this);
+    if (this.#isPaused) connection.pause(true);
+    let hasRoom = true;
+    for (const message of state.messages) hasRoom = connection.send(message);
+    if (this.#isHalfClosed) connection.halfClose();
+    else if (hasRoom && state.bytes >= limits.rpcWaitingBytesMax) this.listener.drained();
+    return true;
+  }
+
+  send(message: Uint8Array): boolean {
+    const state = this.#state;
+    if (state.kind === 'ended' || this.#isHalfClosed) return false;
+    if (state.kind === 'open') return state.connection.send(message);
+    state.messages.push(message);
+    state.bytes += message.length;
+    return state.bytes < limits.rpcWaitingBytesMax;
+  }
+
+  pause(): void {
+    this.#pause(true);
+  }
+
+  resume(): void {
+    this.#pause(false);
+  }
+
+  /** Sends no more messages; the server's may go on. */
+  end(): void {
+    if (this.#isHalfClosed) return;
+    this.#isHalfClosed = true;
+    // A paused call would not report its end.
+    this.resume();
+    if (this.#state.kind === 'open') this.#state.connection.halfClose();
+  }
+
+  cancel(error?: Error): void {
+    const state = this.#state;
+    if (state.kind === 'ended') return;
+    this.finish(error ?? new ThemisError('THEMIS_ABORTED', 'The caller cancelled the call.'));
+    if (state.kind === 'open') state.connection.cancel();
+    else this.abandoned();
+  }
+
+  receive(message: Buffer): void {
+    try {
+      if (this.#state.kind === 'open') this.listener.received(message);
+    } catch (error) {
+      this.cancel(unreadable(error));
+    }
+  }
+
+  drained(): void {
+    if (this.#state.kind === 'open') this.listener.drained();
+  }
+
+  /** Null: the call succeeded. */
+  finish(error: Error | null): void {
+    if (this.#state.kind === 'ended') return;
+    this.#state = { kind: 'ended' };
+    this.#deadline?.cancel();
+    this.listener.ended(error);
+  }
+
+  /**
+   * Ends the call without a status. A server runs a request once it has arrived whole; on a
+   * streaming call, senders track the effects of their own messages.
+   */
+  lose(address: string, cause: unknown): void {
+    const code = this.#isHalfClosed ? 'THEMIS_OUTCOME_UNKNOWN' : 'THEMIS_UNAVAILABLE';
+    const message = `The connection to ${address} was lost: ${reasonOf(cause)}.`;
+    this.finish(new ThemisError(code, message, cause));
+  }
+
+  #pause(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    if (this.#state.kind === 'open') this.#state.connection.pause(isPaused);
+  }
+}
+
+export function reasonOf(cause: unknown): string {
+  return cause === null ? 'the server closed it' : messageOf(cause).replace(/\.$/, '');
+}
+
+/** The call may have done what it was to do. */
+export function unreadable(error: unknown): ThemisError {
+  const message = `The server's answer cannot be read: ${messageOf(error)}`;
+  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, error);
+}
+
+export function silentFor(ms: number): ThemisError {
+  return new ThemisError('THEMIS_UNAVAILABLE', `it did not answer within ${ms} ms`, undefined, {
+    wasSilent: true,
+  });
+}

@@ -1,0 +1,68 @@
+/** Queries that tools send to the nodes of a cluster. */
+
+import type { NodeRecord } from '../../../protocols/metadata/index.js';
+import { errorCodes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { NodeIdentity } from '../../session/index.js';
+import { MetadataServiceDefinition, type Shard } from '../generated/themis/v1/metadata.js';
+import { ShardingServiceDefinition, type StatusResponse } from '../generated/themis/v1/sharding.js';
+import { nodeOf } from '../services/membership-messages.js';
+import type { RpcChannel } from './rpc-channel.js';
+import type { RpcClient } from './rpc-client.js';
+
+const inTime = { timeoutMs: limits.metadataCallMs, followsLink: true };
+
+export interface KnownCluster {
+  /** Grows with every change. */
+  readonly revision: number;
+  /** In hexadecimal digits. */
+  readonly clusterId: string;
+  readonly nodes: readonly NodeRecord[];
+  readonly shards: readonly Shard[];
+}
+
+/** The peer's view of the cluster, with or without a quorum. */
+export async function clusterOf(channel: RpcChannel, signal?: AbortSignal): Promise<KnownCluster> {
+  const service = MetadataServiceDefinition;
+  const request = { knownRevision: 0 };
+  const options = { ...inTime, signal };
+  const answers = channel.list(service, service.methods.watchCluster, request, options);
+  for await (const { revision, clusterId, nodes, shards } of answers) {
+    return { revision, clusterId: clusterId.toString('hex'), nodes: nodes.map(nodeOf), shards };
+  }
+  throw new ThemisError('THEMIS_UNAVAILABLE', `${channel.address} does not know its cluster yet.`);
+}
+
+/** `isSole`: it may be a load balancer, which leads each new connection to another node. */
+export async function clusterAt(
+  client: RpcClient,
+  address: string,
+  isSole: boolean,
+): Promise<KnownCluster> {
+  const channel = client.shared(address);
+  let [failures, refusals] = [0, 0];
+  for (;;) {
+    try {
+      return await clusterOf(channel);
+    } catch (error) {
+      if (!isSole || !isThemisError(error)) throw error;
+      const isRepeated =
+        error.code === 'THEMIS_UNAUTHENTICATED'
+          ? ++refusals < limits.refusedTriesMax
+          : errorCodes[error.code].retryable && ++failures < limits.balancedTriesMax;
+      if (!isRepeated) throw error;
+      channel.close();
+    }
+  }
+}
+
+export function statusOf(channel: RpcChannel): Promise<StatusResponse> {
+  const service = ShardingServiceDefinition;
+  return channel.call(service, service.methods.status, {}, inTime);
+}
+
+/** For a node of an earlier release, whose sessions begin without its identity. */
+export async function identityOf(channel: RpcChannel): Promise<NodeIdentity> {
+  const [{ clusterId }, { node }] = await Promise.all([clusterOf(channel), statusOf(channel)]);
+  return { clusterId, node };
+}

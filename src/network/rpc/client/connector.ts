@@ -1,0 +1,207 @@
+/**
+ * Makes one connection: on the bare socket if the server offers `themis/1`, otherwise through
+ * grpc-js. TLS tells which in its handshake; in plaintext the server's first bytes do.
+ *
+ * Each step (TCP, TLS, greeting) has its own time limit, and shows how long a round trip takes.
+ */
+import { once } from 'node:events';
+import { isIPv6, type Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { codeOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import {
+  type ByteSocket,
+  holdProcess,
+  type TimerHandle,
+  type Timers,
+} from '../../../runtime/io/index.js';
+import { readFirstBytes } from '../bare/first-bytes.js';
+import { bareProtocol, greeting } from '../bare/records.js';
+import type { ClientTls } from '../credentials.js';
+import { BareClientConnection } from './bare-connection.js';
+import { type ClientConnection, type ConnectionOwner, reasonOf, silentFor } from './client-call.js';
+import { type Dial, encrypt } from './dial.js';
+
+export interface ConnectorOptions {
+  /** host:port. */
+  readonly address: string;
+  readonly timers: Timers;
+  readonly dial: Dial;
+}
+
+export interface ConnectorListener extends ConnectionOwner {
+  /** Called in place of all else: there is no connection, and nothing was sent. */
+  failed(error: ThemisError): void;
+  /** After each step, with the time of the longest so far, rounded down to `rpcStepUnitMs`. */
+  measured?(stepMs: number): void;
+}
+
+type RefusingEnd = 'server' | 'client';
+
+const refusedHandshakes = new WeakMap<Error, RefusingEnd>();
+
+/** Whether a call failed because one end does not accept the certificate of the other. */
+export function isCertificateRefused(error: Error | null): boolean {
+  if (error === null) return false;
+  return refusedHandshakes.has(error) || isThemisError(error, 'THEMIS_UNAUTHENTICATED');
+}
+
+/** For a node's operator. The same refusal gives the same sentence, so it is logged once. */
+export function refusalOf(address: string, error: unknown): string | null {
+  if (!isThemisError(error) || !isCertificateRefused(error)) return null;
+  const end = refusedHandshakes.get(error);
+  if (end === undefined) return `${address} refuses this node's certificate: ${error.message}`;
+  if (end === 'server') {
+    return `${address} closes connections after the TLS handshake; its ca.crt may lack this node's CA.`;
+  }
+  const why = `${reasonOf(error.cause)}${adviceOn(error.cause)}`;
+  return `This node refuses the certificate of ${address}: ${why}.`;
+}
+
+export class Connector implements ConnectionOwner {
+  readonly #options: ConnectorOptions;
+  readonly #tls: ClientTls | null;
+  readonly #listener: ConnectorListener;
+  readonly #socket: ByteSocket;
+  readonly #timer: TimerHandle;
+  #stepMs = 0;
+  #longestStepMs = 0;
+  #phase: 'asking' | 'changing' | 'connected' | 'failed' = 'asking';
+  #connection: ClientConnection | null = null;
+  #release = (): void => undefined;
+
+  constructor(options: ConnectorOptions, tls: ClientTls | null, listener: ConnectorListener) {
+    const { address, timers, dial } = options;
+    this.#options = options;
+    this.#tls = tls;
+    this.#listener = listener;
+    const socket = tls?.connect(address, (one) => dial(address, one)) ?? dial(address, null);
+    this.#socket = socket;
+    // After the dial, which may throw.
+    this.#timer = timers.every(limits.rpcStepUnitMs, () => {
+      this.#stepMs += limits.rpcStepUnitMs;
+      if (this.#stepMs >= limits.rpcConnectMs) this.giveUp(silentFor(limits.rpcConnectMs));
+    });
+    socket.on('connect', () => this.#stepped());
+    let isSecured = false;
+    const lost = (cause: Error | null): void => {
+      if (this.#phase !== 'asking') return;
+      const isUnverified = socket instanceof TLSSocket && !!socket.authorizationError;
+      if (isUnverified || isCertificateRefused(cause)) this.giveUp(cause, 'client');
+      // A server closes the connection of a stranger after the handshake, without a reason.
+      else this.giveUp(cause, isSecured ? 'server' : null);
+    };
+    socket.on('error', lost);
+    socket.on('close', () => lost(null));
+    if (!(socket instanceof TLSSocket)) this.#greet();
+    else {
+      socket.once('secureConnect', () => {
+        isSecured = true;
+        this.#stepped();
+        // A refused node: the error follows.
+        if (socket.destroyed) return;
+        if (socket.alpnProtocol === bareProtocol) this.#greet();
+        else if (socket.alpnProtocol === 'h2') this.#changeToGrpc();
+        else this.giveUp('the server does not speak HTTP/2');
+      });
+    }
+  }
+
+  /** Does nothing once there is a connection. */
+  giveUp(cause: unknown, refusing: RefusingEnd | null = null): void {
+    if (!this.#settle('failed')) return;
+    this.#socket.destroy();
+    this.#connection?.close();
+    const advice = refusing === 'server' ? strangerAdvice : adviceOn(cause);
+    const why = `${reasonOf(cause)}${advice}`;
+    const message = `There is no connection to ${this.#options.address}: ${why}.`;
+    const hints = { ...(isThemisError(cause) ? cause.hints : {}), wasSent: false } as const;
+    const error = new ThemisError('THEMIS_UNAVAILABLE', message, cause, hints);
+    if (refusing !== null) refusedHandshakes.set(error, refusing);
+    this.#listener.failed(error);
+  }
+
+  free(connection: ClientConnection, isRefused = false): void {
+    this.#settle('connected');
+    this.#listener.free(connection, isRefused);
+  }
+
+  closed(connection: ClientConnection, cause: unknown): void {
+    if (this.#phase === 'connected') this.#listener.closed(connection, cause);
+    else this.giveUp(cause);
+  }
+
+  #settle(phase: 'connected' | 'failed'): boolean {
+    if (this.#phase === 'connected' || this.#phase === 'failed') return false;
+    this.#phase = phase;
+    this.#timer.cancel();
+    this.#release();
+    return true;
+  }
+
+  #stepped(): void {
+    this.#longestStepMs = Math.max(this.#longestStepMs, this.#stepMs);
+    this.#stepMs = 0;
+    this.#listener.measured?.(this.#longestStepMs);
+  }
+
+  #greet(): void {
+    const { address, timers } = this.#options;
+    this.#socket.write(greeting);
+    readFirstBytes(this.#socket, (spoken, bytes) => {
+      if (this.#phase !== 'asking') return;
+      this.#stepped();
+      if (spoken !== 'bare') return this.#changeToGrpc();
+      const connection = new BareClientConnection(this.#socket, address, timers, this);
+      this.#connection = connection;
+      this.free(connection);
+      connection.push(bytes);
+    });
+  }
+
+  /** grpc-js opens a socket of its own. */
+  #changeToGrpc(): void {
+    const { address, timers } = this.#options;
+    const { remoteAddress: host = '', remotePort: port } = this.#socket;
+    const target = isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
+    this.#phase = 'changing';
+    this.#socket.destroy();
+    // grpc-js does not keep the process alive while it connects.
+    this.#release = holdProcess();
+    const secure = (socket: Socket): Promise<Socket> => this.#secure(socket);
+    const isEncrypted = this.#tls !== null;
+    const options = { address, target, isEncrypted, secure, timers, owner: this };
+    import('./grpc-connection.js')
+      .then(({ GrpcClientConnection }) => {
+        if (this.#phase === 'changing') this.#connection = new GrpcClientConnection(options);
+      })
+      .catch((error) => this.giveUp(error));
+  }
+
+  async #secure(plain: Socket): Promise<Socket> {
+    if (this.#phase !== 'changing') throw silentFor(limits.rpcConnectMs);
+    this.#stepped();
+    if (this.#tls === null) return plain;
+    const { address } = this.#options;
+    const socket = this.#tls.connect(address, (one) => encrypt(plain, address, one));
+    await once(socket, 'secureConnect');
+    this.#stepped();
+    return socket;
+  }
+}
+
+/** OpenSSL's words for a certificate of a CA that is not known here. */
+const foreignIssuer =
+  /^(?:SELF_SIGNED_CERT|DEPTH_ZERO_SELF_SIGNED|UNABLE_TO_(?:GET_ISSUER|VERIFY))/;
+
+/** OpenSSL's words for an answer in plaintext. */
+const notTls = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
+
+const strangerAdvice = '; its ca.crt may lack the CA of the certificate that it was shown';
+
+function adviceOn(cause: unknown): string {
+  if (cause === null) return '; either both ends use certificates, or none';
+  const code = codeOf(cause) ?? '';
+  if (notTls.test(code)) return '; that port does not speak TLS: name the one of --listen';
+  return foreignIssuer.test(code) ? '; its CA is not in ca.crt' : '';
+}

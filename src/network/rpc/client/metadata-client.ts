@@ -1,0 +1,72 @@
+/** MetadataService of another node. */
+
+import type {
+  ClusterChange,
+  Introduction,
+  JoinRequest,
+  MetadataCalls,
+  NodeMembership,
+} from '../../../protocols/metadata/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { MetadataServiceDefinition } from '../generated/themis/v1/metadata.js';
+import { introduceMethod } from '../services/introduce-method.js';
+import { membershipOf } from '../services/membership-messages.js';
+import type { RpcChannel } from './rpc-channel.js';
+
+const service = MetadataServiceDefinition;
+const { methods } = service;
+const inTime = { timeoutMs: limits.metadataCallMs, followsLink: true };
+
+export class MetadataClient implements MetadataCalls {
+  readonly #channel: RpcChannel;
+
+  constructor(channel: RpcChannel) {
+    this.#channel = channel;
+  }
+
+  /** A start waits for every peer, so one that hangs gets no time for a slow link. */
+  introduce(own: Introduction): Promise<Introduction> {
+    const followsLink = this.#channel.roundTripMs > 0;
+    const options = { ...inTime, followsLink, keepsConnecting: true };
+    return this.#channel.call(service, introduceMethod, own, options);
+  }
+
+  async join({ address, zone, former }: JoinRequest): Promise<NodeMembership> {
+    const request = { address, zone, former: former ?? undefined };
+    const { membership } = await this.#channel.call(service, methods.join, request, inTime);
+    return membershipOf(membership);
+  }
+
+  async change(change: ClusterChange): Promise<void> {
+    switch (change.kind) {
+      case 'remove':
+        await this.#channel.call(service, methods.removeNode, change, inTime);
+        return;
+      case 'keep':
+        await this.#channel.call(service, methods.keepNode, change, inTime);
+        return;
+      case 'split':
+        await this.#channel.call(service, methods.splitShard, change, inTime);
+        return;
+      case 'fence': {
+        const request = { ...change, dryRun: change.isDryRun };
+        const options = { ...inTime, timeoutMs: limits.fenceCallMs };
+        await this.#channel.call(service, methods.fenceNode, request, options);
+        return;
+      }
+      case 'move': {
+        const { shard, from, to } = change;
+        const request = { shard, fromNode: from, toNode: to };
+        await this.#channel.call(service, methods.moveReplica, request, inTime);
+      }
+    }
+  }
+
+  async drain(): Promise<void> {
+    await this.#channel.call(service, methods.drainNode, {}, { timeoutMs: limits.drainCallMs });
+  }
+
+  close(): void {
+    this.#channel.close();
+  }
+}

@@ -1,0 +1,233 @@
+/**
+ * A channel to one peer. Each open call has a connection of its own; a few idle ones are kept for
+ * the next calls. The peer's errors are thrown as ThemisError.
+ */
+import { limits } from '../../../runtime/config/index.js';
+import type { FramePort } from '../../../runtime/io/index.js';
+import type { ClientTls } from '../credentials.js';
+import { FrameMessages } from '../frame-messages.js';
+import { HealthDefinition } from '../generated/grpc/health/v1/health.js';
+import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.js';
+import { timeoutText } from '../server/grpc-timeout.js';
+import type { ServiceDefinition } from '../server/method.js';
+import { startHeader } from '../server-stream.js';
+import { Answers } from './answers.js';
+import { ClientCall, type ClientConnection, unreadable } from './client-call.js';
+import { Connector, type ConnectorOptions } from './connector.js';
+
+export interface RpcChannelOptions extends ConnectorOptions {
+  /** Another object after certificates or revocations changed; null for plaintext. */
+  readonly tls: () => ClientTls | null;
+  readonly keepsRefused: boolean;
+}
+
+export interface CallOptions {
+  /** The caller's remaining time. */
+  readonly timeoutMs: number;
+  /** The time is the server's: it begins once there is a connection, and a round trip is added. */
+  readonly followsLink?: boolean;
+  /** A connection that is late for this call is still made, for the next one. */
+  readonly keepsConnecting?: boolean;
+  /** Cancels the call. */
+  readonly signal?: AbortSignal | undefined;
+  readonly traceparent?: string | undefined;
+}
+
+interface MethodDefinition<Request, Response> {
+  readonly name: string;
+  readonly requestType: { encode(message: Request): { finish(): Uint8Array } };
+  readonly responseType: { decode(bytes: Uint8Array): Response };
+}
+
+/** Connections that were made with the same certificates, since the channel was last closed. */
+interface ConnectionSet {
+  readonly tls: ClientTls | null;
+  readonly idle: Set<ClientConnection>;
+}
+
+export class RpcChannel {
+  readonly #options: RpcChannelOptions;
+  #current: ConnectionSet | null = null;
+  readonly #connecting = new Set<Connector>();
+  #roundTripMs = 0;
+
+  constructor(options: RpcChannelOptions) {
+    this.#options = options;
+  }
+
+  get address(): string {
+    return this.#options.address;
+  }
+
+  /** By the longest step of the newest connection; 0 over a short link. */
+  get roundTripMs(): number {
+    return this.#roundTripMs;
+  }
+
+  /** One request, one answer. */
+  async call<Request, Response>(
+    service: ServiceDefinition,
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    options: CallOptions,
+  ): Promise<Response> {
+    const answers = this.#ask(service, method, request, options);
+    const end = cancelledBy(options.signal, answers);
+    try {
+      const answer = await answers.next();
+      // The status follows the answer.
+      if (answer === null || (await answers.next()) !== null) {
+        throw unreadable(`${answer === null ? 'no message' : 'more than one message'} came`);
+      }
+      return decoded(method, answer);
+    } finally {
+      end();
+    }
+  }
+
+  /** One request, any number of answers; leaving the loop cancels the call. */
+  async *list<Request, Response>(
+    service: ServiceDefinition,
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    options: CallOptions,
+  ): AsyncGenerator<Response> {
+    const answers = this.#ask(service, method, request, options);
+    const end = cancelledBy(options.signal, answers);
+    try {
+      for (let next = await answers.next(); next !== null; next = await answers.next()) {
+        yield decoded(method, next);
+      }
+    } finally {
+      end();
+    }
+  }
+
+  /** A connection for frames. It ends with an error when the peer cannot be reached. */
+  openSession(start?: string): FramePort {
+    const { methods } = ShardingServiceDefinition;
+    return new FrameMessages(this.openStream(ShardingServiceDefinition, methods.session, start));
+  }
+
+  /** A call that carries encoded messages both ways. `start`: of the node that calls. */
+  openStream(
+    service: ServiceDefinition,
+    { name }: { readonly name: string },
+    start?: string,
+    onOpen = (): void => undefined,
+  ): FramePort {
+    const call = new ClientCall({ ':path': `/${service.fullName}/${name}`, [startHeader]: start });
+    call.accepted = onOpen;
+    this.#begin(call);
+    return call;
+  }
+
+  /** Resolves when the peer answers. */
+  async check(timeoutMs: number): Promise<void> {
+    await this.call(
+      HealthDefinition,
+      HealthDefinition.methods.check,
+      { service: '' },
+      { timeoutMs },
+    );
+  }
+
+  /** Closes the connections after the calls in flight. */
+  close(): void {
+    const idle = [...(this.#current?.idle ?? [])];
+    this.#current = null;
+    for (const connection of idle) connection.close();
+  }
+
+  /** The same, and calls that have no connection yet fail: a silent peer would delay the exit. */
+  end(): void {
+    this.close();
+    for (const connector of [...this.#connecting]) connector.giveUp('the client was closed');
+  }
+
+  #ask<Request>(
+    service: ServiceDefinition,
+    { name, requestType }: Pick<MethodDefinition<Request, unknown>, 'name' | 'requestType'>,
+    request: Request,
+    options: CallOptions,
+  ): Answers {
+    const timeoutMs = Math.max(0, Math.ceil(options.timeoutMs));
+    const call = new ClientCall({
+      ':path': `/${service.fullName}/${name}`,
+      'grpc-timeout': timeoutText(timeoutMs),
+      traceparent: options.traceparent,
+    });
+    const answers = new Answers(call);
+    call.send(requestType.encode(request).finish());
+    call.end();
+    const [{ timers }, { followsLink = false }] = [this.#options, options];
+    if (followsLink) call.began = () => call.expireAfter(timeoutMs + this.#roundTripMs, timers);
+    this.#begin(call);
+    if (options.keepsConnecting === true) call.abandoned = () => undefined;
+    if (!followsLink) call.expireAfter(timeoutMs, timers);
+    return answers;
+  }
+
+  #begin(call: ClientCall): void {
+    const tls = this.#options.tls();
+    if (this.#current?.tls !== tls) this.close();
+    this.#current ??= { tls, idle: new Set() };
+    const current = this.#current;
+    const { idle } = current;
+    for (const connection of idle) {
+      idle.delete(connection);
+      call.beginOn(connection);
+      return;
+    }
+    let measuredMs: number | null = null;
+    const connector = new Connector(this.#options, tls, {
+      // Until the last step it only rises: a forward answers the first one itself.
+      measured: (stepMs) => {
+        measuredMs = Math.min(stepMs, limits.rpcKeepaliveMs);
+        this.#roundTripMs = Math.max(this.#roundTripMs, measuredMs);
+      },
+      free: (connection, isRefused) => {
+        this.#roundTripMs = measuredMs ?? this.#roundTripMs;
+        measuredMs = null;
+        this.#connecting.delete(connector);
+        if (isRefused && !this.#options.keepsRefused) return connection.close();
+        if (call.beginOn(connection)) return;
+        if (this.#current === current && idle.size < limits.rpcIdleMax) idle.add(connection);
+        else connection.close();
+      },
+      closed: (connection, cause) => {
+        idle.delete(connection);
+        // Idle connections seldom ask for a sign of life, and share the fate of one that fails.
+        if (cause !== null) for (const other of [...idle]) other.close();
+      },
+      failed: (error) => {
+        this.#connecting.delete(connector);
+        call.finish(error);
+      },
+    });
+    this.#connecting.add(connector);
+    call.abandoned = () => connector.giveUp(null);
+  }
+}
+
+/** Cancels a call when the signal fires, or when the returned function is called. */
+function cancelledBy(signal: AbortSignal | undefined, answers: Answers): () => void {
+  const cancel = (): void => answers.cancel();
+  signal?.addEventListener('abort', cancel);
+  if (signal?.aborted) cancel();
+  return () => {
+    signal?.removeEventListener('abort', cancel);
+    cancel();
+  };
+}
+
+function decoded<Response>(
+  { responseType }: Pick<MethodDefinition<never, Response>, 'responseType'>,
+  answer: Uint8Array,
+): Response {
+  try {
+    return responseType.decode(answer);
+  } catch (error) {
+    throw unreadable(error);
+  }
+}

@@ -1,0 +1,66 @@
+/** Makes channels to peers, with the certificates that all of them share. */
+import { limits } from '../../../runtime/config/index.js';
+import type { Timers } from '../../../runtime/io/index.js';
+import { type Certificates, ClientTls } from '../credentials.js';
+import { type Dial, dial } from './dial.js';
+import { RpcChannel } from './rpc-channel.js';
+
+export interface RpcClientOptions {
+  /** Null: plaintext. */
+  readonly certificates: Certificates | null;
+  readonly timers: Timers;
+  /**
+   * Further calls take a connection whose server has refused the certificate, which saves their
+   * handshakes. Not for those who may call a load balancer: its next node may accept them.
+   */
+  readonly keepsRefused?: boolean;
+  /** Default: sockets of this machine. */
+  readonly dial?: Dial | undefined;
+}
+
+export class RpcClient {
+  readonly #options: RpcClientOptions;
+  /** Null until the next call needs it, after certificates or revocations changed. */
+  #tls: ClientTls | null = null;
+  readonly #shared = new Map<string, RpcChannel>();
+
+  constructor(options: RpcClientOptions) {
+    this.#options = options;
+    options.certificates?.onChange(() => {
+      this.#tls = null;
+    });
+  }
+
+  /** Calls `listener` after certificates or revocations changed. Returns its undo. */
+  onCertificatesChange(listener: () => void): () => void {
+    return this.#options.certificates?.onChange(listener) ?? (() => undefined);
+  }
+
+  /** One channel, shared by all callers of this node. */
+  shared(address: string): RpcChannel {
+    const channel = this.#shared.get(address) ?? this.channel(address);
+    this.#shared.set(address, channel);
+    return channel;
+  }
+
+  /** To add to a wait for a new session's first answer, by the slowest shared channel. */
+  get slackMs(): number {
+    const times = [...this.#shared.values()].map(({ roundTripMs }) => roundTripMs);
+    return limits.sessionRoundTrips * Math.max(0, ...times);
+  }
+
+  /** Ends the shared channels. */
+  close(): void {
+    for (const channel of this.#shared.values()) channel.end();
+  }
+
+  /** A channel to the node at `host:port`; nothing is sent before the first call. */
+  channel(address: string): RpcChannel {
+    const { timers, certificates, dial: dialled = dial, keepsRefused = false } = this.#options;
+    const tls = (): ClientTls | null => {
+      if (certificates !== null) this.#tls ??= new ClientTls(certificates);
+      return this.#tls;
+    };
+    return new RpcChannel({ address, timers, tls, dial: dialled, keepsRefused });
+  }
+}

@@ -1,0 +1,259 @@
+/**
+ * TLS by a folder of certificates: version 1.3 alone, with a certificate of both sides. New
+ * connections follow replaced files; open ones end when their peer is no longer acceptable.
+ *
+ * A resumed session is judged like a new one: each side keeps the chain of the full handshake, and
+ * admits it again. Any change of the files ends all tickets, so that OpenSSL judges again, too.
+ */
+import { X509Certificate } from 'node:crypto';
+import {
+  type ConnectionOptions,
+  createSecureContext,
+  type DetailedPeerCertificate,
+  type PeerCertificate,
+  type SecureContext,
+  type Server,
+  TLSSocket,
+  type TlsOptions,
+} from 'node:tls';
+import { messageOf, must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { ByteSocket, Timers } from '../../runtime/io/index.js';
+import {
+  type CertificateFolder,
+  type CertificateIdentity,
+  type Chain,
+  identityText,
+  mayCall,
+  type PeerLost,
+  rolesFor,
+  tlsContextOf,
+} from '../security/index.js';
+import { ResumedChains } from './resumed-chains.js';
+import type { CallerStanding, Peer } from './server-stream.js';
+
+export type Certificates = Pick<
+  CertificateFolder,
+  'material' | 'identify' | 'admit' | 'isKnown' | 'onChange'
+>;
+
+/** For one connection to a node. */
+export type DialledTls = Pick<
+  ConnectionOptions,
+  'secureContext' | 'checkServerIdentity' | 'session'
+>;
+
+/** A node's ticket, and the chain that it presented in the full handshake. */
+interface NodeTicket {
+  readonly session: Buffer;
+  readonly chain: Chain;
+}
+
+/** For connections to nodes, until the certificates change. */
+export class ClientTls {
+  readonly #certificates: Certificates;
+  readonly #context: SecureContext;
+  /** By address, oldest first. */
+  readonly #tickets = new Map<string, NodeTicket>();
+
+  constructor(certificates: Certificates) {
+    this.#certificates = certificates;
+    this.#context = createSecureContext(tlsContextOf(certificates.material));
+  }
+
+  /** The socket is destroyed, with the reason, once the node's certificate is not acceptable. */
+  connect<Socket extends ByteSocket>(address: string, dial: (tls: DialledTls) => Socket): Socket {
+    const ticket = this.#tickets.get(address);
+    const socket = dial({
+      secureContext: this.#context,
+      checkServerIdentity: (_, server) => this.#refusalOf(linkedChain(server)),
+      ...(ticket === undefined ? {} : { session: ticket.session }),
+    });
+    if (socket instanceof TLSSocket) {
+      socket.once('secureConnect', () => this.#follow(socket, address, ticket));
+    }
+    return socket;
+  }
+
+  /** Host names are ignored: the certificate identifies the server, which must be a node. */
+  #refusalOf(chain: Chain): Error | undefined {
+    try {
+      requireNode(this.#certificates.identify(chain).identity);
+      return undefined;
+    } catch (error) {
+      return error instanceof Error ? error : new ThemisError('THEMIS_IO', messageOf(error));
+    }
+  }
+
+  /** Node does not call `checkServerIdentity` for a resumed session. */
+  #follow(socket: TLSSocket, address: string, offered: NodeTicket | undefined): void {
+    const lost = (why: Error): void => void socket.destroy(why);
+    try {
+      const chain = socket.isSessionReused()
+        ? must(offered, 'a resumed session was offered').chain
+        : linkedChain(socket.getPeerCertificate(true));
+      const { identity, release } = this.#certificates.admit(chain, lost);
+      socket.once('close', release);
+      requireNode(identity);
+      socket.on('session', (session) => this.#keep(address, { session, chain }));
+    } catch (error) {
+      this.#tickets.delete(address);
+      lost(new ThemisError('THEMIS_UNAUTHENTICATED', messageOf(error), error));
+    }
+  }
+
+  #keep(address: string, ticket: NodeTicket): void {
+    const tickets = this.#tickets;
+    tickets.delete(address);
+    tickets.set(address, ticket);
+    const [oldest = ''] = tickets.keys();
+    if (tickets.size > limits.resumedPeersMax) tickets.delete(oldest);
+  }
+}
+
+function requireNode({ kind }: CertificateIdentity): void {
+  if (kind === 'node') return;
+  const message = 'The server has the certificate of a client, not of a node.';
+  throw new ThemisError('THEMIS_UNAUTHENTICATED', message);
+}
+
+const resumedChains = new WeakMap<Certificates, ResumedChains>();
+
+/** Shared by all servers of these certificates. */
+function resumedChainsOf(certificates: Certificates): ResumedChains {
+  const chains = resumedChains.get(certificates) ?? new ResumedChains();
+  resumedChains.set(certificates, chains);
+  return chains;
+}
+
+/** Each connection must go through `certifiedPeer`, which refuses those that TLS did not verify. */
+export function serverTls(certificates: Certificates): TlsOptions {
+  return {
+    ...tlsContextOf(certificates.material),
+    requestCert: true,
+    // Node would close the connection without an alert, and the client would not learn why.
+    rejectUnauthorized: false,
+    handshakeTimeout: limits.rpcHandshakeMs,
+  };
+}
+
+/**
+ * Makes a server's new connections use the current certificates. Returns a function that
+ * unsubscribes.
+ */
+export function followCertificates(
+  certificates: Certificates,
+  server: Pick<Server, 'setSecureContext'>,
+): () => void {
+  const renew = (): void => server.setSecureContext(tlsContextOf(certificates.material));
+  const undos = [certificates.onChange(renew), resumedChainsOf(certificates).onCleared(renew)];
+  return () => {
+    for (const undo of undos) undo();
+  };
+}
+
+/**
+ * The peer of a connection whose handshake has ended. `end` is called, with the reason, when its
+ * certificate is no longer acceptable. A stranger's socket is destroyed at once. A refused peer of
+ * a known CA keeps its connection for a moment, and each call fails with the reason.
+ */
+export function certifiedPeer(
+  socket: ByteSocket,
+  certificates: Certificates,
+  timers: Timers,
+  end: (reason: ThemisError) => void,
+): Pick<Peer, 'name' | 'authorize'> & { readonly standing: CallerStanding } {
+  try {
+    const { identity, checkExpiry, release } = admitClient(socket, certificates, end);
+    socket.once('close', release);
+    const name = identityText(identity);
+    return {
+      name,
+      standing: standingOf(identity),
+      authorize(method) {
+        checkExpiry();
+        if (mayCall(identity, method)) return;
+        const needed = rolesFor(method).join(' and ');
+        const advice = needed === '' ? '' : `; it needs a certificate with the role ${needed}`;
+        const message = `No role of ${name} allows ${method}${advice}.`;
+        throw new ThemisError('THEMIS_PERMISSION_DENIED', message);
+      },
+    };
+  } catch (error) {
+    const refusal = new ThemisError('THEMIS_UNAUTHENTICATED', messageOf(error), error);
+    // The next connection is judged by the files as they are then.
+    const timer = timers.after(limits.certificatePollMs, () => end(refusal));
+    socket.once('close', () => timer.cancel());
+    return {
+      name: null,
+      standing: 'client',
+      authorize() {
+        throw refusal;
+      },
+    };
+  }
+}
+
+function standingOf(identity: CertificateIdentity): CallerStanding {
+  if (identity.kind === 'node') return 'node';
+  return identity.roles.has('admin') ? 'operator' : 'client';
+}
+
+/** Throws THEMIS_UNAUTHENTICATED unless both TLS and the folder accept the client. */
+function admitClient(socket: ByteSocket, certificates: Certificates, lost: PeerLost) {
+  if (!(socket instanceof TLSSocket)) throw stranger(socket);
+  const chains = resumedChainsOf(certificates);
+  const presented = socket.isSessionReused()
+    ? resumedBy(socket, chains)
+    : presentedByClient(socket);
+  if (presented === null) throw stranger(socket);
+  if (!socket.authorized && !certificates.isKnown(presented)) throw stranger(socket);
+  // Also of a refused client, which has a ticket as well.
+  chains.add(presented, socket.authorized);
+  if (!socket.authorized) {
+    // Throws a more exact reason, if it has one.
+    certificates.identify(presented);
+    const why = `is refused by TLS (${socket.authorizationError})`;
+    const message = `Certificate ${presented[0].serialNumber} ${why}; "themis cert show" checks it.`;
+    throw new ThemisError('THEMIS_UNAUTHENTICATED', message);
+  }
+  return certificates.admit(presented, lost);
+}
+
+function stranger(socket: ByteSocket): ThemisError {
+  socket.destroy();
+  return new ThemisError('THEMIS_UNAUTHENTICATED', 'The client has no certificate of a known CA.');
+}
+
+/** Node calls a resumed session without any certificate `authorized`; that has null here. */
+function resumedBy(socket: TLSSocket, chains: ResumedChains): Chain | null {
+  const own = socket.getPeerX509Certificate();
+  return own === undefined ? null : chains.of(own, socket.authorized);
+}
+
+/** Null for none. Not for a client's socket: `getPeerX509Certificate` empties the chain there. */
+function presentedByClient(socket: TLSSocket): Chain | null {
+  const peer: PeerCertificate | null = socket.getPeerCertificate(true);
+  if (peer?.raw === undefined) return null;
+  const [own, ...issuers] = linkedChain(peer);
+  // The linked chain may lack intermediates that were sent out of order.
+  let sent = socket.getPeerX509Certificate()?.issuerCertificate;
+  for (let count = 0; sent !== undefined && count < limits.certificatesInFileMax; count += 1) {
+    const { raw } = sent;
+    if (!issuers.some((issuer) => issuer.raw.equals(raw))) issuers.push(sent);
+    sent = sent.issuerCertificate;
+  }
+  return [own, ...issuers];
+}
+
+/** Node links each certificate to its issuer, and a root to itself. */
+function linkedChain(peer: PeerCertificate & Partial<DetailedPeerCertificate>): Chain {
+  const issuers = new Set<DetailedPeerCertificate>();
+  let next = peer.issuerCertificate;
+  while (next !== undefined && !issuers.has(next) && issuers.size < limits.certificatesInFileMax) {
+    issuers.add(next);
+    next = next.issuerCertificate;
+  }
+  const parsed = ({ raw }: PeerCertificate): X509Certificate => new X509Certificate(raw);
+  return [parsed(peer), ...[...issuers].map(parsed)];
+}

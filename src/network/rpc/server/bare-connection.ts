@@ -1,0 +1,207 @@
+/**
+ * The server's end of a connection that speaks `themis/1`.
+ *
+ * Invariants:
+ * - A client that breaks the rules, stays silent or lets answers pile up is told so and cut off.
+ * - Records of a call that has ended are skipped unread.
+ */
+import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type ByteSocket, encryptedBytesRead } from '../../../runtime/io/index.js';
+import { RecordReader, type RecordTaker } from '../bare/record-reader.js';
+import { RecordWriter } from '../bare/record-writer.js';
+import {
+  checkLength,
+  greeting,
+  headersOfBody,
+  malformed,
+  recordKinds,
+  statusBody,
+} from '../bare/records.js';
+import { statusOf } from '../error-status.js';
+import type { CallHeaders, ServerStream } from '../server-stream.js';
+import { overloaded } from './partial-messages.js';
+import {
+  clientGone,
+  cutOffSoon,
+  type ServerConnection,
+  type ServerConnectionDeps,
+  unheard,
+} from './server-connection.js';
+
+/** Silence is counted in looks, so that time in a suspended process does not count. */
+const silentLooksMax = (2 * limits.callerIdleMs) / limits.rpcKeepaliveMs;
+
+export class BareServerConnection implements ServerConnection, RecordTaker {
+  readonly #socket: ByteSocket;
+  readonly #deps: ServerConnectionDeps;
+  readonly #reader = new RecordReader(this);
+  readonly #writer: RecordWriter;
+  #stream: ServerStream | null = null;
+  #phase: 'open' | 'draining' | 'ended' = 'open';
+  #isHalfClosed = false;
+  #isPaused = false;
+  #silentLooks = 0;
+  /** At the last look. */
+  #encryptedBytes = 0;
+  /** Since the last look. */
+  #hasWritten = false;
+  /** Reserved for the record that has not arrived whole. */
+  #partialBytes = 0;
+
+  constructor(socket: ByteSocket, deps: ServerConnectionDeps) {
+    this.#socket = socket;
+    this.#deps = deps;
+    this.#writer = new RecordWriter(socket, deps.timers);
+    socket.on('data', (chunk) => this.push(chunk));
+    socket.on('drain', () => this.#stream?.listener.drained());
+    socket.on('close', () => {
+      this.#phase = 'ended';
+      this.#release();
+      this.#stream?.listener.failed(clientGone());
+    });
+    socket.write(greeting);
+  }
+
+  push(chunk: Buffer): void {
+    if (this.#phase === 'ended') return;
+    this.#silentLooks = 0;
+    try {
+      this.#reader.push(chunk);
+    } catch (error) {
+      this.end(error instanceof Error ? error : malformed(messageOf(error)));
+    }
+  }
+
+  drain(): void {
+    if (this.#phase !== 'open') return;
+    this.#phase = 'draining';
+    if (this.#stream === null) this.#leave();
+  }
+
+  end(reason: Error): void {
+    if (this.#phase === 'ended') return;
+    this.#phase = 'open'; // A drained connection would leave with another reason.
+    this.#stream?.listener.failed(reason);
+    this.#write(recordKinds.farewell, statusBody(statusOf(reason)));
+    this.#phase = 'ended';
+    // Input is read and dropped meanwhile: a reset could overtake the reason.
+    this.#socket.end();
+    cutOffSoon(this.#socket, this.#deps.timers);
+  }
+
+  look(): void {
+    const encryptedBytes = encryptedBytesRead(this.#socket);
+    if (encryptedBytes > this.#encryptedBytes) this.#silentLooks = 0;
+    this.#encryptedBytes = encryptedBytes;
+    // The client's beats wait behind data that is not read, or that travels slowly.
+    if (!this.#hasWritten && (this.#isPaused || this.#silentLooks === 0)) this.#beat();
+    this.#hasWritten = false;
+    if (this.#isPaused || ++this.#silentLooks <= silentLooksMax) return;
+    const message = `The client gave no sign of life for ${limits.callerIdleMs} ms.`;
+    this.end(new ThemisError('THEMIS_UNAVAILABLE', message));
+  }
+
+  admit(kind: number, length: number, isWhole: boolean): boolean {
+    const stream = this.#stream;
+    if (this.#phase === 'ended' || (kind === recordKinds.message && stream === null)) return false;
+    checkLength(kind, length, stream?.messageBytesMax ?? 0);
+    if (isWhole) return true;
+    try {
+      this.#deps.partialMessages.add(length);
+    } catch (error) {
+      if (kind !== recordKinds.message) throw error;
+      stream?.listener.failed(error);
+      return false;
+    }
+    this.#partialBytes = length;
+    return true;
+  }
+
+  take(kind: number, body: Buffer): void {
+    this.#release();
+    switch (kind) {
+      case recordKinds.open:
+        this.#begin(headersOfBody(body));
+        break;
+      case recordKinds.message:
+      case recordKinds.end:
+        if (this.#stream !== null) this.#pass(this.#stream, kind, body);
+        break;
+      case recordKinds.cancel:
+        this.#stream?.listener.failed(clientGone());
+        break;
+      case recordKinds.beat:
+        this.#beat();
+        break;
+      default:
+        throw malformed(`A client sends no record of kind ${kind}.`);
+    }
+  }
+
+  #pass({ listener }: ServerStream, kind: number, body: Buffer): void {
+    if (this.#isHalfClosed) throw malformed('A call goes on after its end.');
+    this.#isHalfClosed = kind === recordKinds.end;
+    try {
+      if (this.#isHalfClosed) listener.halfClosed();
+      else listener.message(body);
+    } catch (error) {
+      listener.failed(error);
+    }
+  }
+
+  #begin(headers: CallHeaders): void {
+    if (this.#stream !== null) throw malformed('A call began before the previous one had ended.');
+    if (!this.#writer.hasRoom) throw overloaded('Earlier answers were not read');
+    const isOpen = (): boolean => this.#stream === stream;
+    const stream: ServerStream = {
+      headers,
+      peer: this.#deps.peer,
+      listener: unheard,
+      messageBytesMax: limits.rpcMessageBytesMax,
+      accept: () => isOpen() && this.#write(recordKinds.accepted),
+      send: (message) => isOpen() && this.#write(recordKinds.message, message),
+      pause: () => isOpen() && this.#pause(true),
+      resume: () => isOpen() && this.#pause(false),
+      finish: (status) => {
+        if (!isOpen()) return;
+        this.#stream = null;
+        this.#pause(false);
+        this.#write(recordKinds.status, statusBody(status));
+        if (this.#phase === 'draining') this.#leave();
+      },
+    };
+    this.#stream = stream;
+    this.#isHalfClosed = false;
+    this.#deps.onCall(stream);
+  }
+
+  #leave(): void {
+    const message = 'The server takes no more calls on this connection.';
+    this.end(new ThemisError('THEMIS_UNAVAILABLE', message));
+  }
+
+  #write(kind: number, body?: Uint8Array): boolean {
+    if (this.#phase === 'ended') return false;
+    this.#hasWritten = true;
+    this.#writer.write(kind, body);
+    return this.#writer.hasRoom;
+  }
+
+  /** Output that waits is a sign of life already. */
+  #beat(): void {
+    if (this.#socket.writableLength === 0) this.#write(recordKinds.beat);
+  }
+
+  #pause(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    if (isPaused) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  #release(): void {
+    this.#deps.partialMessages.remove(this.#partialBytes);
+    this.#partialBytes = 0;
+  }
+}

@@ -1,0 +1,158 @@
+/** Finds the method of each call, runs the interceptors, and ends calls at their deadline. */
+import { ThemisError, Waiters } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { Clock, TimerHandle, Timers } from '../../../runtime/io/index.js';
+import { statusOf } from '../error-status.js';
+import type { CallStatus, ServerStream } from '../server-stream.js';
+import { timeoutMsOf } from './grpc-timeout.js';
+import { ListRun } from './list-run.js';
+import type { Method } from './method.js';
+import { overloaded } from './partial-messages.js';
+import { Roster } from './roster.js';
+import { ServerCall, type ServerCallDeps } from './server-call.js';
+import { StreamPort } from './stream-port.js';
+import { UnaryRun } from './unary-run.js';
+
+export interface Interceptor {
+  /** Throws to refuse a call before anything was done for it. */
+  begin?(call: ServerCall): void;
+  /** Called for each message of a call, in either direction. */
+  message?(call: ServerCall, direction: 'received' | 'sent'): void;
+  /** Called for every call when it has ended, including refused ones. */
+  end?(call: ServerCall, status: CallStatus, error: unknown): void;
+}
+
+export interface CallRunnerOptions {
+  readonly methods: readonly Method[];
+  readonly interceptors: readonly Interceptor[];
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+export class CallRunner {
+  readonly #methods: ReadonlyMap<string, Method>;
+  readonly #interceptors: readonly Interceptor[];
+  readonly #clock: Clock;
+  readonly #deps: ServerCallDeps;
+  /** Calls that end by themselves, or by a deadline. One timer scans them: one each costs more. */
+  readonly #ending = new Roster<ServerCall>();
+  readonly #timers: Timers;
+  /** Runs while there are such calls. */
+  #timer: TimerHandle | null = null;
+  readonly #finished = new Waiters();
+  /** Why such calls are refused; null while they are taken. */
+  #refusal: Error | null = null;
+  #open = 0;
+
+  constructor({ methods, interceptors, clock, timers }: CallRunnerOptions) {
+    this.#methods = new Map(methods.map((method) => [method.path, method]));
+    this.#interceptors = interceptors;
+    this.#clock = clock;
+    this.#timers = timers;
+    this.#deps = {
+      clock,
+      message: (call, direction) => {
+        for (const interceptor of this.#interceptors) interceptor.message?.(call, direction);
+      },
+      ended: (call, status, error) => {
+        this.#ending.delete(call);
+        this.#open--;
+        if (this.#refusal !== null) this.#finished.wake();
+        for (const interceptor of this.#interceptors) interceptor.end?.(call, status, error);
+      },
+    };
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  /** Refuses further calls that end by themselves, and resolves when the open ones have ended. */
+  async refuse(reason: Error): Promise<void> {
+    this.#refusal = reason;
+    while (this.#finiteCalls().length > 0) await this.#finished.wait();
+  }
+
+  /** Ends the calls that `refuse` waits for. */
+  abandon(reason: Error): void {
+    for (const call of this.#finiteCalls()) call.abandon(reason);
+  }
+
+  run(stream: ServerStream): void {
+    const path = stream.headers[':path'];
+    const method = this.#methods.get(path);
+    let timeoutMs: number;
+    try {
+      if (method === undefined) throw unknownCall(path);
+      timeoutMs = timeoutMsOf(stream.headers['grpc-timeout']);
+    } catch (error) {
+      stream.finish(statusOf(error));
+      return;
+    }
+    // Streams may last for ever.
+    if (method.kind === 'unary') timeoutMs = Math.min(timeoutMs, limits.rpcTimeoutMs);
+    const call = new ServerCall(stream, timeoutMs, this.#deps);
+    this.#open++;
+    try {
+      call.peer.authorize(path);
+      if (this.#open > limits.rpcCallsMax) throw overloaded('This node has too many open calls');
+      if (timeoutMs === 0) throw late('before the call began');
+      if (this.#refusal !== null && endsByItself(method)) throw this.#refusal;
+      for (const interceptor of this.#interceptors) interceptor.begin?.(call);
+      if (endsByItself(method) || timeoutMs !== Number.POSITIVE_INFINITY) this.#watch(call);
+      start(method, stream, call);
+    } catch (error) {
+      call.fail(error);
+    }
+  }
+
+  #watch(call: ServerCall): void {
+    this.#ending.add(call);
+    this.#timer ??= this.#timers.every(limits.rpcDeadlineCheckMs, () => this.#expire());
+  }
+
+  #expire(): void {
+    const now = this.#clock.monotonicMs();
+    for (const call of this.#ending.where(({ deadlineMs }) => deadlineMs <= now)) {
+      call.fail(late('before the call was done'));
+    }
+    if (this.#ending.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  #finiteCalls(): ServerCall[] {
+    return this.#ending.where(({ path }) => endsByItself(this.#methods.get(path)));
+  }
+}
+
+function endsByItself(method: Method | undefined): boolean {
+  return method?.kind === 'unary' || method?.kind === 'list';
+}
+
+function start(method: Method, stream: ServerStream, call: ServerCall): void {
+  switch (method.kind) {
+    case 'unary':
+      stream.listener = new UnaryRun(method, call);
+      break;
+    case 'list':
+    case 'feed':
+      stream.listener = new ListRun(method, call);
+      break;
+    case 'port': {
+      stream.messageBytesMax = method.messageBytesMax;
+      stream.accept();
+      const port = new StreamPort(stream, call);
+      stream.listener = port;
+      method.run(port, call);
+    }
+  }
+}
+
+function unknownCall(path: string): ThemisError {
+  return new ThemisError('THEMIS_CALL_UNKNOWN', `This node has no method ${path}.`);
+}
+
+function late(when: string): ThemisError {
+  return new ThemisError('THEMIS_DEADLINE_EXCEEDED', `The deadline passed ${when}.`);
+}

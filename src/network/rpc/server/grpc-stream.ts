@@ -1,0 +1,137 @@
+/** A call of grpc-js as a stream of the server. */
+import type { ServerHttp2Stream } from 'node:http2';
+import { Metadata, type ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import { bufferOf } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { headBytes, tooLong } from '../bare/records.js';
+import { detailsHeader } from '../error-status.js';
+import type { CallHeaders, CallStatus, Peer, ServerStream } from '../server-stream.js';
+import type { Roster } from './roster.js';
+import { clientGone, type ServerConnectionDeps, unheard } from './server-connection.js';
+
+export interface GrpcStreamDeps extends ServerConnectionDeps {
+  /** The open calls of the connection. */
+  readonly streams: Roster<GrpcStream>;
+}
+
+/** grpc-js keeps an object for each chunk, however short. */
+const chunkBytesMin = 256;
+
+export class GrpcStream implements ServerStream {
+  readonly headers: CallHeaders;
+  readonly peer: Peer;
+  readonly #call: ServerInterceptingCallInterface;
+  readonly #deps: GrpcStreamDeps;
+  listener = unheard;
+  /** In the roster of its connection. */
+  place = -1;
+  messageBytesMax = limits.rpcMessageBytesMax;
+  #hasEnded = false;
+  #isPaused = false;
+  #isReading = false;
+  #isInLoop = false;
+  #isAwaited = false;
+  #waitingBytes = 0;
+  #waitingBytesMax = limits.rpcListWaitingBytesMax;
+  /** Received since the last whole message. */
+  #partialBytes = 0;
+
+  /** Reads nothing before `resume`. */
+  constructor(
+    call: ServerInterceptingCallInterface,
+    stream: ServerHttp2Stream,
+    headers: CallHeaders,
+    deps: GrpcStreamDeps,
+  ) {
+    this.headers = headers;
+    this.peer = deps.peer;
+    this.#call = call;
+    this.#deps = deps;
+    deps.streams.add(this);
+    stream.on('data', ({ length }) => this.#guarded(() => this.#reserve(length)));
+    call.start({
+      onReceiveMetadata: () => undefined,
+      onReceiveMessage: (message) => this.#guarded(() => this.#take(message)),
+      onReceiveHalfClose: () => this.#guarded(() => this.listener.halfClosed()),
+      onCancel: () => this.#guarded(() => this.listener.failed(clientGone())),
+    });
+  }
+
+  /** Only calls with messages both ways are accepted; a connection has few of them. */
+  accept(): void {
+    this.#waitingBytesMax = limits.rpcWaitingBytesMax;
+    this.#call.sendMetadata(new Metadata());
+  }
+
+  send(message: Uint8Array): boolean {
+    if (this.#hasEnded) return false;
+    const bytes = headBytes + message.length;
+    this.#waitingBytes += bytes;
+    this.#call.sendMessage(message, () => {
+      this.#waitingBytes -= bytes;
+      if (!this.#isAwaited || this.#waitingBytes >= this.#waitingBytesMax / 2) return;
+      this.#isAwaited = false;
+      this.#guarded(() => this.listener.drained());
+    });
+    this.#isAwaited ||= this.#waitingBytes >= this.#waitingBytesMax;
+    return !this.#isAwaited;
+  }
+
+  finish({ code, message, details }: CallStatus): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#deps.streams.delete(this);
+    this.#release();
+    let metadata: Metadata | null = null;
+    if (details !== null) {
+      metadata = new Metadata();
+      metadata.set(detailsHeader, bufferOf(details));
+    }
+    // Through UTF-8: grpc-js throws for half of a surrogate pair.
+    this.#call.sendStatus({ code, details: message && Buffer.from(message).toString(), metadata });
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    if (this.#isInLoop) return;
+    // grpc-js delivers a waiting message within `startRead`: a chunk of many must not recurse.
+    this.#isInLoop = true;
+    while (!this.#isReading && !this.#isPaused && !this.#hasEnded) {
+      this.#isReading = true;
+      this.#call.startRead();
+    }
+    this.#isInLoop = false;
+  }
+
+  #reserve(length: number): void {
+    const bytes = Math.max(length, chunkBytesMin);
+    this.#deps.partialMessages.add(bytes);
+    this.#partialBytes += bytes;
+  }
+
+  #take(message: Buffer): void {
+    this.#isReading = false;
+    this.#release();
+    if (message.length > this.messageBytesMax) throw tooLong(message.length, this.messageBytesMax);
+    this.listener.message(message);
+    if (!this.#isPaused) this.resume();
+  }
+
+  #release(): void {
+    this.#deps.partialMessages.remove(this.#partialBytes);
+    this.#partialBytes = 0;
+  }
+
+  #guarded(task: () => void): void {
+    if (this.#hasEnded) return;
+    try {
+      task();
+    } catch (error) {
+      this.listener.failed(error);
+    }
+  }
+}

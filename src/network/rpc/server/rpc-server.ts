@@ -1,0 +1,234 @@
+/**
+ * The listener of a node: plaintext, or TLS with certificates on both sides. It passes each socket
+ * to its carrier: `themis/1` on the bare socket, or HTTP/2 by grpc-js.
+ */
+import type { AddressInfo } from 'node:net';
+import { createServer as createTlsServer, TLSSocket } from 'node:tls';
+import { codeOf, isLoopback, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import {
+  type ByteServer,
+  type ByteSocket,
+  type ConnectionBounds,
+  connectionBoundsOf,
+  peerOf,
+  type ServeBytes,
+  SilentSockets,
+  serveSockets,
+  type TimerHandle,
+} from '../../../runtime/io/index.js';
+import { readFirstBytes, type Spoken } from '../bare/first-bytes.js';
+import { bareProtocol } from '../bare/records.js';
+import { type Certificates, certifiedPeer, followCertificates, serverTls } from '../credentials.js';
+import { statusOf } from '../error-status.js';
+import { BareServerConnection } from './bare-connection.js';
+import { CallRunner, type CallRunnerOptions } from './call-runner.js';
+import { ConnectionPlaces, standingByCall } from './connection-places.js';
+import type { GrpcCarrier } from './grpc-carrier.js';
+import { PartialMessages } from './partial-messages.js';
+import type { ServerConnection, ServerConnectionDeps } from './server-connection.js';
+
+export interface RpcServerOptions extends CallRunnerOptions {
+  readonly host: string;
+  /** 0: the system chooses one. */
+  readonly port: number;
+  /** Null: plaintext, which only loopback addresses may serve. */
+  readonly certificates: Certificates | null;
+  /** Sockets of a simulation, for plaintext and `themis/1`. Default: those of this machine. */
+  readonly serve?: ServeBytes | undefined;
+  /** Default: those of a process with ample file descriptors. */
+  readonly bounds?: ConnectionBounds | undefined;
+  /**
+   * Called for each connection that was not accepted: there are too many, or accept(2) failed.
+   * While all file descriptors are in use, libuv closes most connections silently.
+   */
+  readonly refused?: (() => void) | undefined;
+}
+
+interface AcceptedSocket {
+  readonly socket: ByteSocket;
+  /** Null until the first bytes have named the carrier. */
+  connection: ServerConnection | null;
+}
+
+export class RpcServer {
+  readonly #options: RpcServerOptions;
+  readonly #server: ByteServer;
+  readonly #runner: CallRunner;
+  readonly #grpc: GrpcCarrier | null;
+  readonly #accepted = new Set<AcceptedSocket>();
+  /** Sockets in their TLS handshake. */
+  readonly #handshakes = new SilentSockets();
+  readonly #places: ConnectionPlaces;
+  readonly #looks: TimerHandle;
+  readonly #partialMessages = new PartialMessages();
+  readonly #unfollow: () => void = () => undefined;
+  #isStopped = false;
+
+  static async listen(options: RpcServerOptions): Promise<RpcServer> {
+    if (options.certificates === null && !isLoopback(options.host)) {
+      const message = `${options.host} is no loopback address; give certificates to serve it.`;
+      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    }
+    // Loaded only now: clients and commands need none of it.
+    const carrier = options.serve === undefined ? await import('./grpc-carrier.js') : null;
+    const server = new RpcServer(options, carrier && new carrier.GrpcCarrier(options.methods));
+    await server.#listen(options);
+    return server;
+  }
+
+  private constructor(options: RpcServerOptions, grpc: GrpcCarrier | null) {
+    const { certificates, timers, serve = serveSockets } = options;
+    const { bounds = connectionBoundsOf(Number.POSITIVE_INFINITY), refused } = options;
+    this.#options = options;
+    this.#places = new ConnectionPlaces(bounds, () => refused?.());
+    this.#grpc = grpc;
+    this.#runner = new CallRunner(options);
+    this.#looks = timers.every(limits.rpcKeepaliveMs / 2, () => {
+      for (const { connection } of this.#accepted) connection?.look();
+    });
+    if (certificates === null) {
+      this.#server = serve((socket) => {
+        this.#places.arrive(socket);
+        this.#accept(socket);
+      });
+    } else {
+      const tls = {
+        ...serverTls(certificates),
+        noDelay: true,
+        ALPNProtocols: [bareProtocol, 'h2'],
+      };
+      const server = createTlsServer(tls, (socket) => {
+        this.#handshakes.heard(socket);
+        this.#accept(socket);
+      });
+      server.on('connection', (socket: ByteSocket) => {
+        this.#awaitHandshake(socket);
+        this.#places.arrive(socket);
+      });
+      this.#unfollow = followCertificates(certificates, server);
+      this.#server = server;
+    }
+  }
+
+  get port(): number {
+    return (this.#server.address() as AddressInfo).port;
+  }
+
+  /**
+   * Sends GOAWAY, refuses new calls that end by themselves, and waits for the open ones. Those that
+   * take longer than `waitMs` end with an unknown outcome. Sessions and links between nodes go on.
+   */
+  async finishCalls(waitMs: number): Promise<void> {
+    const finished = this.#runner.refuse(stopping());
+    for (const { connection } of this.#accepted) connection?.drain();
+    if (waitMs === 0) return this.#runner.abandon(stopping());
+    const timer = this.#options.timers.after(waitMs, () => this.#runner.abandon(stopping()));
+    await finished;
+    timer.cancel();
+  }
+
+  /** Ends all calls and connections. */
+  async stop(): Promise<void> {
+    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
+    this.#isStopped = true;
+    this.#handshakes.destroyAll();
+    for (const accepted of this.#accepted) endConnection(accepted, stopping());
+    await closed;
+    this.#release();
+  }
+
+  async #listen({ host, port, refused = () => undefined }: RpcServerOptions): Promise<void> {
+    try {
+      await new Promise<void>((resolve, reject) => {
+        // Never removed: a later error of accept(2) must not end the process.
+        this.#server.on('error', reject);
+        this.#server.listen({ host, port, exclusive: true }, resolve);
+      });
+      this.#server.on('error', refused);
+    } catch (error) {
+      this.#release();
+      const code = codeOf(error) === 'EADDRINUSE' ? 'it is taken' : messageOf(error);
+      const message = `Cannot listen on ${host}:${port}: ${code}. Choose another address.`;
+      throw new ThemisError('THEMIS_PORT_UNAVAILABLE', message, error);
+    }
+  }
+
+  #release(): void {
+    this.#runner.close();
+    this.#looks.cancel();
+    this.#unfollow();
+    this.#grpc?.close();
+  }
+
+  /** Node.js leaves a socket open whose handshake never ends, and `close` waits for it. */
+  #awaitHandshake(socket: ByteSocket): void {
+    const silence = this.#options.timers.after(limits.rpcHandshakeMs, () => socket.destroy());
+    this.#handshakes.add(socket, () => silence.cancel());
+  }
+
+  #accept(socket: ByteSocket): void {
+    const accepted: AcceptedSocket = { socket, connection: null };
+    this.#accepted.add(accepted);
+    // Detects clients whose machine has disappeared.
+    socket.setKeepAlive(true, limits.rpcTcpKeepaliveMs);
+    const silence = this.#options.timers.after(limits.rpcHandshakeMs, () => socket.destroy());
+    socket.on('error', () => undefined); // `close` follows.
+    socket.once('close', () => {
+      silence.cancel();
+      this.#accepted.delete(accepted);
+    });
+    const deps = this.#depsOf(accepted);
+    const carry = (spoken: Spoken, bytes: Buffer): void => {
+      if (spoken === 'bare') {
+        silence.cancel();
+        const connection = new BareServerConnection(socket, deps);
+        accepted.connection = connection;
+        connection.push(bytes);
+      } else if (spoken === 'http2' && this.#grpc !== null) {
+        accepted.connection = this.#grpc.serve(socket, bytes, deps, () => silence.cancel());
+      } else socket.destroy();
+    };
+    const protocol = socket instanceof TLSSocket ? socket.alpnProtocol : null;
+    // A stranger's socket is destroyed already.
+    if (this.#isStopped || socket.destroyed || protocol === false) socket.destroy();
+    else if (protocol === 'h2') carry('http2', Buffer.alloc(0));
+    else readFirstBytes(socket, carry);
+  }
+
+  #depsOf(accepted: AcceptedSocket): ServerConnectionDeps {
+    const { socket } = accepted;
+    const { certificates, timers } = this.#options;
+    const address = peerOf(socket);
+    const { standing, ...peer } =
+      certificates === null
+        ? { name: null, standing: null, authorize: () => undefined }
+        : certifiedPeer(socket, certificates, timers, (reason) => endConnection(accepted, reason));
+    let isPlaced = false;
+    return {
+      peer: { address, ...peer },
+      timers,
+      partialMessages: this.#partialMessages,
+      onCall: (stream) => {
+        const refusal = isPlaced
+          ? null
+          : this.#places.place(socket, standing ?? standingByCall(stream.headers));
+        isPlaced = refusal === null;
+        if (refusal === null) return this.#runner.run(stream);
+        // In this order a client of `themis/1` learns that its call has not begun.
+        endConnection(accepted, refusal);
+        stream.finish(statusOf(refusal));
+      },
+    };
+  }
+}
+
+/** The one place where the server ends a connection; its open calls get the reason. */
+function endConnection({ socket, connection }: AcceptedSocket, reason: ThemisError): void {
+  if (connection === null) socket.destroy();
+  else connection.end(reason);
+}
+
+function stopping(): ThemisError {
+  return new ThemisError('THEMIS_UNAVAILABLE', 'This node stops; call another one.');
+}

@@ -1,0 +1,108 @@
+/** A call in progress on a server, as handlers and interceptors see it. */
+import type { Clock } from '../../../runtime/io/index.js';
+import { statusOf } from '../error-status.js';
+import {
+  type CallStatus,
+  type Peer,
+  type ServerStream,
+  startHeader,
+  succeeded,
+} from '../server-stream.js';
+
+export interface ServerCallDeps {
+  readonly clock: Clock;
+  readonly message: (call: ServerCall, direction: 'received' | 'sent') => void;
+  /** Called once for every call. */
+  readonly ended: (call: ServerCall, status: CallStatus, error: unknown) => void;
+}
+
+export class ServerCall {
+  readonly path: string;
+  readonly peer: Peer;
+  readonly startedMs: number;
+  /** In the clock's monotonic time; Infinity for none. */
+  readonly deadlineMs: number;
+  readonly #stream: ServerStream;
+  readonly #deps: ServerCallDeps;
+  #abort: AbortController | null = null;
+  #hasEnded = false;
+  /** Of a unary call, once it is decoded. */
+  request: unknown;
+  /** In the runner's roster. */
+  place = -1;
+  /** Called once, with the error unless the call succeeded. */
+  onEnd: (error: unknown) => void = ignore;
+
+  constructor(stream: ServerStream, timeoutMs: number, deps: ServerCallDeps) {
+    this.path = stream.headers[':path'];
+    this.peer = stream.peer;
+    this.#stream = stream;
+    this.#deps = deps;
+    this.startedMs = deps.clock.monotonicMs();
+    this.deadlineMs = this.startedMs + timeoutMs;
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  get tookMs(): number {
+    return this.#deps.clock.monotonicMs() - this.startedMs;
+  }
+
+  /** Aborted when the call has ended, whether the handler is done or not. */
+  get signal(): AbortSignal {
+    this.#abort ??= new AbortController();
+    if (this.#hasEnded) this.#abort.abort();
+    return this.#abort.signal;
+  }
+
+  /** The caller's place in a distributed trace (W3C Trace Context), to be passed on. */
+  get traceparent(): string | undefined {
+    const value = this.#stream.headers['traceparent'];
+    return value !== undefined && traceparentPattern.test(value) ? value : undefined;
+  }
+
+  /** The start of the calling node, if it sent one. */
+  get start(): string | undefined {
+    return this.#stream.headers[startHeader];
+  }
+
+  /** Sends a message; false when the caller should wait for `drained`. */
+  send(message: Uint8Array): boolean {
+    this.#deps.message(this, 'sent');
+    return this.#stream.send(message);
+  }
+
+  /** Counts a message that has arrived. */
+  received(): void {
+    this.#deps.message(this, 'received');
+  }
+
+  /** Ends the call; nothing happens if it has ended. */
+  succeed(): void {
+    this.#end(succeeded, null);
+  }
+
+  fail(error: unknown): void {
+    if (!this.#hasEnded) this.#end(statusOf(error), error);
+  }
+
+  /** Fails it as the loss of its connection would: a handler that runs may still take effect. */
+  abandon(reason: Error): void {
+    this.#stream.listener.failed(reason);
+  }
+
+  #end(status: CallStatus, error: unknown): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#stream.finish(status);
+    this.#deps.ended(this, status, error);
+    this.#abort?.abort();
+    this.onEnd(error);
+  }
+}
+
+const traceparentPattern = /^[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}/;
+
+function ignore(): void {}

@@ -1,0 +1,40 @@
+/** An accepted connection, whichever carrier it has. */
+import { ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { ByteSocket, Timers } from '../../../runtime/io/index.js';
+import type { Peer, ServerStream, ServerStreamListener } from '../server-stream.js';
+import type { PartialMessages } from './partial-messages.js';
+
+export interface ServerConnection {
+  /** Lets open calls end and takes no new ones; the connection closes after the last one. */
+  drain(): void;
+  /** Fails open calls with the reason, which the client receives, and takes no new ones. */
+  end(reason: Error): void;
+  /** Called twice in every limits.rpcKeepaliveMs. */
+  look(): void;
+}
+
+export interface ServerConnectionDeps {
+  readonly peer: Peer;
+  readonly timers: Timers;
+  readonly partialMessages: PartialMessages;
+  readonly onCall: (stream: ServerStream) => void;
+}
+
+/** The listener of a stream until one is set. */
+export const unheard: ServerStreamListener = {
+  message: () => undefined,
+  halfClosed: () => undefined,
+  drained: () => undefined,
+  failed: () => undefined,
+};
+
+export function clientGone(): ThemisError {
+  return new ThemisError('THEMIS_ABORTED', 'The client has gone.');
+}
+
+/** For a connection that has ended: a client that neither reads nor closes would keep it. */
+export function cutOffSoon(socket: ByteSocket, timers: Timers): void {
+  const timer = timers.after(limits.rpcEndMs, () => socket.destroy());
+  socket.once('close', () => timer.cancel());
+}

@@ -1,0 +1,159 @@
+/** Converts introductions and memberships between messages and the types of the directory. */
+
+import {
+  type Introduction,
+  type MemberPhase,
+  type NodeMembership,
+  type NodeRecord,
+  type NodeState,
+  nodeMarks,
+  type ShardRecord,
+  SlotMap,
+  type Topology,
+} from '../../../protocols/metadata/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import {
+  type Introduction as IntroductionMessage,
+  type Membership,
+  Membership_Phase,
+  type Node,
+  Node_State,
+  type ShardPlacement,
+} from '../generated/themis/v1/metadata.js';
+
+const phases: Readonly<Record<MemberPhase, Membership_Phase>> = {
+  founding: Membership_Phase.PHASE_FOUNDING,
+  joining: Membership_Phase.PHASE_JOINING,
+  entering: Membership_Phase.PHASE_ENTERING,
+  member: Membership_Phase.PHASE_MEMBER,
+};
+
+const states: Readonly<Record<NodeState, Node_State>> = {
+  JOINING: Node_State.STATE_JOINING,
+  ACTIVE: Node_State.STATE_ACTIVE,
+  DRAINING: Node_State.STATE_DRAINING,
+  LOST: Node_State.STATE_LOST,
+  LEFT: Node_State.STATE_LEFT,
+};
+
+/** Without the membership: see introduce-method.ts. */
+export function introductionMessage(introduction: Introduction): IntroductionMessage {
+  const { address, zone, plan, heard, led, fragments } = introduction;
+  const { splitsShards = false, journals = [], vitals } = introduction;
+  return {
+    address,
+    zone,
+    membership: undefined,
+    plan: plan === null ? undefined : { peers: [...plan.peers], shards: plan.shards ?? 0 },
+    heard: [...heard],
+    led: led.map(({ group, epoch, voters, learners }) => {
+      return { group, epoch, voters: [...voters], learners: [...learners] };
+    }),
+    fragments,
+    splitsShards,
+    journals: [...journals],
+    vitals: vitals && {
+      isCatchingUp: false,
+      isDiskFull: false,
+      isLogExhausted: false,
+      fragmentLosses: 0,
+      ...vitals,
+      risks: vitals.risks.map((risk) => ({ ...risk, surveyed: [...risk.surveyed] })),
+    },
+  };
+}
+
+/** Without the membership. Throws THEMIS_MESSAGE_INVALID. */
+export function introductionOf(message: IntroductionMessage | undefined): Introduction {
+  const told = present(message, 'introduction');
+  const { address, zone, plan, heard, led, fragments, splitsShards, journals } = told;
+  return {
+    address,
+    zone,
+    membership: null,
+    plan: plan === undefined ? null : { peers: plan.peers, shards: plan.shards || null },
+    heard,
+    led,
+    fragments,
+    splitsShards,
+    journals,
+    ...(told.vitals && { vitals: told.vitals }),
+  };
+}
+
+export function membershipMessage(membership: NodeMembership): Membership {
+  const { clusterId, phase, self, groups, founders, revision } = membership;
+  const { nodes, shards, slots, starts, segmentBytes = 0 } = membership;
+  return {
+    clusterId: Buffer.from(clusterId, 'hex'),
+    phase: phases[phase],
+    self,
+    groups,
+    founders,
+    revision,
+    nodes: nodes.map(nodeMessage),
+    shards: shards.map(({ shard, members, epoch, founders = [] }) => {
+      return { shard, nodes: [...members], epoch, founders: [...founders] };
+    }),
+    slotMap: slots === null ? Buffer.alloc(0) : Buffer.from(slots.encode()),
+    starts: [...starts],
+    segmentBytes,
+  };
+}
+
+/** Throws THEMIS_MESSAGE_INVALID. */
+export function membershipOf(message: Membership | undefined): NodeMembership {
+  const told = present(message, 'membership');
+  const { clusterId, phase, self, groups, founders, revision, starts, segmentBytes } = told;
+  if (clusterId.length !== 16) throw invalid('The id of a cluster has 16 bytes.');
+  return {
+    clusterId: clusterId.toString('hex'),
+    phase: nameOf(phases, phase),
+    self: present(self, 'self'),
+    groups,
+    founders,
+    revision,
+    ...topologyOf(told),
+    starts,
+    ...(segmentBytes > 0 && { segmentBytes }),
+  };
+}
+
+export function topologyOf({ nodes, shards, slotMap }: Membership): Topology {
+  return {
+    nodes: nodes.map(nodeOf),
+    shards: shards.map(shardOf),
+    slots: slotMap.length === 0 ? null : SlotMap.decode(slotMap),
+  };
+}
+
+export function nodeMessage(record: NodeRecord): Node {
+  const { node, address, zone, incarnation, state, isSpare = false, isFenced = false } = record;
+  return { node, address, zone, incarnation, state: states[state], isSpare, isFenced };
+}
+
+export function nodeOf(message: Node): NodeRecord {
+  const { node, address, zone, incarnation, state, isSpare, isFenced } = message;
+  const marks = nodeMarks(isSpare, isFenced);
+  return { node, address, zone, incarnation, state: nameOf(states, state), ...marks };
+}
+
+function shardOf({ shard, nodes, epoch, founders }: ShardPlacement): ShardRecord {
+  const record = { shard, members: nodes, epoch };
+  return founders.length === 0 ? record : { ...record, founders };
+}
+
+/** The name that has this number. */
+function nameOf<Name extends string>(numbers: Readonly<Record<Name, number>>, number: number) {
+  for (const name in numbers) if (numbers[name] === number) return name;
+  throw invalid(`A message has the unknown value ${number}; is the other node newer?`);
+}
+
+function present<T>(value: T | undefined, what: string): T {
+  if (value !== undefined) return value;
+  throw invalid(`A message lacks the field ${what}.`);
+}
+
+function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+}

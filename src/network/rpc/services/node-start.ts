@@ -1,0 +1,18 @@
+/**
+ * The start of a node, as the header of its calls to other nodes: `node.incarnation.boot`. Earlier
+ * releases send none.
+ */
+import type { NodeStart } from '../../../protocols/metadata/index.js';
+
+const pattern = /^(\d{1,3})\.(\d{1,15})\.(\d{1,15})$/;
+
+export function startText({ node, incarnation, boot }: NodeStart): string {
+  return `${node}.${incarnation}.${boot}`;
+}
+
+/** Null if the header is absent or malformed. */
+export function startOf(text: string | undefined): NodeStart | null {
+  const [, node, incarnation, boot] = pattern.exec(text ?? '') ?? [];
+  if (boot === undefined) return null;
+  return { node: Number(node), incarnation: Number(incarnation), boot: Number(boot) };
+}

@@ -1,0 +1,49 @@
+/** ShardingService: reads and writes of any gRPC client, and sessions of our own. */
+import type { FramePort } from '../../../runtime/io/index.js';
+import { FrameMessages } from '../frame-messages.js';
+import {
+  type BatchRequest,
+  type DeleteRequest,
+  type GetRequest,
+  type GetResponse,
+  type PutRequest,
+  type ScanRequest,
+  type ScanResponse,
+  ShardingServiceDefinition,
+  type StatusResponse,
+  type WatchRequest,
+  type WatchResponse,
+} from '../generated/themis/v1/sharding.js';
+import { feed, list, type Method, port, unary } from '../server/method.js';
+import type { ServerCall } from '../server/server-call.js';
+
+export interface ShardingHandlers {
+  put(request: PutRequest, call: ServerCall): Promise<void>;
+  get(request: GetRequest, call: ServerCall): Promise<GetResponse>;
+  delete(request: DeleteRequest, call: ServerCall): Promise<void>;
+  batch(request: BatchRequest, call: ServerCall): Promise<void>;
+  scan(request: ScanRequest, call: ServerCall): AsyncIterable<ScanResponse>;
+  watch(request: WatchRequest, call: ServerCall): AsyncIterable<WatchResponse>;
+  status(call: ServerCall): StatusResponse;
+  /** Sets the port's listener at once. */
+  session(port: FramePort, call: ServerCall): void;
+}
+
+const service = ShardingServiceDefinition;
+const { methods } = service;
+
+export function shardingService(handlers: ShardingHandlers): Method[] {
+  const done = (): object => ({});
+  return [
+    unary(service, methods.put, (request, call) => handlers.put(request, call).then(done)),
+    unary(service, methods.get, (request, call) => handlers.get(request, call)),
+    unary(service, methods.delete, (request, call) => handlers.delete(request, call).then(done)),
+    unary(service, methods.batch, (request, call) => handlers.batch(request, call).then(done)),
+    list(service, methods.scan, (request, call) => handlers.scan(request, call)),
+    feed(service, methods.watch, (request, call) => handlers.watch(request, call)),
+    unary(service, methods.status, (_, call) => handlers.status(call)),
+    port(service, methods.session, (messages, call) => {
+      handlers.session(new FrameMessages(messages), call);
+    }),
+  ];
+}

@@ -1,0 +1,148 @@
+/**
+ * The audit log: a line of JSON for each administrative call.
+ *
+ *   {"time":"2026-06-01T12:00:00.000Z","who":"client ops of shop","from":"10.0.0.7:51022",
+ *    "what":"store/removeDevice","outcome":"OK"}
+ *
+ * A full file becomes `audit.log.1`, and the one that had this name `audit.log.2`. Text that comes
+ * from peers cannot end a line or control a terminal.
+ */
+import { codeOf, messageOf } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { BackgroundFiles, Clock } from '../../runtime/io/index.js';
+
+export interface AuditEntry {
+  readonly who: string;
+  /** host:port */
+  readonly from: string;
+  readonly what: string;
+  /** The fields of a gRPC call; one that lacks its role is refused before they are read. */
+  readonly request?: unknown;
+  /** The name of gRPC's status: `OK`, `PERMISSION_DENIED`, ... */
+  readonly outcome: string;
+}
+
+export interface AuditLogOptions {
+  readonly path: string;
+  readonly files: BackgroundFiles;
+  readonly clock: Clock;
+}
+
+/** Characters that JSON leaves as they are: control characters of terminals, and of direction. */
+const unsafe = /[\u007f-\u009f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]/g;
+
+export class AuditLog {
+  readonly #options: AuditLogOptions;
+  #waiting: string[] = [];
+  #writing: Promise<void> | null = null;
+  #lost = 0;
+  /** Why the latest entries were lost. */
+  #failure = '';
+  /** An append failed, perhaps within a line. */
+  #isTorn = false;
+  /** Why the rotation of a full file failed, or null. */
+  #unmoved: string | null = null;
+
+  constructor(options: AuditLogOptions) {
+    this.#options = options;
+  }
+
+  /** Returns at once; `flush` waits for the disk. */
+  record(entry: AuditEntry): void {
+    if (this.#waiting.length >= limits.auditEntriesWaitingMax) {
+      this.#lost += 1;
+      return;
+    }
+    const time = new Date(this.#options.clock.wallMs()).toISOString();
+    const cut = (_: string, value: unknown): unknown => {
+      return typeof value === 'string' ? value.slice(0, limits.auditTextMax) : value;
+    };
+    this.#waiting.push(`${escaped(JSON.stringify({ time, ...entry }, cut))}\n`);
+    this.#writing ??= this.#write();
+  }
+
+  /** Sentences for the health of this process; empty while every entry was written. */
+  findings(): string[] {
+    const { path } = this.#options;
+    const findings: string[] = [];
+    if (this.#lost > 0) {
+      const count = this.#lost === 1 ? '1 entry' : `${this.#lost} entries`;
+      findings.push(`Lost ${count} of ${path}${this.#failure}; check its disk.`);
+    }
+    if (this.#unmoved !== null) {
+      findings.push(`${path} is full and grows: it cannot be renamed (${this.#unmoved}).`);
+    }
+    return findings;
+  }
+
+  async flush(): Promise<void> {
+    while (this.#writing !== null) await this.#writing;
+  }
+
+  async #write(): Promise<void> {
+    // Entries of the same tick are written together.
+    await null;
+    while (this.#waiting.length > 0) {
+      const lines = this.#waiting;
+      this.#waiting = [];
+      const { path, files } = this.#options;
+      let length = 0;
+      try {
+        length = await files.append(path, Buffer.from((this.#isTorn ? '\n' : '') + lines.join('')));
+        this.#isTorn = false;
+      } catch (error) {
+        this.#isTorn = true;
+        this.#lost += lines.length;
+        this.#failure = ` (${messageOf(error)})`;
+      }
+      if (length >= limits.auditFileBytes) await this.#rotate();
+    }
+    // Cleared in the same tick as the last check, so that a later entry starts a new write.
+    this.#writing = null;
+  }
+
+  /** If the rename fails, entries keep going to the full file and the next write retries. */
+  async #rotate(): Promise<void> {
+    try {
+      await this.#moveOn(0);
+      this.#unmoved = null;
+    } catch (error) {
+      this.#unmoved = messageOf(error);
+    }
+  }
+
+  /**
+   * Renames a file to the next number. Older files move only if that name is taken, so none is
+   * dropped needlessly.
+   */
+  async #moveOn(number: number): Promise<void> {
+    const { files } = this.#options;
+    const next = this.#pathOf(number + 1);
+    if (number + 1 < limits.auditFilesKept && (await this.#isThere(next))) {
+      await this.#moveOn(number + 1);
+    }
+    await files.rename(this.#pathOf(number), next);
+  }
+
+  #pathOf(number: number): string {
+    const { path } = this.#options;
+    return number === 0 ? path : `${path}.${number}`;
+  }
+
+  /** rename(2) from a name to itself changes nothing. */
+  async #isThere(path: string): Promise<boolean> {
+    try {
+      await this.#options.files.rename(path, path);
+      return true;
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') return false;
+      throw error;
+    }
+  }
+}
+
+function escaped(json: string): string {
+  return json.replace(unsafe, (character) => {
+    return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  });
+}

@@ -1,0 +1,94 @@
+/** The names of the files in a folder of certificates, and how they are read. */
+import { join } from 'node:path';
+import { codeOf, decodeFileText, MiB } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { BackgroundFiles } from '../../runtime/io/index.js';
+import type { HolderKind, MaterialFiles } from './material.js';
+import { invalidFile, type TextFile, unreadableFile } from './pem-file.js';
+import { type RevokedFile, revokedTooLong } from './revoked-list.js';
+
+export interface FolderPlace {
+  readonly path: string;
+  /** This process presents the certificate of this kind of holder. */
+  readonly kind: HolderKind;
+  readonly files: Pick<BackgroundFiles, 'read'>;
+}
+
+/** The first of these with a `.crt` is used. cert-manager and Kubernetes secrets write `tls`. */
+const stems: Readonly<Record<HolderKind, readonly [string, ...string[]]>> = {
+  node: ['node', 'tls'],
+  client: ['client', 'tls'],
+  any: ['client', 'node', 'tls'],
+};
+
+export async function readTrustFiles(
+  place: FolderPlace,
+): Promise<Pick<MaterialFiles, 'ca' | 'identities'>> {
+  return { ca: await readCa(place), identities: await readIdentities(place) };
+}
+
+export function readCa(place: FolderPlace): Promise<TextFile> {
+  return requiredFile(place, 'ca.crt');
+}
+
+export async function readIdentities(place: FolderPlace): Promise<TextFile> {
+  return (await optionalFile(place, 'identities')) ?? noIdentities(place.path);
+}
+
+export function noIdentities(folder: string): TextFile {
+  return { path: join(folder, 'identities'), text: '' };
+}
+
+export async function readOwnFiles(
+  place: FolderPlace,
+): Promise<Pick<MaterialFiles, 'certificate' | 'key'>> {
+  for (const stem of stems[place.kind]) {
+    const certificate = await optionalFile(place, `${stem}.crt`);
+    if (certificate !== null) return { certificate, key: await requiredFile(place, `${stem}.key`) };
+  }
+  throw missing(place, `${stems[place.kind][0]}.crt`);
+}
+
+/** Null if the file does not exist. Throws THEMIS_CERTIFICATE_INVALID if it cannot be read. */
+async function optionalFile(place: FolderPlace, name: string): Promise<TextFile | null> {
+  const path = join(place.path, name);
+  const bytesMax = limits.certificateFileBytesMax;
+  const tooLong = `is longer than ${bytesMax / MiB} MiB, which is the limit; shorten it`;
+  const bytes = await bytesOf(place, path, bytesMax, tooLong);
+  // An ASN.1 sequence with a long length; these two bytes are no text.
+  if (bytes?.[0] === 0x30 && (bytes[1] === 0x81 || bytes[1] === 0x82)) {
+    const command = name.endsWith('.key') ? 'pkey' : 'x509';
+    throw invalidFile({ path }, `is in DER; convert it to PEM (openssl ${command} -inform der)`);
+  }
+  try {
+    return bytes === null ? null : { path, text: decodeFileText(bytes) };
+  } catch (error) {
+    throw unreadableFile(path, error);
+  }
+}
+
+/** Throws THEMIS_CERTIFICATE_INVALID if the file cannot be read. */
+export async function readRevoked(place: FolderPlace): Promise<RevokedFile> {
+  const path = join(place.path, 'revoked');
+  return { path, bytes: await bytesOf(place, path, limits.revokedFileBytesMax, revokedTooLong) };
+}
+
+async function bytesOf(place: FolderPlace, path: string, bytesMax: number, tooLong: string) {
+  try {
+    return await place.files.read(path, bytesMax);
+  } catch (error) {
+    if (codeOf(error) === 'EFBIG') throw invalidFile({ path }, tooLong, error);
+    throw unreadableFile(path, error);
+  }
+}
+
+async function requiredFile(place: FolderPlace, name: string): Promise<TextFile> {
+  const file = await optionalFile(place, name);
+  if (file === null) throw missing(place, name);
+  return file;
+}
+
+function missing(place: FolderPlace, name: string): Error {
+  const path = join(place.path, name);
+  return invalidFile({ path }, 'is missing; "themis cert" issues certificates');
+}

@@ -1,0 +1,151 @@
+/** Questions to every node of a cluster. They need no quorum, and a silent node fails none. */
+
+import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type EventQuery, selectEvents, type ThemisEvent } from '../../runtime/events/index.js';
+import { type FramePort, RunDeadline, type Timers, within } from '../../runtime/io/index.js';
+import { foreignCause, type NodeAnswer, type NodeReport } from '../../store/contract/index.js';
+import { RemoteNode, type RemoteNodeDeps } from './remote-node.js';
+
+export interface GatheredEvents {
+  readonly events: ThemisEvent[];
+  /** Nodes that gave none, because they are silent or run version 0.1. */
+  readonly missing: readonly { readonly node: number; readonly why: string }[];
+}
+
+/** A node that hangs counts as silent after `reportWaitMs`. */
+export interface Patience {
+  readonly timers: Timers;
+  /** Added for slow links. It may grow during the wait, as connections are made. */
+  readonly slackMs?: (() => number) | undefined;
+}
+
+export async function askReport(node: RemoteNode, patience?: Patience): Promise<NodeAnswer> {
+  try {
+    return {
+      node: node.number,
+      report: await (patience ? inTime(node.report(), patience) : node.report()),
+    };
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    const foreign = foreignCause(error);
+    const advice = 'If the node has founded that cluster, start it on an empty folder with peers.';
+    const why = foreign === null ? error.message : `${foreign.message} ${advice}`;
+    return { node: node.number, report: null, why };
+  }
+}
+
+/**
+ * The answers of a round, as of one moment. While one node keeps a round waiting, the others elect
+ * leaders in its place, so those that answered are asked once more.
+ */
+export async function simultaneous(
+  round: Promise<NodeAnswer[]>,
+  timers: Timers,
+  askAgain: (node: number) => Promise<NodeAnswer> | undefined,
+): Promise<NodeAnswer[]> {
+  const prompt = await within(timers, limits.reportsApartMs, round);
+  if (prompt !== undefined) return prompt;
+  const answers = await round;
+  return Promise.all(answers.map((one) => (one.report && askAgain(one.node)) ?? one));
+}
+
+/** `received` is called with each report as it arrives. */
+export function askReports(
+  nodes: readonly RemoteNode[],
+  patience: Patience,
+  received?: (report: NodeReport) => void,
+): Promise<NodeAnswer[]> {
+  const ask = async (node: RemoteNode): Promise<NodeAnswer> => {
+    const answer = await askReport(node, patience);
+    if (answer.report !== null) received?.(answer.report);
+    return answer;
+  };
+  const byNumber = new Map(nodes.map((node) => [node.number, node]));
+  return simultaneous(Promise.all(nodes.map(ask)), patience.timers, (number) => {
+    return ask(must(byNumber.get(number), 'it was asked'));
+  });
+}
+
+/**
+ * `own`: the events of the asking node. Without them, throws the error of the first node if none
+ * answers.
+ */
+export async function askEvents(
+  nodes: readonly RemoteNode[],
+  { query, own, ...patience }: Patience & { query: EventQuery; own?: readonly ThemisEvent[] },
+): Promise<GatheredEvents> {
+  const failures: { node: number; error: ThemisError }[] = [];
+  // Only complete lists show which events of different nodes are the same.
+  const asked = nodes.map((node) => {
+    return inTime(node.events({ level: query.level }), patience).catch((error: unknown) => {
+      if (!isThemisError(error)) throw error;
+      failures.push({ node: node.number, error });
+      return [];
+    });
+  });
+  const all = (await Promise.all(asked)).flat();
+  if (own === undefined && failures.length === nodes.length) throw failures[0]?.error;
+  return {
+    events: selectEvents([...(own ?? []), ...all], query),
+    missing: failures.map(({ node, error }) => ({ node, why: error.message })),
+  };
+}
+
+/** Rejects with THEMIS_UNAVAILABLE when the patience ends. */
+export function inTime<T>(answer: Promise<T>, { timers, slackMs }: Patience): Promise<T> {
+  return new Promise((resolve, reject) => {
+    let waitMs = limits.reportWaitMs;
+    const passed = (): void => {
+      const moreMs = limits.reportWaitMs + (slackMs?.() ?? 0) - waitMs;
+      if (moreMs > 0) {
+        waitMs += moreMs;
+        deadline = new RunDeadline(timers, moreMs, passed);
+        return;
+      }
+      const message = `It sent no answer within ${Math.floor(waitMs / 1000)} s.`;
+      reject(new ThemisError('THEMIS_UNAVAILABLE', message));
+    };
+    let deadline = new RunDeadline(timers, waitMs, passed);
+    answer.then(resolve, reject).finally(() => deadline.cancel());
+  });
+}
+
+interface NodePlace {
+  readonly node: number;
+  readonly address: string;
+}
+
+export interface NodeSessionsDeps extends Pick<RemoteNodeDeps, 'timers' | 'hold'> {
+  readonly openSession: (node: NodePlace) => FramePort;
+}
+
+/** A session with each node of a list that changes. */
+export class NodeSessions {
+  readonly #deps: NodeSessionsDeps;
+  #nodes = new Map<string, RemoteNode>();
+
+  constructor(deps: NodeSessionsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Ends the sessions with all other nodes. */
+  to(places: readonly NodePlace[]): RemoteNode[] {
+    const { timers, hold, openSession } = this.#deps;
+    const before = this.#nodes;
+    this.#nodes = new Map(
+      places.map((place) => {
+        const key = `${place.node} ${place.address}`;
+        const connect = () => openSession(place);
+        const deps = { number: place.node, timers, hold, connect, lost: () => undefined };
+        return [key, before.get(key) ?? new RemoteNode(deps)];
+      }),
+    );
+    for (const [key, node] of before) if (!this.#nodes.has(key)) node.close();
+    return [...this.#nodes.values()];
+  }
+
+  close(): void {
+    this.to([]);
+  }
+}

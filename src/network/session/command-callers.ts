@@ -1,0 +1,53 @@
+/**
+ * Other processes that use the store of a CLI command. A command exits when its work is done, which
+ * would cut off their calls: it first serves its callers until they finish, and makes new ones wait
+ * for its exit.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { holdProcess, nodeTimers, pause } from '../../runtime/io/index.js';
+
+const timers = nodeTimers();
+const callers = new Set<object>();
+let isCommand = false;
+let isEnding = false;
+let lastEnded: () => void = () => undefined;
+
+/** Declares that this process exits when its work is done. */
+export function declareCommand(): void {
+  isCommand = true;
+}
+
+/** Registers a connection as a caller, unless this command is young or ending: then it waits. */
+export function greetCaller(connection: object): { isCommand: boolean; ageMs: number } {
+  const ageMs = isEnding ? 0 : Math.floor(process.uptime() * 1000);
+  if (isCommand && ageMs >= limits.ownerCommandMs) callers.add(connection);
+  return { isCommand, ageMs };
+}
+
+/** Resolves when a connection may use the store. Rejects while this command ends. */
+export async function restCaller(connection: object, ms: number): Promise<null> {
+  await pause(timers, ms);
+  if (isEnding) throw new ThemisError('THEMIS_CLOSED', 'The command has done its work.');
+  callers.add(connection);
+  return null;
+}
+
+export function removeCaller(connection: object): void {
+  if (callers.delete(connection) && callers.size === 0) lastEnded();
+}
+
+/** Before a command closes its store: waits for its callers, for `ownerCommandMs` at most. */
+export async function outlastCallers(): Promise<void> {
+  isEnding = isCommand;
+  if (callers.size === 0) return;
+  const release = holdProcess();
+  await new Promise<void>((resolve) => {
+    const timer = timers.after(limits.ownerCommandMs, resolve);
+    lastEnded = () => {
+      timer.cancel();
+      resolve();
+    };
+  });
+  release();
+}

@@ -1,0 +1,81 @@
+/** A cursor at the other end of a connection; the next page is asked for before it is needed. */
+
+import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import type { Caller } from '../frames/index.js';
+import { closeResource, entries, methods } from './calls.js';
+
+/** Reads of at least this many entries count as a scan. */
+const scanEntriesMin = 100;
+
+export class RemoteCursor implements StoreCursor {
+  readonly #caller: Caller;
+  readonly #number: number;
+  readonly #opened: Promise<void>;
+  readonly #readsAhead: boolean;
+  readonly #unpin: () => void;
+  #target: Uint8Array | null = null;
+  /** Entries that were received and not yet returned. */
+  #entries: StoreEntry[] = [];
+  /** The page that was asked for ahead. */
+  #ahead: Promise<StoreEntry[]> | null = null;
+
+  /** `opened` is the call that opens it under this number. */
+  constructor(caller: Caller, number: number, opened: Promise<void>, readsAhead = true) {
+    this.#readsAhead = readsAhead;
+    this.#caller = caller;
+    this.#number = number;
+    this.#opened = opened;
+    this.#unpin = caller.pin();
+    opened.catch(() => undefined); // Readers see it in nextv.
+  }
+
+  /** Begins with entries that came with the answer to its opening. */
+  from(entries: StoreEntry[]): this {
+    this.#entries = entries;
+    return this;
+  }
+
+  async nextv(count: number): Promise<StoreEntry[]> {
+    if (this.#entries.length === 0) {
+      const page = this.#ahead ?? this.#ask(count);
+      const isFirst = this.#ahead === null;
+      const isScan = this.#readsAhead && count >= scanEntriesMin;
+      // With the first page, so that a short scan learns of its end in the same round trip.
+      this.#ahead = isScan && isFirst ? this.#askAhead(count) : null;
+      [, this.#entries] = await Promise.all([this.#opened, page]);
+      if (isScan && !isFirst && this.#entries.length > 0) this.#ahead = this.#askAhead(count);
+    }
+    if (this.#entries.length <= count) {
+      const entries = this.#entries;
+      this.#entries = [];
+      return entries;
+    }
+    return this.#entries.splice(0, count);
+  }
+
+  seek(target: Uint8Array): void {
+    this.#target = Uint8Array.from(target);
+    this.#entries = [];
+    this.#ahead = null;
+  }
+
+  async close(): Promise<void> {
+    this.#unpin();
+    closeResource(this.#caller, this.#number);
+  }
+
+  #askAhead(count: number): Promise<StoreEntry[]> {
+    const page = this.#ask(count);
+    page.catch(() => undefined); // The next read gets it.
+    return page;
+  }
+
+  async #ask(count: number): Promise<StoreEntry[]> {
+    const body = this.#caller.begin(methods.nextEntries);
+    body.varint(this.#number);
+    body.varint(count);
+    if (this.#target !== null) body.blob(this.#target);
+    this.#target = null;
+    return this.#caller.read((answer) => (answer === null ? [] : entries.read(answer)));
+  }
+}

@@ -1,0 +1,119 @@
+/**
+ * A remote node. The connection is made on demand, and closed when idle: an open one would keep the
+ * process alive.
+ */
+
+import type { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
+import type { FramePort, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { NodeReport } from '../../store/contract/index.js';
+import type { Caller } from '../frames/index.js';
+import { callerOver } from './caller-over.js';
+import { methods } from './calls.js';
+
+export interface RemoteNodeDeps {
+  readonly number: number;
+  readonly timers: Timers;
+  /** Keeps the process alive until the returned function is called. */
+  readonly hold: () => () => void;
+  readonly connect: () => FramePort;
+  /**
+   * Asked every `clientIdleMs` whether a better route exists. The connection then ends at a moment
+   * when it is not in use, so that calls keep their order.
+   */
+  readonly isDetour?: () => boolean;
+  /** Called when the connection ends, for whatever reason. */
+  readonly detached?: () => void;
+  /** Called when the connection ends without `close`. */
+  readonly lost: (error: ThemisError) => void;
+}
+
+export class RemoteNode {
+  readonly #deps: RemoteNodeDeps;
+  #caller: Caller | null = null;
+  #idleChecks: TimerHandle | null = null;
+  #wasIdle = false;
+  #isDetour = false;
+
+  constructor(deps: RemoteNodeDeps) {
+    this.#deps = deps;
+  }
+
+  get number(): number {
+    return this.#deps.number;
+  }
+
+  /** Of the connection; it is `busy` while calls wait for answers. */
+  get state(): 'closed' | 'idle' | 'busy' {
+    if (this.#caller === null) return 'closed';
+    return this.#caller.openCalls > 0 ? 'busy' : 'idle';
+  }
+
+  /** The current connection; connects if there is none. */
+  caller(): Caller {
+    this.#wasIdle = false;
+    if (this.#isDetour && this.#isIdle) this.close();
+    if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
+    const caller = callerOver(this.#deps.connect(), this.#deps);
+    this.#caller = caller;
+    caller.onEnd((error) => {
+      if (this.#caller !== caller) return;
+      this.#detach();
+      this.#deps.lost(error);
+    });
+    this.#idleChecks = this.#deps.timers.every(limits.clientIdleMs, () => this.#checkIdle());
+    return caller;
+  }
+
+  async report(): Promise<NodeReport> {
+    const caller = this.caller();
+    caller.begin(methods.report);
+    return caller.read((answer) => answer?.json() as NodeReport);
+  }
+
+  /** Throws THEMIS_CALL_UNKNOWN for a node of version 0.1. */
+  async events(query: EventQuery): Promise<ThemisEvent[]> {
+    const caller = this.caller();
+    caller.begin(methods.events).rest(Buffer.from(JSON.stringify(query)));
+    return caller.read((answer) => answer?.json() as ThemisEvent[]);
+  }
+
+  /** The node's time in milliseconds since 1970. */
+  async wallClock(): Promise<number> {
+    const caller = this.caller();
+    caller.begin(methods.wallClock);
+    return caller.read((answer) => answer?.json() as number);
+  }
+
+  async takeSnapshot(): Promise<void> {
+    const caller = this.caller();
+    caller.begin(methods.takeSnapshot);
+    await caller.read(() => undefined);
+  }
+
+  close(): void {
+    const caller = this.#caller;
+    this.#detach();
+    caller?.close();
+  }
+
+  #detach(): void {
+    this.#caller = null;
+    this.#idleChecks?.cancel();
+    this.#idleChecks = null;
+    this.#isDetour = false;
+    this.#deps.detached?.();
+  }
+
+  get #isIdle(): boolean {
+    return this.#caller?.openCalls === 0 && this.#caller.pins === 0;
+  }
+
+  #checkIdle(): void {
+    const isIdle = this.#isIdle;
+    this.#isDetour = this.#deps.isDetour?.() ?? false;
+    if (isIdle && (this.#wasIdle || this.#isDetour)) this.close();
+    this.#wasIdle = isIdle;
+  }
+}

@@ -1,0 +1,355 @@
+/** A whole store behind a connection: `Themis` uses it like one of its own. */
+
+import type { LeaseArbitration } from '../../protocols/leases/index.js';
+import { silentSagaMeter } from '../../protocols/saga/index.js';
+import type { Transactions, UnfinishedTransactions } from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
+import { holdProcess, nodeClock, nodeTimers } from '../../runtime/io/index.js';
+import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
+import type { ByteRange, RepairJob } from '../../storage/blob/index.js';
+import type { BlobReference, KeyRange, StoreCursor } from '../../storage/state/index.js';
+import {
+  type BlobSource,
+  type ChangeFeed,
+  type ChangeStream,
+  type Health,
+  judge,
+  logsOfOne,
+  noDevices,
+  type PublicStore,
+  type ReadPoint,
+  type RepairRequest,
+  SnapshotLeases,
+  type StoreSpace,
+  type StoreStatus,
+  type StoreWatches,
+  StreamSource,
+  type ValueStat,
+  WaitingCursor,
+  Watches,
+  type WatchSince,
+  type WriteOperation,
+} from '../../store/contract/index.js';
+import type { Caller } from '../frames/index.js';
+import { methods, writeOperations, writePoint, writeRange, writeRepair } from './calls.js';
+import { remoteArbiter } from './lease-calls.js';
+import { RemoteReads } from './remote-reads.js';
+import { readChunks, sendChunks } from './remote-streams.js';
+import type { BlobsAnswer, QuestionName, StoreQuestions } from './store-questions.js';
+import { noSyncReads } from './sync-reads.js';
+import { remoteUnfinished } from './unfinished-of.js';
+
+/** Longer values are written in chunks, so that they do not hold up other calls. */
+const wholeBytesMax = 1 << 20;
+
+const newest: ReadPoint = { kind: 'newest' };
+
+/** A snapshot whose version is known when its call was answered. */
+interface RemoteSnapshot {
+  readonly version: Promise<number>;
+  at: ReadPoint | null;
+}
+
+export class RemoteStore implements PublicStore {
+  readonly #caller: Caller;
+  readonly #reads: RemoteReads;
+  readonly #snapshots = new Map<number, RemoteSnapshot>();
+  readonly transactions: Transactions;
+  readonly unfinished: UnfinishedTransactions;
+  readonly arbitration: LeaseArbitration;
+  readonly sagaMeter = silentSagaMeter;
+  /** The process that has the store open expires the leases. */
+  readonly leases = new SnapshotLeases({
+    clock: nodeClock(),
+    timers: nodeTimers(),
+    secondsMax: 0,
+  });
+  readonly watches: StoreWatches;
+  #isOpen = true;
+  #nextSnapshot = 1;
+  #blobs: BlobsAnswer;
+
+  /** `blobs` as they are now. */
+  constructor(caller: Caller, blobs: BlobsAnswer, storeId: string | null = null) {
+    this.watches = { storeId, open: (range, since) => this.#watch(range, since) };
+    this.#caller = caller;
+    this.#blobs = blobs;
+    this.#reads = new RemoteReads(caller, 0);
+    this.transactions = this.#reads.transactions;
+    this.arbitration = remoteArbiter(async (call) => call(caller), 0);
+    this.unfinished = remoteUnfinished((name, argument) => ask(caller, name, argument));
+  }
+
+  put(key: Uint8Array, value: Uint8Array): Promise<void> {
+    if (value.length > wholeBytesMax) return this.#putLong(key, value);
+    const body = this.#caller.begin(methods.put);
+    body.blob(key);
+    body.rest(value);
+    return this.#caller.write();
+  }
+
+  delete(key: Uint8Array): Promise<void> {
+    this.#caller.begin(methods.delete).rest(key);
+    return this.#caller.write();
+  }
+
+  write(operations: readonly WriteOperation[]): Promise<void> {
+    writeOperations(this.#caller.begin(methods.write), operations);
+    return this.#caller.write();
+  }
+
+  async afterWrites(_keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
+    await this.#caller.written();
+    await write();
+  }
+
+  async clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
+    const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
+    const body = this.#caller.begin(methods.clear);
+    body.varint(Number.isFinite(limit) ? limit + 1 : 0);
+    writePoint(body, at);
+    writeRange(body, range);
+    return this.#caller.write();
+  }
+
+  getSync(): never {
+    return noSyncReads();
+  }
+
+  async get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
+    return this.#reads.get(key, this.#point(snapshot) ?? (await this.#laterPoint(snapshot)));
+  }
+
+  async has(key: Uint8Array, snapshot?: number): Promise<boolean> {
+    const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
+    const body = this.#caller.begin(methods.has);
+    writePoint(body, at);
+    body.rest(key);
+    return this.#caller.read((answer) => answer !== null);
+  }
+
+  async getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
+    return this.#reads.getMany(keys, this.#point(snapshot) ?? (await this.#laterPoint(snapshot)));
+  }
+
+  hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]> {
+    return Promise.all(keys.map((key) => this.has(key, snapshot)));
+  }
+
+  async putStream(key: Uint8Array, source: StreamSource, expiresMs = 0): Promise<void> {
+    const number = this.#caller.newResource();
+    const { restoreOwner: owner } = source;
+    const body = this.#caller.begin(
+      owner === undefined ? methods.writeValue : methods.restoreValue,
+    );
+    body.varint(number);
+    body.varint(expiresMs);
+    if (owner !== undefined) body.text(owner);
+    body.rest(key);
+    return sendChunks(this.#caller, number, source, this.#caller.write());
+  }
+
+  async *getStream(
+    key: Uint8Array,
+    { start = 0, end }: ByteRange,
+    snapshot?: number,
+  ): AsyncGenerator<Buffer, void, undefined> {
+    const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
+    const number = this.#caller.newResource();
+    const body = this.#caller.begin(methods.openValue);
+    body.varint(number);
+    writePoint(body, at);
+    body.varint(start);
+    body.varint(end === undefined ? 0 : Math.min(end + 1, Number.MAX_SAFE_INTEGER));
+    body.rest(key);
+    const opened = this.#caller.read(() => undefined);
+    yield* readChunks(this.#caller, number, opened);
+  }
+
+  stat(key: Uint8Array): Promise<ValueStat | undefined> {
+    return this.#reads.stat(key);
+  }
+
+  async whole(reference: BlobReference): Promise<Buffer> {
+    const chunks: Buffer[] = [];
+    for await (const chunk of this.#readBlob(reference)) chunks.push(chunk);
+    return Buffer.concat(chunks);
+  }
+
+  iterate(range: KeyRange, snapshot?: number): StoreCursor {
+    const at = this.#point(snapshot);
+    if (at !== null) return this.#reads.iterate(range, at);
+    const opened = this.#laterPoint(snapshot).then((point) => this.#reads.iterate(range, point));
+    return new WaitingCursor(opened);
+  }
+
+  acquireSnapshot(): number {
+    return this.#hold(false);
+  }
+
+  acquireForBackup(): number {
+    return this.#hold(true);
+  }
+
+  #hold(isBackup: boolean): number {
+    const snapshot = this.#nextSnapshot++;
+    const version = this.#reads.hold(isBackup);
+    const held: RemoteSnapshot = { version, at: null };
+    this.#snapshots.set(snapshot, held);
+    version.then(
+      (number) => {
+        held.at = { kind: 'held', version: number };
+      },
+      () => undefined, // Reads at the snapshot get it.
+    );
+    return snapshot;
+  }
+
+  releaseSnapshot(snapshot: number): void {
+    const held = this.#snapshots.get(snapshot);
+    this.#snapshots.delete(snapshot);
+    held?.version.then(
+      (version) => this.#reads.release(version),
+      () => undefined, // Nothing is held.
+    );
+  }
+
+  async takeSnapshot(): Promise<void> {
+    await ask(this.#caller, 'takeSnapshot', {});
+  }
+
+  status(): Promise<StoreStatus> {
+    return ask(this.#caller, 'status', {});
+  }
+
+  async health(): Promise<Health> {
+    const health = await ask(this.#caller, 'health', {});
+    if (health.sentence !== undefined) return health;
+    // Version 0.1 sends only its verdict, findings, devices and shards.
+    const { verdict, findings, caveats = [], devices, shards } = health;
+    const facts = { isFailed: verdict === 'failed', findings, caveats, devices: [], values: [] };
+    return { ...judge({ kind: 'single', ...facts }), devices, shards };
+  }
+
+  events(query: EventQuery): Promise<ThemisEvent[]> {
+    return ask(this.#caller, 'events', query);
+  }
+
+  metrics(): Promise<string> {
+    return ask(this.#caller, 'metrics', {});
+  }
+
+  observe(question: SloQuestion): Promise<Measurements> {
+    return ask(this.#caller, 'observe', question);
+  }
+
+  get space(): StoreSpace {
+    return this.#reads.space;
+  }
+
+  /** The devices as they were after the last call about them. */
+  get blobs(): BlobSource {
+    const caller = this.#caller;
+    const refreshed = async <T>(result: T): Promise<T> => {
+      this.#blobs = await ask(caller, 'blobs', {});
+      return result;
+    };
+    return {
+      ...noDevices,
+      ...this.#blobs,
+      readStream: (reference) => this.#readBlob(reference),
+      repair: async (request, onChange) => refreshed(await this.#repair(request, onChange)),
+      addDevice: async (path, isSpare) =>
+        refreshed(await ask(caller, 'addDevice', { path, isSpare })),
+      replaceDevice: async (device, path) =>
+        refreshed(await ask(caller, 'replaceDevice', { device, path })),
+      removeDevice: async (device) => {
+        await refreshed(await ask(caller, 'removeDevice', { device }));
+      },
+    };
+  }
+
+  changes(range: KeyRange): Promise<ChangeFeed> {
+    return this.#reads.changes(range);
+  }
+
+  /** Each watch reads on its own, because the owner chooses the shard by the range of a call. */
+  #watch(range: KeyRange, since?: WatchSince): ChangeStream {
+    const feed = () => this.changes(range);
+    const versionAt = async (snapshot?: number): Promise<number> => {
+      const held = snapshot === undefined ? undefined : this.#snapshots.get(snapshot);
+      return held?.version ?? (await feed()).version;
+    };
+    const { storeId } = this.watches;
+    const reads = { feed, versionAt, records: this };
+    const logs = logsOfOne({ storeId, timers: nodeTimers(), hold: holdProcess, ...reads });
+    return new Watches(logs, () => this.#isOpen).open(range, since);
+  }
+
+  async close(): Promise<void> {
+    this.#isOpen = false;
+    await this.#caller.written();
+    this.#caller.close();
+  }
+
+  #putLong(key: Uint8Array, value: Uint8Array): Promise<void> {
+    // The caller may use its bytes again after the call.
+    return this.putStream(key, new StreamSource([Uint8Array.from(value)]));
+  }
+
+  async *#readBlob({ manifest }: BlobReference): AsyncGenerator<Buffer, void, undefined> {
+    const number = this.#caller.newResource();
+    const body = this.#caller.begin(methods.openBlob);
+    body.varint(number);
+    body.rest(manifest);
+    yield* readChunks(
+      this.#caller,
+      number,
+      this.#caller.read(() => undefined),
+    );
+  }
+
+  async #repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
+    const caller = this.#caller;
+    const number = caller.newResource();
+    const body = caller.begin(methods.repair);
+    body.varint(number);
+    writeRepair(body, request);
+    const ended = caller.read((answer) => answer?.json() as RepairJob);
+    const follow = async (): Promise<void> => {
+      for (;;) {
+        caller.begin(methods.nextProgress).varint(number);
+        const job = await caller.read((answer) => answer?.json() as RepairJob | undefined);
+        if (job === undefined) return;
+        onChange(job);
+      }
+    };
+    const followed = follow();
+    followed.catch(() => undefined); // The repair itself fails with the connection.
+    return ended;
+  }
+
+  /** Where a read is made; null while the version of the snapshot is not known. */
+  #point(snapshot: number | undefined): ReadPoint | null {
+    return snapshot === undefined ? newest : (this.#snapshots.get(snapshot)?.at ?? null);
+  }
+
+  async #laterPoint(snapshot: number | undefined): Promise<ReadPoint> {
+    const held = snapshot === undefined ? undefined : this.#snapshots.get(snapshot);
+    if (held === undefined) {
+      throw new ThemisError('THEMIS_CLOSED', 'The snapshot was closed; take another one.');
+    }
+    return { kind: 'held', version: await held.version };
+  }
+}
+
+/** A rare call: its arguments and its answer are JSON. */
+export async function ask<Name extends QuestionName>(
+  caller: Caller,
+  name: Name,
+  argument: StoreQuestions[Name]['argument'],
+): Promise<StoreQuestions[Name]['answer']> {
+  caller.begin(methods.ask).rest(Buffer.from(JSON.stringify({ name, argument })));
+  return caller.read((answer) => answer?.json() as StoreQuestions[Name]['answer']);
+}

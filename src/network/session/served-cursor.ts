@@ -1,0 +1,68 @@
+/** A cursor that a caller reads page by page. */
+import { assert, SerialQueue } from '../../runtime/base/index.js';
+import { BodyWriter } from '../../runtime/codec/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { BlobReference, type StoreEntry } from '../../storage/state/index.js';
+import type { LeasedCursor } from '../../store/contract/index.js';
+import type { Resource } from '../frames/index.js';
+import { entry } from './calls.js';
+
+/** Entries that are read at once. */
+const entriesMax = 1_000;
+
+export class ServedCursor implements Resource {
+  readonly #cursor: LeasedCursor;
+  /** Entries that were read and did not fit the last page. */
+  #ahead: StoreEntry[] = [];
+  #aheadAt = 0;
+  /** Serializes the reads of pages. */
+  readonly #pages = new SerialQueue();
+  #isAtEnd = false;
+  /** An entry that was sent expires or names a large value, so it is read again after a seek. */
+  #hasVolatile = false;
+
+  constructor(cursor: LeasedCursor) {
+    this.#cursor = cursor;
+  }
+
+  /** Up to `count` entries, from `target` on if there is one; nothing at the end. */
+  next(count: number, target: Buffer | null): Promise<Uint8Array | undefined> {
+    return this.#pages.take(() => this.#cursor.use(() => this.#page(count, target)));
+  }
+
+  /** The first page. If it is whole, the caller needs the cursor no more. */
+  async first(count: number): Promise<{ readonly bytes: Uint8Array; readonly isWhole: boolean }> {
+    const bytes = (await this.next(count, null)) ?? new Uint8Array(0);
+    return { bytes, isWhole: this.#isAtEnd && !this.#hasVolatile };
+  }
+
+  close(): void {
+    this.#cursor.close().catch(() => undefined); // No caller waits for it.
+  }
+
+  async #page(count: number, target: Buffer | null): Promise<Uint8Array | undefined> {
+    if (target !== null) {
+      this.#cursor.seek(target);
+      this.#ahead = [];
+      this.#aheadAt = 0;
+    }
+    const page = new BodyWriter(2 * 1024);
+    for (let left = count; left > 0 && page.at < limits.messagePartBytes; left--) {
+      const next = this.#ahead[this.#aheadAt] ?? (await this.#read(left));
+      this.#isAtEnd = next === undefined;
+      if (next === undefined) break;
+      this.#hasVolatile ||= next[2] !== undefined || next[1] instanceof BlobReference;
+      entry.write(page, next);
+      this.#aheadAt++;
+    }
+    return page.at === 0 ? undefined : page.view();
+  }
+
+  /** Refills the buffer once all of it is sent. The cursor may return fewer entries than exist. */
+  async #read(count: number): Promise<StoreEntry | undefined> {
+    assert(this.#aheadAt === this.#ahead.length, 'buffered entries are sent before the next read');
+    this.#ahead = await this.#cursor.nextv(Math.min(count, entriesMax));
+    this.#aheadAt = 0;
+    return this.#ahead[0];
+  }
+}

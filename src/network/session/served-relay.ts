@@ -1,0 +1,118 @@
+/**
+ * Passes the frames of a client on to another node, which the client cannot reach. That node treats
+ * the calls as this node's, so the rights of the client are checked here.
+ */
+import { assert, bufferOf, isThemisError, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { FramePort } from '../../runtime/io/index.js';
+import { type Handlers, RefusedCalls, type Resource } from '../frames/index.js';
+import { methods } from './calls.js';
+import type { ServedCalls } from './served-calls.js';
+import { CallCheck, type SessionGuard } from './session-guard.js';
+
+export function relayHandlers(
+  openPeer: (node: number) => FramePort,
+  guard: SessionGuard,
+  { resources }: ServedCalls,
+): Handlers {
+  return {
+    [methods.openRelay]: async (body) => {
+      const number = body.varint();
+      resources.add(number, new Relay(openPeer(body.varint()), guard));
+    },
+    [methods.sendRelayed]: (body) => {
+      const relay = resources.get(body.varint(), Relay);
+      return relay.send(bufferOf(body.rest()));
+    },
+    [methods.nextRelayed]: (body) => resources.get(body.varint(), Relay).next(),
+  };
+}
+
+class Relay implements Resource {
+  readonly #port: FramePort;
+  readonly #calls: RefusedCalls;
+  readonly #frames: Uint8Array[] = [];
+  #bytes = 0;
+  #isPaused = false;
+  #hasRoom = true;
+  #hasGreeted = false;
+  #ended: ThemisError | null = null;
+  readonly #changes = new Waiters();
+
+  constructor(port: FramePort, guard: SessionGuard) {
+    const check = new CallCheck(guard);
+    this.#port = port;
+    this.#calls = new RefusedCalls((body) => {
+      try {
+        check.relay(body);
+        return null;
+      } catch (error) {
+        if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return error;
+        throw error;
+      }
+    });
+    port.listener = {
+      received: (frame) => this.#received(Uint8Array.from(frame)),
+      drained: () => {
+        this.#hasRoom = true;
+        this.#changes.wake();
+      },
+      ended: (error) => this.#end(error),
+    };
+  }
+
+  /** Resolves when there is room for another frame. */
+  async send(frame: Buffer): Promise<void> {
+    const { passed, failures } = this.#calls.split(frame);
+    if (passed.length > 0) this.#hasRoom = this.#port.send(passed);
+    if (failures.length > 0) {
+      // They follow the other node's greeting, and wait for a client that reads slowly.
+      while ((!this.#hasGreeted || this.#isPaused) && this.#ended === null) {
+        await this.#changes.wait();
+      }
+      this.#received(failures);
+    }
+    while (!this.#hasRoom && this.#ended === null) await this.#changes.wait();
+  }
+
+  /** The next frame of the other node. Throws when the connection has ended. */
+  async next(): Promise<Uint8Array> {
+    for (;;) {
+      const frame = this.#frames.shift();
+      if (frame === undefined) {
+        if (this.#ended !== null) throw this.#ended;
+        await this.#changes.wait();
+        continue;
+      }
+      this.#bytes -= frame.length;
+      assert(this.#frames.length > 0 || this.#bytes === 0, 'no bytes are counted without a frame');
+      if (this.#isPaused && this.#bytes < limits.frameBytesMax) {
+        this.#isPaused = false;
+        this.#port.resume();
+        this.#changes.wake();
+      }
+      return frame;
+    }
+  }
+
+  close(): void {
+    this.#port.end();
+    this.#end(null);
+  }
+
+  #received(frame: Uint8Array): void {
+    this.#hasGreeted = true;
+    this.#frames.push(frame);
+    this.#bytes += frame.length;
+    this.#changes.wake();
+    if (this.#isPaused || this.#bytes < limits.frameBytesMax) return;
+    this.#isPaused = true;
+    this.#port.pause();
+  }
+
+  #end(error: Error | null): void {
+    const message = error?.message ?? 'the connection was closed';
+    this.#ended ??= new ThemisError('THEMIS_UNAVAILABLE', message);
+    this.#changes.wake();
+  }
+}

@@ -1,0 +1,94 @@
+/** Values that a caller reads or writes in chunks. */
+import { ThemisError, Waiters } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Resource } from '../frames/index.js';
+
+/** The caller requests each chunk; nothing is read ahead. */
+export class ServedValue implements Resource {
+  readonly #pieces: AsyncGenerator<Uint8Array, undefined, undefined>;
+
+  constructor(chunks: AsyncIterable<Uint8Array>) {
+    this.#pieces = piecesOf(chunks);
+  }
+
+  /** The next chunk; undefined after the last. */
+  async next(): Promise<Uint8Array | undefined> {
+    return (await this.#pieces.next()).value;
+  }
+
+  close(): void {
+    this.#pieces.return(undefined).catch(() => undefined); // The reader is gone.
+  }
+}
+
+async function* piecesOf(
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, undefined, undefined> {
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; at += limits.messagePartBytes) {
+      yield chunk.subarray(at, at + limits.messagePartBytes);
+    }
+  }
+  return undefined;
+}
+
+interface ArrivedChunk {
+  readonly bytes: Uint8Array;
+  /** Answers the caller, which sends another one then. */
+  readonly taken: () => void;
+}
+
+/** Chunks of a value as they arrive. */
+export class ArrivingValue implements Resource, AsyncIterable<Uint8Array> {
+  #chunks: ArrivedChunk[] = [];
+  #isWhole = false;
+  /** See ValueChunks. */
+  isCut = false;
+  #isClosed = false;
+  readonly #changes = new Waiters();
+
+  /** Resolves when the store has taken the chunk. An empty one is the end. */
+  add(bytes: Uint8Array): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
+    if (bytes.length === 0) {
+      this.#isWhole = true;
+      this.#changes.wake();
+      return Promise.resolve();
+    }
+    if (this.#chunks.length > limits.streamWindowChunks) {
+      const message = 'Chunks of a value came before the ones before them were taken.';
+      throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+    }
+    return new Promise((taken) => {
+      this.#chunks.push({ bytes, taken });
+      this.#changes.wake();
+    });
+  }
+
+  cut(): void {
+    this.isCut = true;
+    this.#isWhole = true;
+    this.#changes.wake();
+  }
+
+  /** Without its end, the value replaces nothing. */
+  close(): void {
+    this.#isClosed = true;
+    for (const { taken } of this.#chunks) taken();
+    this.#chunks = [];
+    this.#changes.wake();
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, undefined> {
+    for (;;) {
+      const chunk = this.#chunks.shift();
+      if (chunk !== undefined) {
+        chunk.taken();
+        yield chunk.bytes;
+      } else if (this.#isClosed) {
+        throw new ThemisError('THEMIS_ABORTED', 'The value was cut off; nothing was replaced.');
+      } else if (this.#isWhole) return;
+      else await this.#changes.wait();
+    }
+  }
+}

@@ -1,0 +1,54 @@
+/** Calls about a whole store that are rare: their arguments and answers are JSON. */
+
+import type {
+  TransactionListOptions,
+  TransactionOutcome,
+  TransactionStatus,
+} from '../../protocols/transaction/index.js';
+import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
+import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
+import type { DeviceStatus, Health, StoreStatus } from '../../store/contract/index.js';
+
+export interface Greeting {
+  /** Of Themis. */
+  readonly version: string;
+  readonly process: number;
+  /** The process exits when its work is done. */
+  readonly isCommand: boolean;
+  /** How long that process has run. */
+  readonly ageMs: number;
+  /** See StoreWatches; earlier releases leave it out. */
+  readonly storeId?: string | null;
+}
+
+export interface BlobsAnswer {
+  readonly inUse: boolean;
+  readonly devices: readonly DeviceStatus[];
+}
+
+type Question<Argument, Answer> = { readonly argument: Argument; readonly answer: Answer };
+type Nothing = Readonly<Record<string, never>>;
+
+export interface StoreQuestions {
+  greet: Question<Nothing, Greeting>;
+  /** Answers after this delay, unless the process is ending. */
+  rest: Question<{ readonly ms: number }, null>;
+  status: Question<Nothing, StoreStatus>;
+  health: Question<Nothing, Health>;
+  events: Question<EventQuery, ThemisEvent[]>;
+  metrics: Question<Nothing, string>;
+  observe: Question<SloQuestion, Measurements>;
+  takeSnapshot: Question<Nothing, null>;
+  blobs: Question<Nothing, BlobsAnswer>;
+  addDevice: Question<{ readonly path: string; readonly isSpare: boolean }, DeviceStatus>;
+  replaceDevice: Question<{ readonly device: number; readonly path: string }, DeviceStatus>;
+  removeDevice: Question<{ readonly device: number }, null>;
+  /** Version 0.1 asks without `allowEmpty`, and gives and takes only a complete array. */
+  unfinished: Question<
+    TransactionListOptions,
+    TransactionStatus[] | { transactions: TransactionStatus[]; missingShards: readonly number[] }
+  >;
+  resolveTransaction: Question<{ readonly id: string }, TransactionOutcome>;
+}
+
+export type QuestionName = keyof StoreQuestions;

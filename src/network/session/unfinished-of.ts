@@ -1,0 +1,68 @@
+/** `db.transactions`: on a store with one shard nothing is ever left unfinished. */
+
+import {
+  listingOf,
+  type TransactionListing,
+  type TransactionListOptions,
+  type UnfinishedTransactions,
+  unfinishedOver,
+} from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import type { QuestionName, StoreQuestions } from './store-questions.js';
+
+const nothing = unfinishedOver(async () => new Map());
+
+export function unfinishedOf({ unfinished = nothing }: PublicStore): UnfinishedTransactions {
+  return unfinished;
+}
+
+/** The same for a store that may still be opening. */
+export function whenOpened(opened: () => Promise<PublicStore>): UnfinishedTransactions {
+  const here = async (): Promise<UnfinishedTransactions> => unfinishedOf(await opened());
+  return {
+    list: async (options) => (await here()).list(options),
+    get: async (id) => (await here()).get(id),
+    resolve: async (id) => (await here()).resolve(id),
+  };
+}
+
+/** The same for the store of another process. */
+export function remoteUnfinished(
+  ask: <Name extends QuestionName>(
+    name: Name,
+    argument: StoreQuestions[Name]['argument'],
+  ) => Promise<StoreQuestions[Name]['answer']>,
+): UnfinishedTransactions {
+  const list = async (options?: TransactionListOptions): Promise<TransactionListing> => {
+    const answer = await ask('unfinished', { allowEmpty: options?.allowEmpty === true });
+    if (Array.isArray(answer)) return listingOf(answer);
+    return listingOf(answer.transactions, answer.missingShards);
+  };
+  return {
+    list,
+    get: async (id) => {
+      const listing = await list();
+      const found = listing.find((transaction) => transaction.id === id);
+      if (found === undefined) requireComplete(listing);
+      return found;
+    },
+    resolve: (id) => ask('resolveTransaction', { id }),
+  };
+}
+
+export async function answerUnfinished(
+  store: PublicStore,
+  { allowEmpty }: TransactionListOptions,
+): Promise<StoreQuestions['unfinished']['answer']> {
+  const transactions = await unfinishedOf(store).list({ allowEmpty });
+  if (allowEmpty !== undefined) return { transactions, missingShards: transactions.missingShards };
+  requireComplete(transactions);
+  return transactions;
+}
+
+function requireComplete({ missingShards }: TransactionListing): void {
+  if (missingShards.length === 0) return;
+  const message = `Shard ${missingShards.join(', ')} has no leader that answers; retry.`;
+  throw new ThemisError('THEMIS_UNAVAILABLE', message);
+}

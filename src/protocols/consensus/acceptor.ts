@@ -1,0 +1,162 @@
+/**
+ * The acceptor role of every replica (docs/CONSENSUS.md): promises, serves entries, and accepts
+ * entries from the leader of the highest ballot. Every answer is durable before it is sent
+ * (group-journal.ts). Lower ballots get a nack that names the promise.
+ */
+import { limits } from '../../runtime/config/index.js';
+import type { Ballot } from './ballot.js';
+import type { EntryName } from './entry-block.js';
+import type { GroupEvent } from './group-event.js';
+import type { GroupState } from './group-state.js';
+import type { MemberName } from './membership.js';
+import type { Accept, Fetch, GroupMessage, OfGroup, SnapshotPart } from './message.js';
+
+type Installed = Extract<GroupEvent, { type: 'snapshotInstalled' }>;
+
+export class Acceptor {
+  readonly #state: GroupState;
+  /** The followed leader's ballot; this log matches the leader's up to `matched`. */
+  #ballot: Ballot = 0;
+  #matched = 0;
+  #round = 0;
+  /** Journal sequence of the last installed snapshot; the log begins after it. */
+  #baseSequence = 0;
+  /** The last answer sent to the leader. */
+  #answered = { index: 0, round: 0 };
+  #owes = false;
+
+  constructor(state: GroupState) {
+    this.#state = state;
+  }
+
+  /** Handles a request of a candidate or a leader. */
+  question(from: MemberName, message: GroupMessage): void {
+    const state = this.#state;
+    const { group, ballot } = message;
+    if (ballot < state.promised) {
+      // Sent at once: a nack is safe even if the promise is not durable yet.
+      state.send(from.node, { group, ballot, type: 'nack', promised: state.promised });
+      return;
+    }
+    if (message.type === 'prepare') {
+      if (ballot > state.promised) {
+        state.promise(ballot);
+        state.leader = null;
+      }
+      state.sendWhenDurable(from.node, { group, ballot, type: 'promise', ...state.logEnd() });
+      return;
+    }
+    if (ballot > state.promised) state.promise(ballot);
+    if (message.type === 'fetch') this.#fetch(from, message);
+    else if (message.type === 'accept') this.#accept(message);
+    else if (message.type === 'snapshot') this.#snapshot(from, message);
+  }
+
+  /** Reports newly durable entries to the leader. */
+  durable(): void {
+    if (this.#owes) this.#answer();
+  }
+
+  /** Continues after a snapshot from the leader has been installed. */
+  installed(event: Installed): void {
+    const { index, entryBallot: ballot, chain, membership, sessions } = event;
+    if (index <= this.#state.wholeCommit) return;
+    this.#state.install({ index, ballot, chain }, membership, sessions);
+    this.#baseSequence = this.#state.journal.sequence;
+    if (this.#ballot !== this.#state.promised) return;
+    this.#matched = Math.max(this.#matched, index);
+    this.#owes = true;
+    this.#answer();
+  }
+
+  #fetch(from: MemberName, { group, ballot, first, last }: OfGroup<Fetch>): void {
+    const { log, blockBytesMax } = this.#state;
+    const all = log.blocksBetween(first, last, blockBytesMax);
+    const blocks = all.slice(0, limits.fetchBlocksMax);
+    this.#state.send(from.node, { group, ballot, type: 'entries', first, last, blocks });
+  }
+
+  #accept(message: OfGroup<Accept>): void {
+    const state = this.#state;
+    const { group, ballot, round } = message;
+    this.#follow(ballot);
+    this.#round = Math.max(this.#round, round);
+    const { previousIndex: index, previousBallot, previousChain: chain } = message;
+    if (!this.#has({ index, ballot: previousBallot, chain })) {
+      const { wholeCommit: commitIndex } = state;
+      state.sendWhenDurable(this.#leaderNode, {
+        type: 'refused',
+        group,
+        ballot,
+        round,
+        commitIndex,
+        lastIndex: state.log.lastIndex,
+      });
+      return;
+    }
+    const { sequence } = state.journal;
+    this.#matched = Math.max(this.#matched, index);
+    if (message.block !== null) {
+      const merged = state.merge(message.block);
+      if (!merged) return;
+      this.#matched = Math.max(this.#matched, message.block.lastIndex);
+    }
+    state.commit(Math.min(message.commitIndex, this.#matched));
+    this.#owes = true;
+    const isAppended = state.journal.sequence > sequence;
+    if (!isAppended || round > this.#answered.round) this.#answer();
+  }
+
+  #snapshot(from: MemberName, message: OfGroup<SnapshotPart>): void {
+    this.#follow(message.ballot);
+    this.#state.effects.push({ type: 'snapshotPart', from, message });
+  }
+
+  #follow(ballot: Ballot): void {
+    this.#state.follow(ballot);
+    if (this.#ballot === ballot) return;
+    this.#ballot = ballot;
+    this.#matched = 0;
+    this.#round = 0;
+    this.#answered = { index: 0, round: 0 };
+    this.#owes = false;
+  }
+
+  /** Whether the log has this entry. Discarded entries count, because they are committed. */
+  #has({ index, ballot, chain }: EntryName): boolean {
+    const { log, commitIndex } = this.#state;
+    if (index < log.base.index && index <= commitIndex) return true;
+    const name = log.nameAt(index);
+    if (name === null || name.ballot !== ballot || name.chain !== chain) return false;
+    return index <= log.wholeTo || index <= this.#matched;
+  }
+
+  #answer(): void {
+    const state = this.#state;
+    if (this.#ballot !== state.promised) {
+      this.#owes = false;
+      return;
+    }
+    const needed = Math.max(state.promiseSequence, this.#baseSequence);
+    if (state.journal.durableSequence < needed) return;
+    const durableIndex = Math.min(this.#matched, state.durableIndex);
+    const { index, round } = this.#answered;
+    const isNew = durableIndex > index || this.#round > round;
+    const isWhole = durableIndex === this.#matched;
+    if (!isNew && !isWhole) return;
+    this.#answered = { index: durableIndex, round: this.#round };
+    this.#owes = !isWhole;
+    state.send(this.#leaderNode, {
+      type: 'accepted',
+      group: state.group,
+      ballot: this.#ballot,
+      durableIndex,
+      commitIndex: state.commitIndex,
+      round: this.#round,
+    });
+  }
+
+  get #leaderNode(): number {
+    return this.#state.leader?.node ?? 0;
+  }
+}

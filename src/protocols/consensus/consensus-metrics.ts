@@ -1,0 +1,129 @@
+/**
+ * The thirteen `themis_paxos_*` instruments. All have the label `shard_id`; it is bounded: shards
+ * beyond limits.measuredShardsMax share `other`, which has no gauges, since they would overwrite
+ * each other.
+ */
+import { limits } from '../../runtime/config/index.js';
+import {
+  type Counter,
+  type Gauge,
+  type Histogram,
+  logLinearBounds,
+  type MetricsArena,
+} from '../../runtime/telemetry/index.js';
+
+/** The label `role`, and the gauge's value while a replica has it. */
+export const roleValues = { LEADER: 3, PROPOSER: 2, ACCEPTOR: 1, LEARNER: 0.5 } as const;
+export type RoleLabel = keyof typeof roleValues;
+
+export interface PaxosGauges {
+  /** The value of the present role; 0 for the others. */
+  readonly role: Readonly<Record<RoleLabel, Gauge>>;
+  readonly round: Gauge;
+  readonly highestProposal: Gauge;
+  readonly committedSlot: Gauge;
+}
+
+interface Results {
+  readonly success: Counter;
+  readonly failure: Counter;
+}
+
+export interface PaxosInstruments {
+  readonly gauges: PaxosGauges | null;
+  readonly prepare: Results;
+  readonly prepareSeconds: Histogram;
+  readonly promisesReceived: Counter;
+  readonly promisesRejected: Counter;
+  readonly accept: Results;
+  readonly acceptSeconds: Histogram;
+  readonly learned: Counter;
+  readonly proposals: Results;
+  readonly proposalSeconds: Histogram;
+  readonly convergenceSeconds: Histogram;
+}
+
+/** Instruments of the shards by number, and of all others. */
+export interface ConsensusMetrics {
+  readonly shards: ReadonlyMap<number, PaxosInstruments>;
+  readonly other: PaxosInstruments;
+}
+
+const seconds = logLinearBounds(0.0001, 10);
+
+export function defineConsensusMetrics(
+  arena: MetricsArena,
+  shards: readonly number[],
+): ConsensusMetrics {
+  const named = shards.slice(0, limits.measuredShardsMax);
+  const instruments = named.map((shard) => {
+    const labels = { shard_id: String(shard) };
+    return [shard, defineInstruments(arena, labels, defineGauges(arena, labels))] as const;
+  });
+  const other = defineInstruments(arena, { shard_id: 'other' }, null);
+  return { shards: new Map(instruments), other };
+}
+
+type ShardLabels = { readonly shard_id: string };
+
+function defineGauges(arena: MetricsArena, labels: ShardLabels): PaxosGauges {
+  const role = (name: RoleLabel): Gauge => {
+    const help = 'Role of this replica: leader 3, proposer 2, acceptor 1, learner 0.5.';
+    return arena.gauge('themis_paxos_role', help, { ...labels, role: name });
+  };
+  return {
+    role: {
+      LEADER: role('LEADER'),
+      PROPOSER: role('PROPOSER'),
+      ACCEPTOR: role('ACCEPTOR'),
+      LEARNER: role('LEARNER'),
+    },
+    round: arena.gauge('themis_paxos_round', 'Epoch of the ballot in force.', labels),
+    highestProposal: arena.gauge(
+      'themis_paxos_highest_proposal',
+      'Highest ballot that was seen.',
+      labels,
+    ),
+    committedSlot: arena.gauge(
+      'themis_paxos_committed_slot',
+      'Last slot that is known to be committed.',
+      labels,
+    ),
+  };
+}
+
+function defineInstruments(
+  arena: MetricsArena,
+  labels: ShardLabels,
+  gauges: PaxosGauges | null,
+): PaxosInstruments {
+  const counter = (name: string, help: string, result: string): Counter =>
+    arena.counter(`themis_paxos_${name}_total`, help, { ...labels, result });
+  const results = (name: string, help: string): Results => ({
+    success: counter(name, help, 'success'),
+    failure: counter(name, help, 'failure'),
+  });
+  const histogram = (name: string, help: string): Histogram =>
+    arena.histogram(`themis_paxos_${name}_seconds`, help, seconds, labels);
+  const promised = 'Answers to a candidate: promises, and refusals of its ballot.';
+  return {
+    gauges,
+    prepare: results('prepare', 'Elections that this replica stood in, by how they ended.'),
+    prepareSeconds: histogram('prepare_latency', 'Time of phase one of elections that were won.'),
+    promisesReceived: counter('promise', promised, 'received'),
+    promisesRejected: counter('promise', promised, 'rejected'),
+    accept: results('accept', 'Answers of followers to what a leader sent them.'),
+    acceptSeconds: histogram('accept_latency', 'Time from journalling a block to its commit.'),
+    learned: arena.counter(
+      'themis_paxos_learn_total',
+      'Entries that were learned to be committed from a leader.',
+      labels,
+    ),
+    proposals: results('proposals', 'Commands proposed here, by whether they were committed.'),
+    proposalSeconds: histogram('proposal_duration', 'Time from proposing commands to commit.'),
+    convergenceSeconds: histogram(
+      'convergence_time',
+      'Time without a leader that this replica knows to be able to work.',
+    ),
+  };
+}

@@ -1,0 +1,155 @@
+/**
+ * The acceptor's rule: a replica sends only durable state (Lamport, Paxos Made Simple, section 3:
+ * an acceptor records its answer in stable storage before it sends it). Counts the journal's
+ * records, holds messages back until theirs are durable, and tracks how much of the log is durable
+ * and which records are obsolete.
+ */
+import { assert } from '../../runtime/base/index.js';
+import type { GroupEffect } from './group-effect.js';
+import type { JournalRecord } from './journal-record.js';
+import type { GroupMessage } from './message.js';
+
+/** Records with entries that the log still has. */
+interface Written {
+  /** Of the oldest and of the newest record. */
+  readonly sequence: number;
+  newest: number;
+  readonly firstIndex: number;
+  lastIndex: number;
+}
+
+/** Records of one run: the journal is shortened by whole runs. */
+const runSequencesMax = 256;
+
+interface HeldMessage {
+  readonly sequence: number;
+  readonly to: number;
+  readonly message: GroupMessage;
+}
+
+export class GroupJournal {
+  #sequence: number;
+  #durable: number;
+  /** Durable ones, in runs, and those that are not, each by sequence. */
+  #settled: Written[] = [];
+  #pending: Written[] = [];
+  #lastIndex: number;
+  #held: HeldMessage[] = [];
+  /** The newest base, and the sequence up to which it made records unneeded. */
+  #base: { sequence: number; needless: number } | null = null;
+
+  constructor(sequence: number, firstIndex: number, lastIndex: number) {
+    this.#sequence = sequence;
+    this.#durable = sequence;
+    this.#lastIndex = lastIndex;
+    // After a restart the entries of each record are unknown, so all form one run.
+    if (lastIndex >= firstIndex) {
+      this.#settled.push({ sequence: 1, newest: sequence, firstIndex, lastIndex });
+    }
+  }
+
+  /** Of the newest record. */
+  get sequence(): number {
+    return this.#sequence;
+  }
+
+  get durableSequence(): number {
+    return this.#durable;
+  }
+
+  append(record: JournalRecord, effects: GroupEffect[]): void {
+    const sequence = ++this.#sequence;
+    if (record.type === 'accept') this.#note(record.block.firstIndex, record.block.lastIndex, true);
+    if (record.type === 'repair')
+      this.#note(record.block.firstIndex, record.block.lastIndex, false);
+    if (record.type === 'base') this.#rebase(record.index, record.replaces);
+    effects.push({ type: 'append', sequence, record });
+  }
+
+  /** Sends at once when everything up to now is durable, and otherwise when it is. */
+  send(to: number, message: GroupMessage, effects: GroupEffect[]): void {
+    if (this.#durable === this.#sequence) effects.push({ type: 'send', to, message });
+    else this.#held.push({ sequence: this.#sequence, to, message });
+  }
+
+  durable(sequence: number, effects: GroupEffect[]): void {
+    assert(sequence <= this.#sequence, 'durable means appended');
+    if (sequence <= this.#durable) return;
+    this.#durable = sequence;
+    this.#settle();
+    let sent = 0;
+    for (const { sequence: needed, to, message } of this.#held) {
+      if (needed > sequence) break;
+      effects.push({ type: 'send', to, message });
+      sent++;
+    }
+    if (sent > 0) this.#held.splice(0, sent);
+    if (this.#base !== null && this.#base.sequence <= sequence) {
+      const { needless } = this.#base;
+      this.#base = null;
+      if (needless > 0) effects.push({ type: 'truncateJournal', sequence: needless });
+    }
+  }
+
+  /** Marks the records before the newest base as obsolete: later ones hold all that is needed. */
+  dropBefore(): void {
+    if (this.#base === null) return;
+    const { sequence } = this.#base;
+    this.#base = { sequence: this.#sequence, needless: sequence - 1 };
+    this.#settled = this.#settled.filter((written) => written.sequence > sequence);
+    this.#pending = this.#pending.filter((written) => written.sequence > sequence);
+  }
+
+  /** The log is durable up to here, as far as it is `whole`. */
+  durableIndex(whole: number): number {
+    let index = whole;
+    for (const { firstIndex } of this.#pending) index = Math.min(index, firstIndex - 1);
+    return index;
+  }
+
+  #note(firstIndex: number, lastIndex: number, replaces: boolean): void {
+    if (replaces && firstIndex <= this.#lastIndex) this.#cutFrom(firstIndex);
+    this.#lastIndex = replaces ? lastIndex : Math.max(this.#lastIndex, lastIndex);
+    this.#pending.push({ sequence: this.#sequence, newest: this.#sequence, firstIndex, lastIndex });
+  }
+
+  #cutFrom(index: number): void {
+    this.#settled = cut(this.#settled, index);
+    this.#pending = cut(this.#pending, index);
+  }
+
+  /** Records that became durable are counted in runs. */
+  #settle(): void {
+    let settled = 0;
+    for (const written of this.#pending) {
+      if (written.sequence > this.#durable) break;
+      settled++;
+      const before = this.#settled.at(-1);
+      const follows = before !== undefined && before.lastIndex + 1 === written.firstIndex;
+      if (!follows || written.sequence - before.sequence >= runSequencesMax) {
+        this.#settled.push(written);
+      } else {
+        before.lastIndex = written.lastIndex;
+        before.newest = written.newest;
+      }
+    }
+    this.#pending.splice(0, settled);
+  }
+
+  #rebase(index: number, replaces: boolean): void {
+    const stays = (written: Written) => !replaces && written.lastIndex > index;
+    this.#settled = this.#settled.filter(stays);
+    this.#pending = this.#pending.filter(stays);
+    let needless = this.#sequence - 1;
+    for (const written of [...this.#settled, ...this.#pending]) {
+      needless = Math.min(needless, written.sequence - 1);
+    }
+    this.#base = { sequence: this.#sequence, needless };
+  }
+}
+
+/** The runs without the entries from `index` on. */
+function cut(all: Written[], index: number): Written[] {
+  for (const written of all) written.lastIndex = Math.min(written.lastIndex, index - 1);
+  return all.filter(({ firstIndex, lastIndex }) => firstIndex <= lastIndex);
+}

@@ -1,0 +1,484 @@
+/**
+ * State that the roles of one replica share: the log, the journal, the promise, the commit index,
+ * and the memberships in the log. All changes to them are made here.
+ */
+import { assert } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { RandomStream } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { type Ballot, nodeOf } from './ballot.js';
+import type { ClusterView } from './cluster-view.js';
+import { backoffAfter, type ConsensusTiming, consensusTiming } from './election.js';
+import { type EntryBlock, type EntryName, entryKinds, joined } from './entry-block.js';
+import type { WindowLimits } from './follower-progress.js';
+import type { GroupEffect } from './group-effect.js';
+import type { RecoveredGroup } from './group-event.js';
+import { GroupJournal } from './group-journal.js';
+import { GroupLog } from './group-log.js';
+import type { PromisedLog } from './log-choice.js';
+import { isMember, type MemberName, type Membership } from './membership.js';
+import { decodeMembership } from './membership-codec.js';
+import type { GroupMessage, IndexRange } from './message.js';
+
+/** Fraction of a group's entry budget that is kept after a snapshot, for members that lag. */
+const laggingPart = 1 / 8;
+
+export interface GroupDeps {
+  readonly group: number;
+  readonly self: MemberName;
+  /** Between candidates of one epoch the higher one wins. */
+  readonly priority: number;
+  readonly view: ClusterView;
+  readonly kernel: Kernel;
+  /** Delays of elections. */
+  readonly random: RandomStream;
+  readonly timing?: ConsensusTiming | undefined;
+  readonly window?: WindowLimits;
+  /** Bytes of entries that are kept for members that lag. */
+  readonly keptBytesMax?: number | undefined;
+  /**
+   * Maximum bytes of entries in one message and one record, unless one block is longer; the ring
+   * may be small.
+   */
+  readonly blockBytesMax?: number | undefined;
+  readonly recovered: RecoveredGroup;
+}
+
+/** The leader that this replica follows. */
+export interface Leader {
+  readonly node: number;
+  readonly ballot: Ballot;
+  readonly boot: number;
+}
+
+interface LoggedMembership {
+  readonly index: number;
+  readonly membership: Membership;
+}
+
+export class GroupState {
+  readonly group: number;
+  readonly self: MemberName;
+  readonly priority: number;
+  readonly view: ClusterView;
+  readonly kernel: Kernel;
+  readonly random: RandomStream;
+  readonly timing: ConsensusTiming;
+  readonly window: WindowLimits;
+  readonly blockBytesMax: number;
+  readonly log: GroupLog;
+  readonly journal: GroupJournal;
+  /** The highest ballot that was seen; a candidate goes above it. */
+  highest: Ballot;
+  leader: Leader | null = null;
+  /** Without a usable state the replica still accepts entries, but does not lead. */
+  isStateUsable = true;
+  /** The journal's record of the newest promise. */
+  promiseSequence = 0;
+  /** Ballots that were promised since there was a leader. */
+  elections = 0;
+  nowMs = Number.NEGATIVE_INFINITY;
+  effects: GroupEffect[] = [];
+  readonly #keptBytesMax: number;
+  /** Entries that damage hides are of lower ballots: one of this or a higher proves the end. */
+  #hiddenBelow: Ballot;
+  /** See RecoveredGroup; without one no membership proves the end. */
+  #leftEpoch: number;
+  #promised: Ballot;
+  #tailKnown: boolean;
+  #isDamageNoted: boolean;
+  #commitIndex: number;
+  #reportedCommit: number;
+  /**
+   * Commit index that the driver has consumed; entries up to it are kept for other members only. A
+   * node may step a group twice at one instant before its driver consumes anything.
+   */
+  #takenCommit: number;
+  /** Of the base of the log, then those of entries, in order. */
+  #memberships: LoggedMembership[];
+  #reportedMembership: LoggedMembership | null = null;
+  #sessions: Uint8Array;
+  /** The last entry that the journal's base covers. */
+  #journalBase: EntryName;
+
+  constructor(deps: GroupDeps) {
+    const { recovered } = deps;
+    this.group = deps.group;
+    this.self = deps.self;
+    this.priority = deps.priority;
+    this.view = deps.view;
+    this.kernel = deps.kernel;
+    this.random = deps.random;
+    this.timing = deps.timing ?? consensusTiming;
+    this.window = deps.window ?? {
+      blocksMax: limits.windowBlocksMax,
+      bytesMax: limits.windowBytesMax,
+    };
+    this.blockBytesMax = deps.blockBytesMax ?? limits.acceptBytesMax;
+    this.#keptBytesMax = deps.keptBytesMax ?? limits.groupEntriesBytesMax;
+    const { baseIndex: index, baseBallot: ballot, baseChain: chain } = recovered;
+    this.#journalBase = { index, ballot, chain };
+    this.log = new GroupLog(this.#journalBase, recovered.blocks);
+    this.journal = new GroupJournal(recovered.sequence, index + 1, this.log.lastIndex);
+    this.#hiddenBelow = recovered.promised + 1;
+    this.#leftEpoch = recovered.leftEpoch ?? Number.POSITIVE_INFINITY;
+    this.#promised = recovered.promised;
+    this.highest = recovered.promised;
+    this.#tailKnown = recovered.tailKnown;
+    this.#isDamageNoted = recovered.tailKnown;
+    // An unsafe recovery may have given up the entries behind a hole, although they were committed.
+    this.#commitIndex = Math.max(Math.min(recovered.commitIndex, this.log.wholeTo), index);
+    this.#reportedCommit = index;
+    this.#takenCommit = index;
+    this.#sessions = recovered.sessions;
+    this.#memberships = [{ index, membership: recovered.membership }];
+    for (const block of recovered.blocks) this.#learnMemberships(block);
+  }
+
+  begin(nowMs: number, effects: GroupEffect[]): void {
+    if (nowMs > this.nowMs) this.#takenCommit = this.#reportedCommit;
+    this.nowMs = nowMs;
+    this.effects = effects;
+    if (this.#isDamageNoted) return;
+    this.#isDamageNoted = true;
+    // A lost tail leaves no gap in sequences, so journal it before answering anything.
+    this.#writeBase(false);
+  }
+
+  /** Emits effects for changes, and evicts entries beyond the budget. */
+  end(): void {
+    if (this.log.bytes > this.#keptBytesMax) this.#evict();
+    const whole = this.wholeCommit;
+    if (whole > this.#reportedCommit) {
+      this.#reportedCommit = whole;
+      this.effects.push({ type: 'commit', index: whole });
+    }
+    const newest = this.#memberships.at(-1) as LoggedMembership;
+    if (newest !== this.#reportedMembership) {
+      this.#reportedMembership = newest;
+      const { membership, index } = newest;
+      this.effects.push({ type: 'membership', membership, committed: index <= this.#commitIndex });
+    }
+  }
+
+  /** False when uncommitted entries fill the budget. */
+  get hasRoom(): boolean {
+    return this.log.bytes <= this.#keptBytesMax;
+  }
+
+  get promised(): Ballot {
+    return this.#promised;
+  }
+
+  get commitIndex(): number {
+    return this.#commitIndex;
+  }
+
+  /** Up to here everything is committed, and known without a hole. */
+  get wholeCommit(): number {
+    return Math.min(this.#commitIndex, this.log.wholeTo);
+  }
+
+  get membership(): Membership {
+    return (this.#memberships.at(-1) as LoggedMembership).membership;
+  }
+
+  /** Is the newest membership committed? */
+  get isMembershipCommitted(): boolean {
+    return (this.#memberships.at(-1) as LoggedMembership).index <= this.#commitIndex;
+  }
+
+  get tailKnown(): boolean {
+    return this.#tailKnown;
+  }
+
+  /** How this log ends, for a candidate. */
+  logEnd(): PromisedLog {
+    const { log } = this;
+    const holes = log.holes.slice(0, limits.promiseHolesMax);
+    const { ballot: lastBallot, index: lastIndex } = log.last;
+    const tailKnown = this.#tailKnown && holes.length === log.holes.length;
+    const { firstIndex } = log;
+    const commitIndex = this.wholeCommit;
+    return { firstIndex, lastBallot, lastIndex, commitIndex, tailKnown, holes };
+  }
+
+  /** Backoff factor for the timeouts and delays of elections. */
+  get backoff(): number {
+    return backoffAfter(this.elections);
+  }
+
+  /** Journals the promise to reject lower ballots. */
+  promise(ballot: Ballot): void {
+    assert(ballot > this.#promised, 'a promise rises');
+    this.elections++;
+    this.#promised = ballot;
+    this.highest = Math.max(this.highest, ballot);
+    this.journal.append({ type: 'promise', promised: ballot }, this.effects);
+    this.promiseSequence = this.journal.sequence;
+  }
+
+  /** Follows the leader of this ballot. */
+  follow(ballot: Ballot): void {
+    this.elections = 0;
+    const node = nodeOf(ballot);
+    const { leader } = this;
+    if (leader?.ballot === ballot && leader.boot !== 0) return;
+    this.leader = { node, ballot, boot: this.view.bootOf(node) };
+  }
+
+  send(to: number, message: GroupMessage): void {
+    this.effects.push({ type: 'send', to, message });
+  }
+
+  /** Sends when everything that was journalled up to now is durable. */
+  sendWhenDurable(to: number, message: GroupMessage): void {
+    this.journal.send(to, message, this.effects);
+  }
+
+  /** The log is durable up to here, without a hole. */
+  get durableIndex(): number {
+    return this.journal.durableIndex(this.log.wholeTo);
+  }
+
+  /** Appends a block, replacing any conflicting suffix. */
+  accept(block: EntryBlock): void {
+    if (block.firstIndex <= this.log.lastIndex) this.cutAfter(block.firstIndex - 1);
+    this.log.append(block);
+    this.#learnMemberships(block);
+    this.#proveTail(block.lastBallot);
+    const commitIndex = Math.min(this.#commitIndex, block.lastIndex);
+    const endKnown = this.#tailKnown;
+    this.journal.append({ type: 'accept', block, commitIndex, endKnown }, this.effects);
+  }
+
+  /** Journals a block that filled a hole. */
+  repaired(block: EntryBlock): void {
+    this.journal.append({ type: 'repair', block }, this.effects);
+    this.#learnMemberships(block);
+  }
+
+  /**
+   * Merges entries of an authoritative log that matches this one before the block: equal entries
+   * stay, holes are filled, others are replaced. False, and an effect, when that would replace a
+   * committed entry.
+   */
+  merge(whole: EntryBlock): boolean {
+    const { log } = this;
+    if (whole.lastIndex <= log.base.index) return true;
+    let block = whole.part(Math.max(whole.firstIndex, log.firstIndex), whole.lastIndex);
+    for (;;) {
+      if (block.firstIndex > log.lastIndex) {
+        this.accept(block);
+        return true;
+      }
+      const hole = log.holes.find(({ last }) => last >= block.firstIndex);
+      const isHole = hole !== undefined && hole.first <= block.firstIndex;
+      const next = isHole ? this.#mergeHole(block, hole) : this.#mergeHere(block, hole);
+      if (next === null) return true;
+      if (next === false) return false;
+      block = next;
+    }
+  }
+
+  /** Merges a block that begins at existing entries; returns its remainder, or null. */
+  #mergeHere(block: EntryBlock, hole: IndexRange | undefined): EntryBlock | null | false {
+    const { log } = this;
+    const end = Math.min(block.lastIndex, log.lastIndex, (hole?.first ?? Infinity) - 1);
+    const other = this.#firstOther(block, end);
+    if (other === null)
+      return end === block.lastIndex ? null : block.part(end + 1, block.lastIndex);
+    if (other <= this.#commitIndex) {
+      const why = `the leader has another entry at index ${other}, which is committed here`;
+      this.effects.push({ type: 'diverged', index: other, why });
+      return false;
+    }
+    this.accept(block.part(other, block.lastIndex));
+    return null;
+  }
+
+  /** The first index up to `end` at which the log has another entry than the block, or null. */
+  #firstOther(block: EntryBlock, end: number): number | null {
+    const isSame = (index: number) => this.log.nameAt(index)?.chain === block.nameAt(index).chain;
+    if (isSame(end)) return null;
+    let low = block.firstIndex;
+    let high = end;
+    // Equal chain values: equal logs up to there.
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      if (isSame(middle)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Merges a block that begins in a hole; returns its remainder, or null. */
+  #mergeHole(block: EntryBlock, hole: IndexRange): EntryBlock | null {
+    const { log } = this;
+    const start = block.part(block.firstIndex, Math.min(block.lastIndex, hole.last));
+    if (start.firstIndex > hole.first || log.excludes(start.last) || !log.fillFront(hole, start)) {
+      // The entries after the hole belong to another log.
+      this.accept(block);
+      return null;
+    }
+    this.repaired(start);
+    return start.lastIndex === block.lastIndex
+      ? null
+      : block.part(start.lastIndex + 1, block.lastIndex);
+  }
+
+  /** Cuts the log at the first hole: later entries were never chosen, the hole's may have been. */
+  cutAtHole(): void {
+    // Slots of the hole may be known to be committed: they come back from other logs.
+    this.#cut(this.log.wholeTo);
+    this.#tailKnown = false;
+    this.#leftEpoch = Number.POSITIVE_INFINITY;
+    // All earlier accepts have a lower ballot than the candidate's own.
+    this.#hiddenBelow = this.#promised;
+  }
+
+  /** Removes the entries after `index`; the next accept makes that durable. */
+  cutAfter(index: number): void {
+    assert(index >= this.#commitIndex, 'what is committed stays');
+    this.#cut(index);
+  }
+
+  #cut(index: number): void {
+    this.log.cutAfter(index);
+    const kept = this.#memberships.filter((logged) => logged.index <= index);
+    if (kept.length < this.#memberships.length) this.#memberships = kept;
+  }
+
+  /**
+   * The tail is known again once the log has an entry with a ballot above all earlier ones, or a
+   * membership that added this replica back.
+   */
+  #proveTail(ballot: Ballot): void {
+    if (this.#tailKnown) return;
+    const { membership, self } = this;
+    const isBack = membership.epoch > this.#leftEpoch && isMember(membership, self);
+    if (ballot < this.#hiddenBelow && !isBack) return;
+    this.#tailKnown = true;
+    this.#leftEpoch = Number.POSITIVE_INFINITY;
+  }
+
+  commit(index: number): void {
+    assert(index <= this.log.lastIndex, 'what is committed is in the log');
+    if (index <= this.#commitIndex) return;
+    this.#commitIndex = index;
+    const newest = this.#memberships.at(-1) as LoggedMembership;
+    if (
+      newest.index <= index &&
+      this.#reportedMembership === newest &&
+      this.#memberships.length > 1
+    ) {
+      this.#memberships = [newest];
+      this.effects.push({ type: 'membership', membership: newest.membership, committed: true });
+    }
+  }
+
+  /** The journal has the entries after this index; memory may have more or fewer. */
+  get journalBase(): number {
+    return this.#journalBase.index;
+  }
+
+  /** The state, or its snapshot, is durable up to an entry that may not be kept any more. */
+  compact(name: EntryName, sessions: Uint8Array): void {
+    const { index, chain } = name;
+    if (index <= this.#journalBase.index) return;
+    assert(index <= this.#commitIndex, 'a snapshot is of what is committed');
+    const here = this.log.nameAt(index);
+    assert(here === null || here.chain === chain, 'a snapshot is of this log');
+    this.#journalBase = name;
+    this.#sessions = sessions;
+    this.#writeBase(false);
+    if (this.log.wholeTo < index) this.log.discardUpTo(name);
+    else this.log.evict(index, this.#keptBytesMax * laggingPart);
+  }
+
+  /** Discards entries up to `index` while the log takes more memory than `bytesMax`. */
+  trim(index: number, bytesMax: number): void {
+    const { log } = this;
+    if (log.memoryBytes <= bytesMax) return;
+    log.evict(Math.min(index, this.#reportedCommit), (bytesMax * log.bytes) / log.memoryBytes);
+  }
+
+  /**
+   * Rewrites the base, and the entries after it as one record, so that older records become
+   * obsolete. Skipped while those entries are too many or incomplete: a snapshot must come first.
+   */
+  rebase(bytesMax = Number.POSITIVE_INFINITY): void {
+    const { log } = this;
+    const first = this.#journalBase.index + 1;
+    if (log.firstIndex > first || log.holes.length > 0) return;
+    const block = joined(log.blocksBetween(first, log.lastIndex, this.blockBytesMax));
+    if ((block?.lastIndex ?? first - 1) < log.lastIndex) return;
+    if (block !== null && block.frames.length > bytesMax) return;
+    this.#writeBase(false);
+    const { commitIndex } = this;
+    const endKnown = this.#tailKnown;
+    if (block !== null) {
+      this.journal.append({ type: 'accept', block, commitIndex, endKnown }, this.effects);
+    }
+    this.journal.dropBefore();
+  }
+
+  /** Continues the log after a snapshot. */
+  install(base: EntryName, membership: Membership, sessions: Uint8Array): void {
+    const { log } = this;
+    // Entries after a hole may belong to the same log and may have been chosen, so they stay.
+    const stays = base.index <= log.lastIndex && !log.excludes(base);
+    this.#journalBase = base;
+    this.#sessions = sessions;
+    const behind = this.#memberships.filter(({ index }) => stays && index > base.index);
+    this.#memberships = [{ index: base.index, membership }, ...behind];
+    if (stays) log.discardUpTo(base);
+    else log.reset(base);
+    this.#commitIndex = Math.max(this.#commitIndex, base.index);
+    this.#reportedCommit = Math.max(this.#reportedCommit, base.index);
+    this.#proveTail(base.ballot);
+    this.#writeBase(!stays);
+  }
+
+  refuseChange(why: string): void {
+    this.effects.push({ type: 'membershipRefused', why });
+  }
+
+  #writeBase(replaces: boolean): void {
+    const { index, ballot, chain } = this.#journalBase;
+    const committed = this.#memberships.filter((logged) => logged.index <= index).at(-1);
+    const first = this.#memberships[0] as LoggedMembership;
+    this.journal.append(
+      {
+        type: 'base',
+        promised: this.#promised,
+        index,
+        entryBallot: ballot,
+        chain,
+        commitIndex: this.#commitIndex,
+        membership: (committed ?? first).membership,
+        replaces,
+        endKnown: this.#tailKnown,
+        sessions: this.#sessions,
+      },
+      this.effects,
+    );
+  }
+
+  #evict(): void {
+    this.log.evict(Math.min(this.#takenCommit, this.#commitIndex), this.#keptBytesMax);
+  }
+
+  #learnMemberships(block: EntryBlock): void {
+    if (!block.hasKind(entryKinds.membership)) return;
+    for (const { kind, index, payload } of block.entries()) {
+      if (kind !== entryKinds.membership) continue;
+      const membership = decodeMembership(payload, this.kernel);
+      this.#memberships = [
+        ...this.#memberships.filter((logged) => logged.index < index),
+        { index, membership },
+        ...this.#memberships.filter((logged) => logged.index > index),
+      ];
+    }
+  }
+}

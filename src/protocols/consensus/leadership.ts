@@ -1,0 +1,412 @@
+/**
+ * A leader (docs/CONSENSUS.md, Phase two): appends entries, sends them at once, counts durable
+ * copies, commits, serves reads, transfers leadership, changes the membership, and steps down when
+ * it cannot work.
+ */
+import { assert } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type Ballot, nodeOf } from './ballot.js';
+import { areConnected, hasQuorum } from './election.js';
+import { blockOf, type EntryDraft, entryKinds, joined } from './entry-block.js';
+import { FollowerProgress } from './follower-progress.js';
+import type { MembershipChange } from './group-event.js';
+import type { GroupState } from './group-state.js';
+import type { PromisedLog } from './log-choice.js';
+import {
+  isVoter,
+  type MemberName,
+  memberOf,
+  quorumsOf,
+  reachedBy,
+  votersOf,
+} from './membership.js';
+import { type ChangeResult, changeOf } from './membership-change.js';
+import { encodeMembership } from './membership-codec.js';
+import type { GroupMessage } from './message.js';
+import { ReadIndex } from './read-index.js';
+
+const never = Number.POSITIVE_INFINITY;
+const nothing = new Uint8Array(0);
+
+type PendingTransfer = { readonly to: number; readonly deadlineMs: number; asked: boolean };
+
+export class Leadership {
+  readonly ballot: Ballot;
+  readonly #state: GroupState;
+  readonly #progress = new Map<number, FollowerProgress>();
+  readonly #reads = new ReadIndex();
+  /** The first entry of this ballot; only entries from here on are committed by counting. */
+  readonly #noopIndex: number;
+  #transfer: PendingTransfer | null = null;
+  #quorumLostAtMs = never;
+  #noticeAtMs = never;
+  #viewVersion = -1;
+  #isOver = false;
+
+  constructor(state: GroupState, ballot: Ballot, ends: ReadonlyMap<number, PromisedLog>) {
+    this.#state = state;
+    this.ballot = ballot;
+    this.#noopIndex = state.log.lastIndex + 1;
+    for (const { node, incarnation } of state.membership.members) {
+      this.#follow({ node, incarnation }, ends.get(node));
+    }
+    this.propose([{ kind: entryKinds.noop, payload: nothing, client: 0, clientSequence: 0 }]);
+    this.durable();
+  }
+
+  /** An entry of this ballot is committed: reads are served. */
+  get isReady(): boolean {
+    return this.#state.commitIndex >= this.#noopIndex;
+  }
+
+  get canPropose(): boolean {
+    return this.#transfer === null && !this.#isOver && this.#state.hasRoom;
+  }
+
+  /** This leader must step down. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  get wakeAtMs(): number {
+    const { timing, view } = this.#state;
+    let wakeAtMs = Math.min(this.#quorumLostAtMs, this.#noticeAtMs);
+    wakeAtMs = Math.min(wakeAtMs, this.#transfer?.deadlineMs ?? never);
+    for (const { name, waitingSinceMs } of this.#progress.values()) {
+      if (view.hears(name.node)) wakeAtMs = Math.min(wakeAtMs, waitingSinceMs + timing.retryMs);
+    }
+    return wakeAtMs;
+  }
+
+  propose(drafts: readonly EntryDraft[]): void {
+    const state = this.#state;
+    state.accept(blockOf(state.log.last, this.ballot, drafts, state.kernel));
+  }
+
+  read(id: number): void {
+    const { commitIndex } = this.#state;
+    this.#reads.add(id, Math.max(commitIndex, this.#noopIndex));
+    this.#confirm();
+  }
+
+  /** The last entry that a member has made durable, as far as it has answered. */
+  storedBy(node: number): number {
+    return this.#matchOf(node);
+  }
+
+  transfer(to: number): void {
+    const state = this.#state;
+    const isVoting = memberOf(state.membership, to)?.role === 'voter';
+    const isOther = to !== state.self.node && this.#transfer === null;
+    if (!isVoting || !isOther || !state.view.hears(to) || !state.view.isFit(to)) {
+      state.effects.push({ type: 'transferEnded', done: false });
+      return;
+    }
+    const deadlineMs = state.nowMs + state.timing.transferMs;
+    this.#transfer = { to, deadlineMs, asked: false };
+  }
+
+  changeMembership(change: MembershipChange): void {
+    const state = this.#state;
+    const result = this.#changeOf(change);
+    if (result.kind === 'refused') {
+      state.refuseChange(result.why);
+      return;
+    }
+    const payload = encodeMembership(result.membership, state.kernel);
+    this.propose([{ kind: entryKinds.membership, payload, client: 0, clientSequence: 0 }]);
+    this.#refollow();
+  }
+
+  #changeOf(change: MembershipChange): ChangeResult {
+    const { membership, isMembershipCommitted, view, self } = this.#state;
+    const why = 'the leader has committed nothing yet; retry';
+    if (!this.isReady) return { kind: 'refused', why };
+    if (!isMembershipCommitted) {
+      return { kind: 'refused', why: 'another change is under way; retry when it is committed' };
+    }
+    return changeOf(membership, change, {
+      isReachable: (node) => areConnected(view, self.node, node),
+      isCaughtUp: (node) => this.#isCaughtUp(node),
+    });
+  }
+
+  /** Commits the entries that a quorum has made durable. */
+  durable(): void {
+    const state = this.#state;
+    const { membership } = state;
+    const index = reachedBy(quorumsOf(membership).phaseTwo, membership, this.#matchOf);
+    // Entries of earlier ballots are committed with one of this ballot, never by counting.
+    if (index < this.#noopIndex || index <= state.commitIndex) return;
+    const wasReady = this.isReady;
+    state.commit(index);
+    this.#noticeSoon();
+    if (!wasReady) this.#confirm();
+    const isOut = !isVoter(state.membership, state.self);
+    if (isOut && state.isMembershipCommitted) this.#isOver = true;
+  }
+
+  answer(from: MemberName, message: GroupMessage): void {
+    const progress = this.#progress.get(from.node);
+    const isOurs = message.ballot === this.ballot && progress !== undefined;
+    if (!isOurs || progress.name.incarnation !== from.incarnation) return;
+    const { nowMs, effects, log } = this.#state;
+    // Ignores answers to rounds or entries that were never sent: they would confirm or commit
+    // falsely.
+    if ('round' in message && message.round > this.#reads.round) return;
+    if (message.type === 'accepted') {
+      if (message.durableIndex > log.lastIndex) return;
+      progress.accepted(message.durableIndex, message.round, nowMs);
+      progress.knownCommit = Math.max(progress.knownCommit, message.commitIndex);
+      this.durable();
+      this.#confirmed();
+    } else if (message.type === 'refused') {
+      progress.round = Math.max(progress.round, message.round);
+      const nextIndex = Math.min(message.commitIndex, log.lastIndex) + 1;
+      progress.refused(nextIndex);
+      this.#confirmed();
+    } else if (message.type === 'snapshotProgress') {
+      effects.push({ type: 'snapshotProgress', from, message });
+    }
+  }
+
+  snapshotEnded(to: number, installed: boolean): void {
+    const progress = this.#progress.get(to);
+    if (progress?.state !== 'snapshot') return;
+    const { log, nowMs } = this.#state;
+    // The member's answer will show where its log ends.
+    progress.probe(Math.max(progress.matchIndex + 1, installed ? log.firstIndex : 0));
+    if (!installed) progress.waitingSinceMs = nowMs;
+  }
+
+  tick(): void {
+    const state = this.#state;
+    const { nowMs, timing, view } = state;
+    if (view.version !== this.#viewVersion) this.#seeView();
+    for (const progress of this.#progress.values()) {
+      const isLate = nowMs >= progress.waitingSinceMs + timing.retryMs;
+      if (!isLate || !view.hears(progress.name.node)) continue;
+      if (progress.state === 'probe') progress.ask();
+      else {
+        // The member refuses this if earlier accepts were lost.
+        progress.waitingSinceMs = nowMs;
+        this.#sendAccept(progress);
+      }
+    }
+    if (nowMs >= this.#quorumLostAtMs) this.#isOver = true;
+    if (this.#transfer !== null && nowMs >= this.#transfer.deadlineMs) {
+      this.#transfer = null;
+      state.effects.push({ type: 'transferEnded', done: false });
+    }
+    this.durable();
+  }
+
+  /** Sends as many entries as the windows allow. */
+  pump(): void {
+    if (this.#isOver) return;
+    const state = this.#state;
+    if (state.view.version !== this.#viewVersion) this.#seeView();
+    const isNoticeDue = state.nowMs >= this.#noticeAtMs;
+    if (isNoticeDue) this.#noticeAtMs = never;
+    for (const progress of this.#progress.values()) {
+      if (state.view.hears(progress.name.node)) this.#pumpTo(progress, isNoticeDue);
+    }
+    this.#handOver();
+  }
+
+  /** Fails pending proposals and reads when this replica steps down. */
+  end(ballot: Ballot): void {
+    const { effects, log, commitIndex } = this.#state;
+    if (log.lastIndex > commitIndex) {
+      const fromIndex = Math.max(this.#noopIndex, commitIndex + 1);
+      effects.push({ type: 'proposalsLost', fromIndex });
+    }
+    for (const id of this.#reads.takeAll()) effects.push({ type: 'readFailed', id });
+    if (this.#transfer === null) return;
+    effects.push({ type: 'transferEnded', done: nodeOf(ballot) === this.#transfer.to });
+  }
+
+  #pumpTo(progress: FollowerProgress, isNoticeDue: boolean): void {
+    const { log } = this.#state;
+    while (progress.hasRoom && progress.nextIndex <= log.lastIndex) {
+      if (!this.#sendEntries(progress)) return;
+    }
+    if (progress.state === 'probe' && progress.hasRoom) this.#sendAccept(progress);
+    if (isNoticeDue) this.#notice(progress);
+  }
+
+  #noticeSoon(): void {
+    const { nowMs, timing } = this.#state;
+    this.#noticeAtMs = Math.min(this.#noticeAtMs, nowMs + timing.commitNoticeMs);
+  }
+
+  /** Sends the commit index until the member acknowledges it. */
+  #notice(progress: FollowerProgress): void {
+    const { commitIndex, nowMs, timing } = this.#state;
+    if (progress.knownCommit >= commitIndex) return;
+    const isSent = progress.sentCommit === commitIndex;
+    // Under load, the next accept carries it.
+    const dueAtMs = progress.commitSentAtMs + (isSent ? timing.retryMs : timing.commitNoticeMs);
+    if (nowMs < dueAtMs) {
+      this.#noticeAtMs = Math.min(this.#noticeAtMs, dueAtMs);
+      return;
+    }
+    // A probed member receives the commit index after it has answered.
+    if (progress.state === 'replicate') this.#sendAccept(progress);
+    this.#noticeAtMs = Math.min(this.#noticeAtMs, nowMs + timing.retryMs);
+  }
+
+  /** The next block that waits; false when the member needs a snapshot. */
+  #sendEntries(progress: FollowerProgress): boolean {
+    const { log, effects } = this.#state;
+    const first = progress.nextIndex;
+    if (first <= log.base.index) {
+      progress.snapshot(log.firstIndex);
+      effects.push({ type: 'sendSnapshot', to: progress.name.node });
+      // A snapshot takes time, so announce the leader at once.
+      this.#sendAccept(progress);
+      return false;
+    }
+    this.#sendAccept(progress, progress.takesEntries ? first : undefined);
+    return true;
+  }
+
+  #sendAccept(progress: FollowerProgress, first?: number): void {
+    const state = this.#state;
+    const { group, log, commitIndex } = state;
+    const blocks =
+      first === undefined ? [] : log.blocksBetween(first, log.lastIndex, state.blockBytesMax);
+    const block = joined(blocks);
+    const { nextIndex } = progress;
+    const isKept = nextIndex > log.base.index && nextIndex <= log.lastIndex;
+    const previousIndex = isKept ? nextIndex - 1 : log.lastIndex;
+    const previous = log.nameAt(previousIndex);
+    assert(previous !== null, 'what is kept has a name');
+    state.send(progress.name.node, {
+      type: 'accept',
+      group,
+      ballot: this.ballot,
+      previousIndex,
+      previousBallot: previous.ballot,
+      previousChain: previous.chain,
+      block,
+      commitIndex,
+      round: this.#reads.round,
+    });
+    progress.sentCommit = commitIndex;
+    progress.commitSentAtMs = state.nowMs;
+    progress.sent(
+      block?.lastIndex ?? nextIndex - 1,
+      block?.bytes ?? 0,
+      this.#reads.round,
+      state.nowMs,
+    );
+  }
+
+  /** Begins a round for the reads that wait, if none is in flight. */
+  #confirm(): void {
+    if (!this.isReady || !this.#reads.begin()) return;
+    for (const progress of this.#progress.values()) {
+      if (progress.state !== 'snapshot') this.#sendAccept(progress);
+    }
+    this.#confirmed();
+  }
+
+  /** Completes the reads whose round a quorum has answered. */
+  #confirmed(): void {
+    const { membership, self, effects } = this.#state;
+    if (this.#reads.size === 0 && !this.#reads.isUnderWay) return;
+    const round = reachedBy(quorumsOf(membership).phaseOne, membership, (node) => {
+      return node === self.node ? never : (this.#progress.get(node)?.round ?? 0);
+    });
+    for (const { id, index } of this.#reads.confirmed(round)) {
+      effects.push({ type: 'readReady', id, index });
+    }
+    this.#confirm();
+  }
+
+  /** Hands over once the receiver has everything and nothing is open. */
+  #handOver(): void {
+    const transfer = this.#transfer;
+    if (transfer === null || transfer.asked) return;
+    const { log, commitIndex, group } = this.#state;
+    const isEven = this.#matchOf(transfer.to) === log.lastIndex && commitIndex === log.lastIndex;
+    if (!isEven) return;
+    transfer.asked = true;
+    this.#state.send(transfer.to, { type: 'transfer', group, ballot: this.ballot });
+  }
+
+  /** Reacts to changed connectivity: probes restarted members, and steps down without a quorum. */
+  #seeView(): void {
+    const state = this.#state;
+    const { view, membership, self } = state;
+    this.#viewVersion = view.version;
+    for (const progress of this.#progress.values()) {
+      const boot = view.bootOf(progress.name.node);
+      if (boot !== progress.boot && boot !== 0) progress.started(boot);
+      // Notifies a member that missed the commit index or lost it in a restart.
+      const lacksNotice =
+        view.hears(progress.name.node) && progress.knownCommit < state.commitIndex;
+      if (lacksNotice) this.#noticeSoon();
+    }
+    if (!view.fit) this.leave();
+    if (hasQuorum(view, membership, self.node)) this.#quorumLostAtMs = never;
+    else if (this.#quorumLostAtMs === never) {
+      this.#quorumLostAtMs = state.nowMs + state.timing.quorumLossMs;
+    }
+    if (memberOf(membership, self.node) === undefined && state.isMembershipCommitted) {
+      this.#isOver = true;
+    }
+  }
+
+  /** This node's log or state is unfit: asks the most up-to-date voter to lead. */
+  leave(): void {
+    const { view, membership, self, group } = this.#state;
+    let best: FollowerProgress | null = null;
+    for (const { node } of votersOf(membership)) {
+      const progress = this.#progress.get(node);
+      if (node === self.node || progress === undefined) continue;
+      if (!view.hears(node) || !view.isFit(node)) continue;
+      if (best === null || progress.matchIndex > best.matchIndex) best = progress;
+    }
+    this.#isOver = true;
+    if (best === null) return;
+    this.#state.send(best.name.node, { type: 'transfer', group, ballot: this.ballot });
+  }
+
+  #follow(name: MemberName, end: PromisedLog | undefined): void {
+    const { self, log, view, window } = this.#state;
+    if (name.node === self.node) return;
+    const next =
+      end === undefined ? log.lastIndex + 1 : Math.min(end.commitIndex, log.lastIndex) + 1;
+    const progress = new FollowerProgress(name, next, view.bootOf(name.node), window);
+    if (!view.hears(name.node)) progress.ask();
+    this.#progress.set(name.node, progress);
+  }
+
+  /** Starts replication to new members and stops it to former ones. */
+  #refollow(): void {
+    const { members } = this.#state.membership;
+    for (const [node, { name }] of this.#progress) {
+      const stays = members.some((m) => m.node === node && m.incarnation === name.incarnation);
+      if (!stays) this.#progress.delete(node);
+    }
+    for (const { node, incarnation } of members) {
+      if (!this.#progress.has(node)) this.#follow({ node, incarnation }, undefined);
+    }
+  }
+
+  /** The index up to which a member has this log durable. */
+  readonly #matchOf = (node: number): number => {
+    const { self, durableIndex } = this.#state;
+    return node === self.node ? durableIndex : (this.#progress.get(node)?.matchIndex ?? 0);
+  };
+
+  #isCaughtUp(node: number): boolean {
+    const progress = this.#progress.get(node);
+    // In a short log, a learner that has nothing yet lacks few entries.
+    if (progress?.state !== 'replicate' || progress.matchIndex + 1 < progress.firstIndex)
+      return false;
+    return this.#state.log.lastIndex - progress.matchIndex <= limits.caughtUpEntries;
+  }
+}

@@ -1,0 +1,378 @@
+/**
+ * One replica of one group: Multi-Paxos as a pure step function (docs/CONSENSUS.md). This file
+ * routes events to the role's rules and keeps their shared state; acceptor.ts has the rules of
+ * every replica, candidacy.ts phase one, leadership.ts phase two.
+ */
+import { assert, unreachable } from '../../runtime/base/index.js';
+import { Acceptor } from './acceptor.js';
+import type { Ballot } from './ballot.js';
+import { Candidacy } from './candidacy.js';
+import { electionDelay, isLost, mayLead } from './election.js';
+import type { EntryBlock, EntryName } from './entry-block.js';
+import type { GroupEffect, GroupRole } from './group-effect.js';
+import type { GroupEvent, RecoveredGroup } from './group-event.js';
+import type { GroupReplica } from './group-replica.js';
+import { type GroupDeps, GroupState } from './group-state.js';
+import { Leadership } from './leadership.js';
+import { isVoter, type MemberName, type Membership, quorumsOf, votersOf } from './membership.js';
+import type { GroupMessage } from './message.js';
+
+const never = Number.POSITIVE_INFINITY;
+
+export class PaxosGroup implements GroupReplica {
+  readonly #state: GroupState;
+  readonly #acceptor: Acceptor;
+  #candidacy: Candidacy | null = null;
+  #leadership: Leadership | null = null;
+  #electionAtMs = never;
+  /** The leader that is followed may be lost; it is followed again when it is not. */
+  #isLost = false;
+  /** When it asked another one to lead. */
+  #yieldedAtMs = Number.NEGATIVE_INFINITY;
+  /** The first election after a start waits longer: a leader may already exist. */
+  #hasWaited = false;
+  /** Nothing was stepped yet: the first tick is wanted at once. */
+  #isNew = true;
+  /** Roles change in steps only. */
+  #reportedRole: GroupRole;
+
+  constructor(deps: GroupDeps) {
+    this.#state = new GroupState(deps);
+    this.#acceptor = new Acceptor(this.#state);
+    this.#reportedRole = this.role;
+  }
+
+  get role(): GroupRole {
+    const { leader, membership, self } = this.#state;
+    const ballot = this.#leadership?.ballot;
+    if (this.#leadership !== null && ballot !== undefined) {
+      return { kind: 'leader', ballot, ready: this.#leadership.isReady };
+    }
+    if (this.#candidacy !== null) return { kind: 'candidate', ballot: this.#candidacy.ballot };
+    const node = this.#isLost ? null : (leader?.node ?? null);
+    return { kind: isVoter(membership, self) ? 'follower' : 'learner', leader: node };
+  }
+
+  get membership(): Membership {
+    return this.#state.membership;
+  }
+
+  get leader(): number | null {
+    if (this.#leadership !== null) return this.#state.self.node;
+    return this.#isLost ? null : (this.#state.leader?.node ?? null);
+  }
+
+  /** Of the leader that this replica follows; 0 when it follows none. */
+  get followedBallot(): Ballot {
+    return this.#state.leader?.ballot ?? 0;
+  }
+
+  get promised(): Ballot {
+    return this.#state.promised;
+  }
+
+  get firstIndex(): number {
+    return this.#state.log.firstIndex;
+  }
+
+  /** See GroupState. */
+  get journalBase(): number {
+    return this.#state.journalBase;
+  }
+
+  get nextIndex(): number {
+    return this.#state.log.lastIndex + 1;
+  }
+
+  get commitIndex(): number {
+    return this.#state.commitIndex;
+  }
+
+  /** A snapshot up to here is not needed: the log has all committed entries up to it. */
+  get wholeCommit(): number {
+    return this.#state.wholeCommit;
+  }
+
+  /** False while damage may hide entries after the last one. */
+  get isEndKnown(): boolean {
+    return this.#state.tailKnown;
+  }
+
+  /**
+   * A replica without entries that keeps the promises of this one: it replaces a member that the
+   * membership of this epoch has removed, when its data is deleted.
+   */
+  emptied(leftEpoch: number): RecoveredGroup {
+    const { promised, membership, journal, self } = this.#state;
+    const members = membership.members.filter(({ node }) => node !== self.node);
+    return {
+      promised,
+      membership: { ...membership, members },
+      baseIndex: 0,
+      baseBallot: 0,
+      baseChain: 0,
+      blocks: [],
+      tailKnown: false,
+      commitIndex: 0,
+      sequence: journal.sequence,
+      sessions: new Uint8Array(0),
+      leftEpoch,
+    };
+  }
+
+  get canPropose(): boolean {
+    return this.#leadership?.canPropose === true;
+  }
+
+  get wakeAtMs(): number {
+    if (this.#isNew) return Number.NEGATIVE_INFINITY;
+    if (this.#leadership !== null) return this.#leadership.wakeAtMs;
+    return Math.min(this.#electionAtMs, this.#candidacy?.wakeAtMs ?? never);
+  }
+
+  storedBy(node: number): number {
+    return this.#leadership?.storedBy(node) ?? 0;
+  }
+
+  /** Of its entries. */
+  get memoryBytes(): number {
+    return this.#state.log.memoryBytes;
+  }
+
+  /** See GroupState. Between steps only, when the driver has consumed their commits. */
+  trim(index: number, bytesMax: number): void {
+    this.#state.trim(index, bytesMax);
+  }
+
+  blocksBetween(first: number, last: number): EntryBlock[] {
+    return this.#state.log.blocksBetween(first, last);
+  }
+
+  nameAt(index: number): EntryName | null {
+    return this.#state.log.nameAt(index);
+  }
+
+  step(event: GroupEvent, nowMs: number, effects: GroupEffect[]): void {
+    this.#state.begin(nowMs, effects);
+    this.#isNew = false;
+    this.#apply(event, nowMs);
+    this.#leadership?.pump();
+    this.#watch(nowMs);
+    this.#state.end();
+    const after = this.role;
+    if (isSameRole(this.#reportedRole, after)) return;
+    this.#reportedRole = after;
+    effects.push({ type: 'role', role: after });
+  }
+
+  #apply(event: GroupEvent, nowMs: number): void {
+    const state = this.#state;
+    switch (event.type) {
+      case 'message':
+        this.#message(event.from, event.message, nowMs);
+        break;
+      case 'tick':
+        this.#tick(nowMs);
+        break;
+      case 'durable':
+        state.journal.durable(event.sequence, state.effects);
+        this.#acceptor.durable();
+        this.#candidacy?.durable();
+        this.#become();
+        this.#leadership?.durable();
+        break;
+      case 'propose':
+        assert(this.canPropose, 'only a leader proposes');
+        this.#leadership?.propose(event.drafts);
+        break;
+      case 'read':
+        if (this.#leadership === null) state.effects.push({ type: 'readFailed', id: event.id });
+        else this.#leadership.read(event.id);
+        break;
+      case 'transfer':
+        if (this.#leadership === null) state.effects.push({ type: 'transferEnded', done: false });
+        else this.#leadership.transfer(event.to);
+        break;
+      case 'changeMembership':
+        if (this.#leadership !== null) this.#leadership.changeMembership(event.change);
+        else state.refuseChange('this replica does not lead');
+        break;
+      case 'compact':
+        state.compact(
+          { index: event.index, ballot: event.entryBallot, chain: event.chain },
+          event.sessions,
+        );
+        break;
+      case 'snapshotInstalled':
+        this.#acceptor.installed(event);
+        break;
+      case 'snapshotEnded':
+        this.#leadership?.snapshotEnded(event.to, event.installed);
+        break;
+      case 'stateUsable':
+        state.isStateUsable = event.isUsable;
+        if (event.isUsable) break;
+        this.#candidacy = null;
+        this.#leadership?.leave();
+        break;
+      case 'rebase':
+        state.rebase(event.bytesMax);
+        break;
+      default:
+        unreachable(event);
+    }
+  }
+
+  #message(from: MemberName, message: GroupMessage, nowMs: number): void {
+    const state = this.#state;
+    if (message.type === 'nack') {
+      this.#nacked(message.promised);
+      return;
+    }
+    // Answers carry the ballot of their request; only requests may bring a higher one.
+    if (this.#isAnswer(message)) {
+      if (message.ballot !== state.promised) return;
+      this.#candidacy?.answer(from, message);
+      this.#leadership?.answer(from, message);
+      this.#become();
+      return;
+    }
+    if (message.type === 'transfer') {
+      if (message.ballot < state.promised || this.#leadership !== null) return;
+      // The sender may have promised a higher ballot since.
+      state.highest = Math.max(state.highest, message.ballot);
+      this.#takeOver(nowMs);
+      return;
+    }
+    if (message.ballot > state.promised) this.#stepDown(message.ballot);
+    const { promiseSequence } = state;
+    this.#acceptor.question(from, message);
+    const hasPromised = state.promiseSequence > promiseSequence;
+    // Gives the candidate time to finish.
+    if (message.type === 'prepare' && hasPromised) this.#waitForElection(state.timing.phaseOneMs);
+  }
+
+  #isAnswer(message: GroupMessage): boolean {
+    const { type } = message;
+    return (
+      type === 'promise' ||
+      type === 'entries' ||
+      type === 'accepted' ||
+      type === 'refused' ||
+      type === 'snapshotProgress'
+    );
+  }
+
+  /** Another node promised a higher ballot, which ends this one. */
+  #nacked(promised: number): void {
+    const state = this.#state;
+    state.highest = Math.max(state.highest, promised);
+    if (promised > state.promised) this.#stepDown(promised);
+  }
+
+  #tick(nowMs: number): void {
+    this.#leadership?.tick();
+    if (this.#leadership?.isOver === true) this.#stepDown(0);
+    if (this.#candidacy !== null) {
+      if (this.#candidacy.isLate) this.#candidacy = null;
+      else this.#candidacy.tick();
+      this.#become();
+    }
+    this.#watch(nowMs);
+    if (nowMs >= this.#electionAtMs) this.#stand(nowMs);
+  }
+
+  /** Schedules an election while there is no leader, and cancels it when there is one. */
+  #watch(nowMs: number): void {
+    const state = this.#state;
+    if (this.#leadership?.isOver === true) this.#stepDown(0);
+    const { leader, view, membership, self } = state;
+    const isBusy = this.#leadership !== null || this.#candidacy !== null;
+    this.#isLost = leader !== null && !isBusy && isLost(leader, view, membership);
+    const hasLeader = leader !== null && !this.#isLost;
+    if (hasLeader) this.#hasWaited = true;
+    const isAlone = quorumsOf(membership).voters === 1;
+    const mayStand = mayLead(view, membership, self) && (this.#state.isStateUsable || !isAlone);
+    if (isBusy || hasLeader || !mayStand) {
+      this.#electionAtMs = never;
+      return;
+    }
+    if (this.#electionAtMs !== never) return;
+    this.#waitForElection(this.#hasWaited ? 0 : state.timing.firstElectionMs);
+    this.#hasWaited = true;
+    // A sole voter that has yielded to a learner would otherwise stand again without end.
+    if (isAlone) this.#electionAtMs = Math.max(nowMs, this.#yieldedAtMs + state.timing.phaseOneMs);
+  }
+
+  #waitForElection(longerMs: number): void {
+    const { nowMs, timing, random, view, backoff } = this.#state;
+    const { leaderless } = view;
+    const delayMs = electionDelay(timing, random, { leaderless, backoff });
+    this.#electionAtMs = nowMs + longerMs * backoff + delayMs;
+  }
+
+  /**
+   * Stands at once when asked to lead, unless it has just yielded: that prevents endless transfers.
+   */
+  #takeOver(nowMs: number): void {
+    const { isStateUsable, timing } = this.#state;
+    if (!isStateUsable || nowMs < this.#yieldedAtMs + timing.phaseOneMs) return;
+    this.#stand(nowMs);
+  }
+
+  /** Becomes a candidate, if it may. */
+  #stand(nowMs: number): void {
+    this.#electionAtMs = never;
+    const { view, membership, self } = this.#state;
+    if (this.#leadership !== null || !mayLead(view, membership, self)) return;
+    if (!this.#state.isStateUsable) {
+      this.#askAnother();
+      return;
+    }
+    this.#candidacy = new Candidacy(this.#state, nowMs);
+    this.#become();
+  }
+
+  /**
+   * A former leader that cannot lead asks another voter to stand, because the others cannot
+   * distinguish it from an idle leader.
+   */
+  #askAnother(): void {
+    const { group, view, membership, self, promised: ballot, random } = this.#state;
+    const able = votersOf(membership).filter(({ node }) => {
+      return node !== self.node && view.hears(node) && view.isFit(node);
+    });
+    const asked = able[random.below(Math.max(1, able.length))];
+    if (asked !== undefined) this.#state.send(asked.node, { group, ballot, type: 'transfer' });
+  }
+
+  /** Acts on the outcome of a finished candidacy. */
+  #become(): void {
+    const candidacy = this.#candidacy;
+    if (candidacy === null || candidacy.outcome === 'open') return;
+    this.#candidacy = null;
+    if (candidacy.outcome === 'yielded') this.#yieldedAtMs = this.#state.nowMs;
+    if (candidacy.outcome === 'lead') {
+      this.#state.elections = 0;
+      this.#leadership = new Leadership(this.#state, candidacy.ballot, candidacy.ends);
+    }
+  }
+
+  /** `ballot` is the one that ends this replica's; 0 when it ends by itself. */
+  #stepDown(ballot: Ballot): void {
+    const leadership = this.#leadership;
+    this.#candidacy = null;
+    this.#leadership = null;
+    if (leadership === null) return;
+    this.#state.leader = null;
+    leadership.end(ballot);
+  }
+}
+
+function isSameRole(a: GroupRole, b: GroupRole): boolean {
+  if (a.kind === 'leader' && b.kind === 'leader')
+    return a.ballot === b.ballot && a.ready === b.ready;
+  if (a.kind === 'candidate' && b.kind === 'candidate') return a.ballot === b.ballot;
+  if (a.kind === 'leader' || a.kind === 'candidate') return false;
+  return a.kind === b.kind && 'leader' in b && a.leader === b.leader;
+}

@@ -1,0 +1,335 @@
+/**
+ * All groups of one node behind one step function: routes messages to replicas, keeps the view of
+ * the cluster that they share, and wakes the affected ones. An idle group costs memory and nothing
+ * else: it is stepped when a message for it arrives, when its own time has come, and when the
+ * connectivity of its leader changed (of any node, while it has no leader).
+ *
+ * Drops messages from former incarnations of a member, from unknown nodes, and for a former
+ * incarnation of this node. message-codec.ts drops those of other clusters.
+ */
+import { assert } from '../../runtime/base/index.js';
+import { mayEnter } from './admission.js';
+import type { ClusterView } from './cluster-view.js';
+import { Connectivity, type ConnectivityTiming } from './connectivity.js';
+import type { GroupEffect } from './group-effect.js';
+import type { GroupEvent } from './group-event.js';
+import type { GroupObserver } from './group-observer.js';
+import type { GroupReplica } from './group-replica.js';
+import { type MemberName, type Membership, memberOf } from './membership.js';
+import type { Envelope, Message, StateHashMessage } from './message.js';
+import type { NodeEffect, NodeEvent } from './node-event.js';
+import { type Divergence, StateHashes } from './state-hashes.js';
+import { WakeQueue } from './wake-queue.js';
+
+export interface PaxosNodeDeps {
+  readonly self: MemberName;
+  /** Higher at every start of this node. */
+  readonly boot: number;
+  readonly timing?: ConnectivityTiming | undefined;
+  /** Counts the steps of the groups. */
+  readonly observer?: GroupObserver | undefined;
+}
+
+interface NodeGroup<Replica> {
+  readonly group: number;
+  readonly replica: Replica;
+  /** Under which leader the group is listed; 0 for none. */
+  leader: number;
+  /** The membership as of the last step. */
+  membership: Membership;
+  /** Whether its nodes are peers; not while the group has never had a replica here. */
+  isCounted: boolean;
+  hashes: StateHashes | null;
+}
+
+const none: ReadonlySet<never> = new Set();
+const bootsOfIncarnation = 2 ** 32;
+
+export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
+  readonly #self: MemberName;
+  readonly #connectivity: Connectivity;
+  readonly #observer: GroupObserver | null;
+  readonly #hosted = new Map<number, NodeGroup<Replica>>();
+  readonly #wakes = new WakeQueue<NodeGroup<Replica>>();
+  /** Groups by their leader. */
+  readonly #led = new Map<number, Set<NodeGroup<Replica>>>();
+  /** In how many groups of this node a name is a member: by node, by incarnation. */
+  readonly #members = new Map<number, Map<number, number>>();
+  /** Incarnations, by node, that sent a request to a group whose membership lacks them. */
+  readonly #newer = new Map<number, number>();
+  /** Nodes that send heartbeats here but are in no known membership. */
+  readonly #guests = new Set<number>();
+  /** Incarnations of guests that are not known to have ended; saves a pass over all. */
+  readonly #admitted = new Map<number, number>();
+  /** Messages of this step, by receiver. */
+  #outgoing = new Map<number, Envelope[]>();
+  #dropped = 0;
+
+  constructor({ self, boot, timing, observer }: PaxosNodeDeps) {
+    this.#self = self;
+    this.#observer = observer ?? null;
+    this.#connectivity = new Connectivity({ self: self.node, boot, timing });
+  }
+
+  get view(): ClusterView {
+    return this.#connectivity;
+  }
+
+  /** Monotonic time at which `tick` is due; Infinity when nothing is. */
+  get wakeAtMs(): number {
+    return Math.min(this.#connectivity.wakeAtMs, this.#wakes.nextMs);
+  }
+
+  /** Messages that were not admitted. */
+  get dropped(): number {
+    return this.#dropped;
+  }
+
+  group(group: number): Replica | undefined {
+    return this.#hosted.get(group)?.replica;
+  }
+
+  /** Hosts a replica; it is made with the view that all replicas of the node share. */
+  addGroup<Made extends Replica>(group: number, make: (view: ClusterView) => Made): Made {
+    assert(!this.#hosted.has(group), 'a group has one replica on a node');
+    const replica = make(this.#connectivity);
+    const { membership } = replica;
+    const isCounted = replica.nextIndex > 1 || memberOf(membership, this.#self.node) !== undefined;
+    const leader = replica.leader ?? 0;
+    const hosted = { group, replica, leader, membership, isCounted, hashes: null };
+    this.#hosted.set(group, hosted);
+    this.#list(hosted);
+    this.#count(hosted, 1);
+    this.#refreshPeers();
+    this.#wakes.plan(hosted, replica.wakeAtMs);
+    this.#observer?.added(group, replica);
+    return replica;
+  }
+
+  removeGroup(group: number): void {
+    const hosted = this.#hosted.get(group);
+    if (hosted === undefined) return;
+    this.#hosted.delete(group);
+    this.#unlist(hosted);
+    this.#wakes.forget(hosted);
+    this.#observer?.removed(group);
+    this.#count(hosted, -1);
+    this.#refreshPeers();
+  }
+
+  /** Pure and synchronous; appends its requests to `effects`, in order. */
+  step(event: NodeEvent, nowMs: number, effects: NodeEffect[]): void {
+    switch (event.type) {
+      case 'receive':
+        if (!this.#receive(event.envelope, nowMs, effects)) this.#dropped++;
+        break;
+      case 'tick':
+        this.#connectivity.tick(nowMs);
+        this.#expireGuests();
+        break;
+      case 'group': {
+        const hosted = this.#hosted.get(event.group);
+        if (hosted !== undefined) this.#stepGroup(hosted, event.event, nowMs, effects);
+        break;
+      }
+      case 'fitness':
+        this.#connectivity.setFit(event.fit);
+        break;
+      case 'stateHash':
+        this.#stateHash(event.group, event.index, event.hash, effects);
+        break;
+    }
+    this.#tickConcerned(nowMs, effects);
+    for (const [to, heartbeat] of this.#connectivity.beats(nowMs)) this.#say(to, 0, heartbeat);
+    if (this.#outgoing.size === 0) return;
+    for (const [to, envelopes] of this.#outgoing) effects.push({ type: 'send', to, envelopes });
+    this.#outgoing = new Map();
+  }
+
+  /** False when the message is dropped. */
+  #receive(envelope: Envelope, nowMs: number, effects: NodeEffect[]): boolean {
+    const { from, to, toIncarnation, message } = envelope;
+    const isForUs = toIncarnation === 0 || toIncarnation === this.#self.incarnation;
+    if (to !== this.#self.node || !isForUs || from.node === to) return false;
+    if (message.type === 'heartbeat') {
+      const isMember = this.#members.has(from.node);
+      if (isMember ? !this.#isKnown(from) : !this.#isGuest(from)) return false;
+      // Each incarnation counts its starts from 1, and groups must notice its first one, too.
+      const boot = (from.incarnation - 1) * bootsOfIncarnation + message.boot;
+      this.#connectivity.receive(from.node, { ...message, boot }, nowMs);
+      return true;
+    }
+    const hosted = this.#hosted.get(message.group);
+    if (hosted === undefined) return false;
+    const { membership } = hosted.replica;
+    if (!mayEnter(from, message, membership)) return false;
+    if (from.incarnation > incarnationOf(from.node, membership)) {
+      this.#newer.set(from.node, from.incarnation);
+    }
+    if (message.type === 'stateHash') this.#compare(hosted, from, message, effects);
+    else this.#stepGroup(hosted, { type: 'message', from, message }, nowMs, effects);
+    return true;
+  }
+
+  /** Ticks the groups whose time has come, and those whose leader's connectivity changed. */
+  #tickConcerned(nowMs: number, effects: NodeEffect[]): void {
+    const due = this.#wakes.takeDue(nowMs, ({ replica }) => replica.wakeAtMs);
+    const changed = this.#connectivity.takeChanged();
+    if (due.length === 0 && changed.length === 0) return;
+    const concerned = new Set(due);
+    if (changed.length > 0) {
+      for (const node of [0, ...changed]) {
+        for (const hosted of this.#led.get(node) ?? none) concerned.add(hosted);
+      }
+    }
+    for (const hosted of concerned) this.#stepGroup(hosted, { type: 'tick' }, nowMs, effects);
+  }
+
+  #stepGroup(
+    hosted: NodeGroup<Replica>,
+    event: GroupEvent,
+    nowMs: number,
+    effects: NodeEffect[],
+  ): void {
+    const { group, replica } = hosted;
+    const own: GroupEffect[] = [];
+    replica.step(event, nowMs, own);
+    this.#connectivity.worked();
+    this.#observer?.stepped(group, replica, event, own, nowMs);
+    for (const effect of own) {
+      if (effect.type !== 'send') effects.push({ type: 'group', group, effect });
+      else this.#say(effect.to, this.incarnationOf(effect.to, replica), effect.message);
+    }
+    this.#wakes.plan(hosted, replica.wakeAtMs);
+    const leader = replica.leader ?? 0;
+    if (leader !== hosted.leader) {
+      this.#unlist(hosted);
+      hosted.leader = leader;
+      this.#list(hosted);
+    }
+    if (replica.membership !== hosted.membership) this.#recount(hosted);
+  }
+
+  /**
+   * The incarnation of a node that a message of a group is meant for; 0 when it is not known. A
+   * requester gets its answer even before the group's log lists it as a member.
+   */
+  incarnationOf(node: number, { membership }: Replica): number {
+    const known = incarnationOf(node, membership);
+    return this.#newer.size === 0 ? known : Math.max(known, this.#newer.get(node) ?? 0);
+  }
+
+  #say(to: number, toIncarnation: number, message: Message): void {
+    assert(to !== this.#self.node, 'a node sends nothing to itself');
+    const envelope = { from: this.#self, to, toIncarnation, message };
+    const envelopes = this.#outgoing.get(to);
+    if (envelopes === undefined) this.#outgoing.set(to, [envelope]);
+    else envelopes.push(envelope);
+  }
+
+  /** Broadcasts this node's state hash to all members, and compares it. */
+  #stateHash(group: number, index: number, hash: bigint, effects: NodeEffect[]): void {
+    const hosted = this.#hosted.get(group);
+    if (hosted === undefined) return;
+    const message: StateHashMessage = { type: 'stateHash', group, index, hash };
+    for (const { node, incarnation } of hosted.replica.membership.members) {
+      if (node !== this.#self.node) this.#say(node, incarnation, message);
+    }
+    this.#compare(hosted, this.#self, message, effects);
+  }
+
+  #compare(
+    hosted: NodeGroup<Replica>,
+    from: MemberName,
+    { group, index, hash }: StateHashMessage,
+    effects: NodeEffect[],
+  ): void {
+    hosted.hashes ??= new StateHashes();
+    const found = hosted.hashes.add(from, index, hash, hosted.replica.membership);
+    for (const divergence of found) effects.push(this.#effectOf(group, divergence));
+  }
+
+  #effectOf(group: number, { node, index }: Divergence): NodeEffect {
+    if (node !== this.#self.node) return { type: 'memberDiverged', group, node, index };
+    return { type: 'group', group, effect: { type: 'stateDiverged', index } };
+  }
+
+  /** A group without a replica here is not listed: it would count as one that needs an election. */
+  #list(hosted: NodeGroup<Replica>): void {
+    if (!hosted.isCounted && hosted.leader === 0) return;
+    const groups = this.#led.get(hosted.leader);
+    if (groups === undefined) this.#led.set(hosted.leader, new Set([hosted]));
+    else groups.add(hosted);
+    this.#connectivity.leaderless = this.#led.get(0)?.size ?? 0;
+  }
+
+  #unlist(hosted: NodeGroup<Replica>): void {
+    this.#led.get(hosted.leader)?.delete(hosted);
+    this.#connectivity.leaderless = this.#led.get(0)?.size ?? 0;
+  }
+
+  #recount(hosted: NodeGroup<Replica>): void {
+    this.#count(hosted, -1);
+    hosted.membership = hosted.replica.membership;
+    hosted.isCounted = true;
+    this.#list(hosted);
+    this.#count(hosted, 1);
+    this.#refreshPeers();
+  }
+
+  #count({ membership, isCounted }: NodeGroup<Replica>, change: 1 | -1): void {
+    this.#admitted.clear();
+    if (!isCounted) return;
+    for (const { node, incarnation } of membership.members) {
+      const counts = this.#members.get(node) ?? new Map<number, number>();
+      this.#members.set(node, counts);
+      const count = (counts.get(incarnation) ?? 0) + change;
+      if (count > 0) counts.set(incarnation, count);
+      else counts.delete(incarnation);
+      if (counts.size === 0) this.#members.delete(node);
+    }
+  }
+
+  #refreshPeers(): void {
+    this.#connectivity.setPeers(new Set([...this.#members.keys(), ...this.#guests]));
+  }
+
+  /**
+   * An unknown node may have become a member through an entry that no local log has yet, and may
+   * lead. It needs heartbeats from this node, or it would never send that entry. That includes one
+   * that another group has removed, but no incarnation that has ended.
+   */
+  #isGuest({ node, incarnation }: MemberName): boolean {
+    if (this.#admitted.get(node) === incarnation && this.#guests.has(node)) return true;
+    for (const { membership } of this.#hosted.values()) {
+      const hasEnded = membership.removed.some((name) => {
+        return name.node === node && name.incarnation > incarnation;
+      });
+      if (hasEnded) return false;
+    }
+    this.#admitted.set(node, incarnation);
+    if (this.#guests.has(node)) return true;
+    this.#guests.add(node);
+    this.#refreshPeers();
+    return true;
+  }
+
+  /** Removes the guests whose heartbeats have stopped. */
+  #expireGuests(): void {
+    const before = this.#guests.size;
+    for (const node of this.#guests) {
+      if (!this.#connectivity.hears(node)) this.#guests.delete(node);
+    }
+    if (this.#guests.size < before) this.#refreshPeers();
+  }
+
+  /** Is this name a member of any group here? */
+  #isKnown({ node, incarnation }: MemberName): boolean {
+    if (this.#newer.get(node) === incarnation) return true;
+    return this.#members.get(node)?.has(incarnation) === true;
+  }
+}
+
+function incarnationOf(node: number, membership: Membership): number {
+  return memberOf(membership, node)?.incarnation ?? 0;
+}

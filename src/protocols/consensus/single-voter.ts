@@ -1,0 +1,66 @@
+/**
+ * Consensus of one: a command is committed when it is durable here. The quorum of a group of one
+ * is the one acceptor's own disk (Lamport, Paxos Made Simple, section 2.2 with n = 1).
+ */
+import { assert } from '../../runtime/base/index.js';
+import type { LogStorage } from './log-storage.js';
+import type { ReplicatedLog, ReplicatedLogListener } from './replicated-log.js';
+
+export interface SingleVoterDeps {
+  readonly storage: LogStorage;
+  /** The logical log that this group writes. */
+  readonly stream: number;
+  /** The ballot of this run; higher than any in the log. */
+  readonly ballot: number;
+  /** The newest index in the log; the next proposal gets the one after. */
+  readonly lastIndex: number;
+}
+
+export class SingleVoter implements ReplicatedLog {
+  readonly memory: Uint8Array;
+  readonly #storage: LogStorage;
+  readonly #stream: number;
+  readonly ballot: number;
+  #proposed: number;
+  #committed: number;
+  listener: ReplicatedLogListener = { committed: () => undefined, failed: () => undefined };
+
+  constructor(deps: SingleVoterDeps) {
+    this.memory = deps.storage.memory;
+    this.#storage = deps.storage;
+    this.#stream = deps.stream;
+    this.ballot = deps.ballot;
+    this.#proposed = deps.lastIndex;
+    this.#committed = deps.lastIndex;
+    deps.storage.listener = {
+      durable: (stream, index, position) => {
+        assert(stream === this.#stream && index <= this.#proposed, 'durable means proposed');
+        this.#committed = index;
+        this.listener.committed(index, position);
+      },
+      failed: (error) => this.listener.failed(error),
+    };
+  }
+
+  get proposedIndex(): number {
+    return this.#proposed;
+  }
+
+  get committedIndex(): number {
+    return this.#committed;
+  }
+
+  reserve(commandBytes: number, isDelete?: boolean): number {
+    return this.#storage.reserve(commandBytes, isDelete);
+  }
+
+  propose(commandBytes: number): number {
+    this.#proposed++;
+    this.#storage.append(this.#stream, this.#proposed, this.ballot, commandBytes);
+    return this.#proposed;
+  }
+
+  release(position: number): void {
+    this.#storage.release(position);
+  }
+}

@@ -1,0 +1,82 @@
+/** Waits for a lease by one request after another. */
+import { isThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock, Timers } from '../../runtime/io/index.js';
+import { throughOutages } from '../../runtime/io/index.js';
+import {
+  type AcquireRequest,
+  grantedLate,
+  type LeaseArbitration,
+  notGranted,
+} from './lease-request.js';
+
+export interface LeaseGrant {
+  readonly token: number;
+  /** Monotonic time before which the time to live has not begun. */
+  readonly sinceMs: number;
+}
+
+interface AcquireDeps {
+  readonly arbitration: LeaseArbitration;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** The caller may repeat the id after an error: a late withdrawal would end its lease. */
+  readonly keepsPlace?: boolean;
+  /** Gets each withdrawal, which outlasts the call. */
+  readonly givingBack?: (request: Promise<unknown>) => void;
+}
+
+/** How long a holder relies on a grant or a renewal. */
+export function validMsOf(ttlMs: number): number {
+  return ttlMs * (1 - limits.leaseMarginPercent / 100);
+}
+
+/** Throws THEMIS_LEASE_HELD, THEMIS_FENCED, and the reason of the signal. */
+export async function acquire(
+  deps: AcquireDeps,
+  request: AcquireRequest,
+  signal: AbortSignal,
+): Promise<LeaseGrant> {
+  const { arbitration, clock, keepsPlace = false } = deps;
+  const endMs = clock.monotonicMs() + request.waitMs;
+  const withdraw = (): void => {
+    if (!keepsPlace) withdrawThroughOutage(deps, request);
+  };
+  signal.throwIfAborted();
+  signal.addEventListener('abort', withdraw);
+  try {
+    for (let lateGrants = 0; lateGrants < limits.leaseLateGrantsMax; ) {
+      const sentMs = clock.monotonicMs();
+      // JSON has no infinity.
+      const waitMs = Math.min(Math.max(0, endMs - sentMs), 2 * limits.leaseRequestMs);
+      const answer = await arbitration.ask({ ...request, waitMs });
+      signal.throwIfAborted();
+      if (answer.kind === 'queued') continue;
+      if (answer.kind !== 'held') throw notGranted(request, answer);
+      const sinceMs = sentMs + answer.waitedMs;
+      const ageMs = clock.monotonicMs() - sinceMs;
+      if (ageMs < validMsOf(request.ttlMs)) return { token: answer.token, sinceMs };
+      // The next request renews the grant, or queues again if it has expired.
+      lateGrants++;
+    }
+    throw grantedLate(request);
+  } catch (error) {
+    if (!isThemisError(error, 'THEMIS_LEASE_HELD')) withdraw();
+    throw error;
+  } finally {
+    signal.removeEventListener('abort', withdraw);
+  }
+}
+
+/** A request that failed may be granted when the leader is back. After `ttlMs` that expires. */
+function withdrawThroughOutage(
+  { arbitration, clock, timers, givingBack }: AcquireDeps,
+  { name, id, ttlMs }: AcquireRequest,
+): void {
+  const endMs = clock.monotonicMs() + ttlMs;
+  const withdraw = () => arbitration.ask({ kind: 'withdraw', name, id });
+  const withdrawn = throughOutages(timers, () => clock.monotonicMs() < endMs, withdraw);
+  // The caller has the error of its request already.
+  withdrawn.catch(() => undefined);
+  givingBack?.(withdrawn);
+}

@@ -1,0 +1,134 @@
+/**
+ * A lease at its holder. The holder counts the time to live from the moment when it sent a request,
+ * and the arbiter from when it decided it: so the signal aborts first.
+ */
+import type { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import { type LeaseGrant, validMsOf } from './acquire.js';
+import { type Fence, fenced, type LeaseArbitration } from './lease-request.js';
+
+export interface Lease extends Fence {
+  /** Aborts before anyone else can have the lease. Its reason has the code THEMIS_FENCED. */
+  readonly signal: AbortSignal;
+  /** Aborts the signal, and hands the lease to the next waiter. May be called again. */
+  release(): Promise<void>;
+}
+
+export interface HeldLeaseDeps {
+  readonly arbitration: LeaseArbitration;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Called once, when the signal aborts, with the request that gives the lease back. */
+  readonly ended: (lease: HeldLease, release: Promise<unknown>) => void;
+}
+
+export class HeldLease implements Lease {
+  readonly name: string;
+  readonly token: number;
+  readonly #deps: HeldLeaseDeps;
+  readonly #validMs: number;
+  readonly #abort = new AbortController();
+  readonly #renewals: TimerHandle;
+  #expiry: TimerHandle | null = null;
+  #untilMs = Number.NEGATIVE_INFINITY;
+  /** Why the last renewal failed. */
+  #failure: unknown;
+  #isEnded = false;
+  #released: Promise<void> | null = null;
+
+  constructor(deps: HeldLeaseDeps, lease: LeaseGrant & { name: string; ttlMs: number }) {
+    const { name, token, ttlMs, sinceMs } = lease;
+    this.name = name;
+    this.token = token;
+    this.#deps = deps;
+    this.#validMs = validMsOf(ttlMs);
+    checkBeforeReads(this.#abort.signal, () => this.expireIfDue());
+    const periodMs = Math.floor(ttlMs / limits.leaseRenewals);
+    this.#renewals = deps.timers.every(periodMs, () => void this.#renew());
+    this.#extend(sinceMs);
+    // The grant was long on its way.
+    if (deps.clock.monotonicMs() - sinceMs > periodMs) void this.#renew();
+  }
+
+  get signal(): AbortSignal {
+    this.expireIfDue();
+    return this.#abort.signal;
+  }
+
+  /** Timers are late after a pause, so every use looks at the clock. */
+  expireIfDue(): void {
+    if (this.#deps.clock.monotonicMs() >= this.#untilMs) this.#expire();
+  }
+
+  /** Whether this arbitration granted it. */
+  isOf(arbitration: LeaseArbitration): boolean {
+    return this.#deps.arbitration === arbitration;
+  }
+
+  release(): Promise<void> {
+    // Listeners of the signal may call this again.
+    this.#released ??= this.#giveBack();
+    this.#end(fenced(this, 'was released'), this.#released);
+    return this.#released;
+  }
+
+  async #renew(): Promise<void> {
+    if (this.signal.aborted) return;
+    const { arbitration, clock } = this.#deps;
+    const sentMs = clock.monotonicMs();
+    try {
+      const answer = await arbitration.ask({ kind: 'renew', name: this.name, token: this.token });
+      this.#failure = undefined;
+      if (answer.kind !== 'held') this.#expire();
+      else if (!this.signal.aborted) this.#extend(sentMs + answer.waitedMs);
+    } catch (error) {
+      this.#failure = error;
+    }
+  }
+
+  #extend(sinceMs: number): void {
+    const { clock, timers } = this.#deps;
+    this.#untilMs = Math.max(this.#untilMs, sinceMs + this.#validMs);
+    this.#expiry?.cancel();
+    const delayMs = Math.max(0, Math.floor(this.#untilMs - clock.monotonicMs()));
+    this.#expiry = timers.after(delayMs, () => this.#expire());
+  }
+
+  /** The arbiter may still count it as held, so it is released, too. */
+  #expire(): void {
+    if (this.#isEnded) return;
+    const reason = fenced(this, 'was not renewed in time');
+    if (this.#failure !== undefined) reason.cause = this.#failure;
+    this.#released = Promise.resolve();
+    // The lease expires if the release fails.
+    const release = this.#giveBack().catch(() => null);
+    this.#end(reason, release);
+  }
+
+  /** Asks only after the signal has aborted. */
+  async #giveBack(): Promise<void> {
+    await Promise.resolve();
+    await this.#deps.arbitration.ask({ kind: 'release', name: this.name, token: this.token });
+  }
+
+  #end(reason: ThemisError, release: Promise<unknown>): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#renewals.cancel();
+    this.#expiry?.cancel();
+    this.#deps.ended(this, release);
+    this.#abort.abort(reason);
+  }
+}
+
+/** Code that was given only the signal may run before the late timer, too. */
+function checkBeforeReads(signal: AbortSignal, check: () => void): void {
+  for (const member of ['aborted', 'reason', 'throwIfAborted']) {
+    const get = (): unknown => {
+      check();
+      return Reflect.get(AbortSignal.prototype, member, signal);
+    };
+    Object.defineProperty(signal, member, { get, configurable: true });
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * The directory of a cluster in the store of shard 0: nodes, shards and the map of hash slots,
+ * under the names `node/<number>`, `shard/<number>`, `slots`, `move` and `power-offs`.
+ *
+ * An update reads the directory, and writes only under the ballot under which it was read: a leader
+ * has all committed entries before it may propose, and no other replica commits while its ballot is
+ * the highest. So the directory as read is still the newest when the update is committed.
+ */
+import { SerialQueue, ThemisError } from '../../runtime/base/index.js';
+import {
+  type DirectoryRecord,
+  decodeRecord,
+  directoryKey,
+  directoryRange,
+  encodeRecord,
+  nameOfKey,
+} from './directory-record.js';
+import type { MetadataStore } from './metadata-store.js';
+import { SlotMap } from './slot-map.js';
+import type { SlotMove } from './slot-move.js';
+import {
+  decodeMove,
+  decodeNode,
+  decodePowerOffs,
+  decodeShard,
+  encodeMove,
+  encodeNode,
+  encodePowerOffs,
+  encodeShard,
+  type NodeRecord,
+  type PowerOffRecord,
+  type ShardRecord,
+} from './topology.js';
+
+export interface Topology {
+  /** By number, ascending. */
+  readonly nodes: readonly NodeRecord[];
+  readonly shards: readonly ShardRecord[];
+  /** Null before there is a map. */
+  readonly slots: SlotMap | null;
+  /** The last move of slots; absent before the first one. */
+  readonly move?: SlotMove;
+  /** Oldest first; absent before the first one. Gossip does not carry them. */
+  readonly powerOffs?: readonly PowerOffRecord[];
+}
+
+export interface VersionedTopology extends Topology {
+  /** Grows with every update. */
+  readonly revision: number;
+}
+
+/** Records of an update. */
+export type TopologyUpdate = Partial<Topology>;
+
+export class ClusterDirectory {
+  readonly #store: MetadataStore;
+  readonly #updates = new SerialQueue();
+
+  constructor(store: MetadataStore) {
+    this.#store = store;
+  }
+
+  async read(): Promise<VersionedTopology> {
+    const records = await this.#records();
+    let revision = 0;
+    // No record is ever deleted.
+    for (const { version } of records.values()) revision += version;
+    return { ...topologyOf(records), revision };
+  }
+
+  /**
+   * Writes the result of `updateOf` atomically; updates of one directory are serialized. Throws
+   * THEMIS_NOT_LEADER when another replica may have written meanwhile.
+   */
+  update(updateOf: (topology: Topology) => TopologyUpdate): Promise<void> {
+    return this.#updates.take(() => this.#update(updateOf));
+  }
+
+  async #update(updateOf: (topology: Topology) => TopologyUpdate): Promise<void> {
+    const { ballot } = this.#store;
+    const records = await this.#records();
+    const values = valuesOf(updateOf(topologyOf(records)));
+    if (values.length === 0) return;
+    await this.#store.writeAt((index) => {
+      if (ballot === 0 || this.#store.ballot !== ballot) throw notLeader();
+      return values.map(([name, value]) => {
+        const { version, createdIndex } = records.get(name) ?? { version: 0, createdIndex: index };
+        const record = encodeRecord({ version: version + 1, createdIndex, value }, index);
+        return { type: 'put', key: directoryKey(name), value: record } as const;
+      });
+    });
+  }
+
+  async #records(): Promise<ReadonlyMap<string, DirectoryRecord>> {
+    const entries = await this.#store.entries(directoryRange);
+    return new Map(entries.map(([key, value]) => [nameOfKey(key), decodeRecord(value)]));
+  }
+}
+
+/** Reads only the slot map; null before there is one. */
+export async function readSlots(
+  get: (key: Uint8Array) => Promise<Uint8Array | undefined>,
+): Promise<SlotMap | null> {
+  const record = await get(directoryKey('slots'));
+  return record === undefined ? null : SlotMap.decode(decodeRecord(record).value);
+}
+
+function topologyOf(records: ReadonlyMap<string, DirectoryRecord>): Topology {
+  const nodes: NodeRecord[] = [];
+  const shards: ShardRecord[] = [];
+  let slots: SlotMap | null = null;
+  let move: SlotMove | undefined;
+  let powerOffs: PowerOffRecord[] | undefined;
+  for (const [name, { value }] of records) {
+    if (name.startsWith('node/')) nodes.push(decodeNode(value));
+    else if (name.startsWith('shard/')) shards.push(decodeShard(value));
+    else if (name === 'slots') slots = SlotMap.decode(value);
+    else if (name === 'move') move = decodeMove(value);
+    else if (name === 'power-offs') powerOffs = decodePowerOffs(value);
+  }
+  nodes.sort((a, b) => a.node - b.node);
+  shards.sort((a, b) => a.shard - b.shard);
+  return { nodes, shards, slots, ...(move && { move }), ...(powerOffs && { powerOffs }) };
+}
+
+function valuesOf({ nodes = [], shards = [], slots = null, move, powerOffs }: TopologyUpdate) {
+  return [
+    ...nodes.map((node) => [`node/${node.node}`, encodeNode(node)] as const),
+    ...shards.map((shard) => [`shard/${shard.shard}`, encodeShard(shard)] as const),
+    ...(slots === null ? [] : [['slots', slots.encode()] as const]),
+    ...(move === undefined ? [] : [['move', encodeMove(move)] as const]),
+    ...(powerOffs === undefined ? [] : [['power-offs', encodePowerOffs(powerOffs)] as const]),
+  ];
+}
+
+function notLeader(): ThemisError {
+  const message =
+    'This replica does not lead, or was elected again since the read; nothing was written.';
+  return new ThemisError('THEMIS_NOT_LEADER', message);
+}

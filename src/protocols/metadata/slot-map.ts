@@ -1,0 +1,179 @@
+/**
+ * Which shard owns which slot. A key's slot is the CRC32C of the key, or of the part between its
+ * first `{` and the `}` after it, modulo 4,096: keys that share that part share a shard.
+ *
+ * A slot carries the version of the map in which it came to its shard.
+ *
+ *   format 1 | version | runs of slots with one owner and epoch: length | owner | epoch
+ *
+ * Numbers are variable-length, seven bits a byte, low ones first. Example: all slots of shard 1 at
+ * version 1 are 01 01 80 20 01 01.
+ */
+import { must, ThemisError, tryRead } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { groupOf } from './shard-number.js';
+
+const formatVersion = 1;
+const openBrace = 0x7b;
+const closeBrace = 0x7d;
+
+export function slotOf(key: Uint8Array, kernel: Kernel): number {
+  const open = key.indexOf(openBrace);
+  const close = open < 0 ? -1 : key.indexOf(closeBrace, open + 1);
+  // Nothing between the braces names no group: such keys are spread like others.
+  const isTagged = close > open + 1;
+  const from = isTagged ? open + 1 : 0;
+  const length = isTagged ? close - from : key.length;
+  return kernel.crc32c(key, from, length, 0) % limits.slots;
+}
+
+interface SlotOwner {
+  readonly shard: number;
+  /** Version of the map in which the slot came to its shard. */
+  readonly epoch: number;
+}
+
+type SlotRange = { first: number; last: number };
+
+export class SlotMap {
+  readonly version: number;
+  /** Shards that own a slot, ascending. */
+  readonly shards: readonly number[];
+  /** The shard that owns all slots, or null when there are several. */
+  readonly only: number | null;
+  readonly #owners: readonly SlotOwner[];
+  #ranges: Map<number, SlotRange[]> | null = null;
+  #encoded: Uint8Array | null = null;
+  /** Gossip brings the same map in every round. */
+  static #lastDecoded: SlotMap | null = null;
+
+  private constructor(version: number, owners: readonly SlotOwner[]) {
+    this.version = version;
+    this.#owners = owners;
+    this.shards = [...new Set(owners.map(({ shard }) => shard))].sort((a, b) => a - b);
+    this.only = this.shards.length === 1 ? (this.shards[0] ?? null) : null;
+  }
+
+  /** The first map: every shard has as many slots as any other, or one less, side by side. */
+  static initial(shards: readonly number[]): SlotMap {
+    if (shards.length === 0 || shards.length > limits.slots) {
+      throw invalid(`A slot map has 1 to ${limits.slots} shards, not ${shards.length}.`);
+    }
+    const owners = Array.from({ length: limits.slots }, (_, slot): SlotOwner => {
+      const at = Math.floor((slot * shards.length) / limits.slots);
+      return { shard: must(shards[at], 'a slot has a shard'), epoch: 1 };
+    });
+    return new SlotMap(1, owners);
+  }
+
+  ownerOf(slot: number): number {
+    return this.#at(slot).shard;
+  }
+
+  /** Slots of a group as runs, the last one included. */
+  rangesOf(group: number): { readonly first: number; readonly last: number }[] {
+    this.#ranges ??= this.#allRanges();
+    return [...(this.#ranges.get(group) ?? [])];
+  }
+
+  #allRanges(): Map<number, SlotRange[]> {
+    const all = new Map<number, SlotRange[]>();
+    for (let slot = 0; slot < limits.slots; slot++) {
+      const group = groupOf(this.ownerOf(slot));
+      const ranges = all.get(group) ?? [];
+      all.set(group, ranges);
+      const before = ranges.at(-1);
+      if (before?.last === slot - 1) before.last = slot;
+      else ranges.push({ first: slot, last: slot });
+    }
+    return all;
+  }
+
+  /** The slots that a split of the shard moves: the upper half. */
+  upperHalfOf(shard: number): number[] {
+    const slots = this.#owners.flatMap((owner, slot) => (owner.shard === shard ? [slot] : []));
+    return slots.slice(Math.ceil(slots.length / 2));
+  }
+
+  /** The next version, in which `ownerOf` assigns the slots. */
+  next(ownerOf: (slot: number, shard: number) => number): SlotMap {
+    const version = this.version + 1;
+    const owners = this.#owners.map((owner, slot): SlotOwner => {
+      const shard = ownerOf(slot, owner.shard);
+      return shard === owner.shard ? owner : { shard, epoch: version };
+    });
+    return new SlotMap(version, owners);
+  }
+
+  /** The bytes are shared, and must not be changed. */
+  encode(): Uint8Array {
+    this.#encoded ??= this.#encode();
+    return this.#encoded;
+  }
+
+  #encode(): Uint8Array {
+    const bytes: number[] = [];
+    writeVarint(bytes, formatVersion);
+    writeVarint(bytes, this.version);
+    for (let from = 0; from < limits.slots; ) {
+      const { shard, epoch } = this.#at(from);
+      let to = from + 1;
+      while (to < limits.slots && sameOwner(this.#at(to), this.#at(from))) to++;
+      writeVarint(bytes, to - from);
+      writeVarint(bytes, shard);
+      writeVarint(bytes, epoch);
+      from = to;
+    }
+    return Uint8Array.from(bytes);
+  }
+
+  /** Throws THEMIS_STATE_CORRUPT for malformed bytes. */
+  static decode(bytes: Uint8Array): SlotMap {
+    const last = SlotMap.#lastDecoded;
+    if (last !== null && Buffer.compare(last.encode(), bytes) === 0) return last;
+    const map = tryRead(bytes, (reader) => {
+      reader.check(reader.varint() === formatVersion, 'its format is unknown');
+      const version = reader.varint();
+      const owners: SlotOwner[] = [];
+      while (owners.length < limits.slots) {
+        const length = reader.varint();
+        const owner: SlotOwner = { shard: reader.varint(), epoch: reader.varint() };
+        const last = owners.at(-1);
+        const isNext = last === undefined || !sameOwner(last, owner);
+        const fits = length > 0 && owners.length + length <= limits.slots;
+        if (!isNext || !fits || owner.epoch < 1 || owner.epoch > version) return undefined;
+        for (let i = 0; i < length; i++) owners.push(owner);
+      }
+      reader.done();
+      return new SlotMap(version, owners);
+    });
+    SlotMap.#lastDecoded = map ?? last;
+    if (map !== undefined) return map;
+    const message = `The slot map (${bytes.length} bytes) is malformed.`;
+    throw new ThemisError('THEMIS_STATE_CORRUPT', message);
+  }
+
+  #at(slot: number): SlotOwner {
+    const owner = this.#owners[slot];
+    if (owner !== undefined) return owner;
+    throw invalid(`A slot is a number from 0 to ${limits.slots - 1}, not ${slot}.`);
+  }
+}
+
+function sameOwner(a: SlotOwner, b: SlotOwner): boolean {
+  return a.shard === b.shard && a.epoch === b.epoch;
+}
+
+function writeVarint(bytes: number[], value: number): void {
+  let rest = value;
+  while (rest >= 128) {
+    bytes.push((rest % 128) | 128);
+    rest = Math.floor(rest / 128);
+  }
+  bytes.push(rest);
+}
+
+function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

@@ -1,0 +1,48 @@
+/**
+ * A move of slots from one group to a new one, as the directory has it: the leader of the metadata
+ * shard continues it. Groups that move slots are named by their own numbers.
+ *
+ *   copying    the former owner serves the slots, or has closed them; the map is unchanged
+ *   clearing   the map names the new owner; the former one deletes its copy
+ *   done
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import { groupOf } from './shard-number.js';
+import type { SlotMap } from './slot-map.js';
+
+export const movePhases = ['copying', 'clearing', 'done'] as const;
+
+export interface SlotMove {
+  readonly from: number;
+  readonly to: number;
+  /** Rises whenever a leader resumes the move: the new group refuses writes of earlier attempts. */
+  readonly attempt: number;
+  readonly phase: (typeof movePhases)[number];
+}
+
+/** The directory's records of slots. */
+export interface MovedSlots {
+  readonly slots: SlotMap | null;
+  readonly move?: SlotMove;
+}
+
+/**
+ * Half of the slots of one group go to another. Throws THEMIS_CONFIG_INVALID, and
+ * THEMIS_UNAVAILABLE during another move.
+ */
+export function beginMove({ slots, move }: MovedSlots, from: number, to: number): SlotMove {
+  // The shard that the running move makes is not in the map yet.
+  const exists = from > 0 && from < to;
+  if (exists && move !== undefined && move.phase !== 'done') {
+    const message = `Slots of shard ${move.from} are moving to shard ${move.to}; retry when that has ended.`;
+    throw new ThemisError('THEMIS_UNAVAILABLE', message);
+  }
+  const shard = slots?.shards.find((one) => groupOf(one) === from);
+  if (shard === undefined || slots === null) throw invalid(`There is no shard ${from}.`);
+  if (slots.upperHalfOf(shard).length === 0) throw invalid(`Shard ${from} has one slot only.`);
+  return { from, to, attempt: 0, phase: 'copying' };
+}
+
+function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

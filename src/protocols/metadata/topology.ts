@@ -1,0 +1,173 @@
+/**
+ * Nodes, shards and moves of slots as values of the cluster's directory: JSON, so that people can
+ * read them, and checked field by field when they are read.
+ */
+import { messageOf, ThemisError } from '../../runtime/base/index.js';
+import type { MemberName } from '../consensus/index.js';
+import { movePhases, type SlotMove } from './slot-move.js';
+
+const nodeStates = ['JOINING', 'ACTIVE', 'DRAINING', 'LOST', 'LEFT'] as const;
+
+/** JOINING gets no replicas yet; those of DRAINING and LOST move to others; LEFT has none. */
+export type NodeState = (typeof nodeStates)[number];
+
+export interface NodeRecord {
+  readonly node: number;
+  /** Rises when the node came back without its disk: it is another member then. */
+  readonly incarnation: number;
+  readonly address: string;
+  readonly zone: string;
+  readonly state: NodeState;
+  /** A JOINING node that waits until another one is lost. */
+  readonly isSpare?: true;
+  /** Its last incarnation was fenced; `incarnation` is the next number, which no process has. */
+  readonly isFenced?: true;
+}
+
+const powerOffOutcomes = ['started', 'confirmed', 'failed'] as const;
+
+/** One attempt to power a node off. The directory keeps the recent ones for the rate limit. */
+export interface PowerOffRecord {
+  readonly node: number;
+  /** Wall clock of the leader that began it. */
+  readonly atMs: number;
+  readonly outcome: (typeof powerOffOutcomes)[number];
+}
+
+/** The record in another state, which ends its time as a spare. */
+export function inState({ isSpare, ...record }: NodeRecord, state: NodeState): NodeRecord {
+  return { ...record, state };
+}
+
+/** Whether the cluster counts on the node. A fenced one may be listed as leaving. */
+export function isPresent({ state, isFenced }: NodeRecord): boolean {
+  return (state === 'ACTIVE' || state === 'DRAINING') && isFenced !== true;
+}
+
+/** The state as people read it. */
+export function nodeStateText(record: Pick<NodeRecord, 'state' | 'isSpare' | 'isFenced'>): string {
+  if (record.isFenced === true && record.state === 'LOST') return 'fenced';
+  // `draining` is the phase of a node that hands over its leadership.
+  if (record.state === 'DRAINING') return 'leaving';
+  return record.isSpare === true ? 'spare' : record.state.toLowerCase();
+}
+
+/** The optional fields of a node's record: those that are true. */
+export function nodeMarks(
+  isSpare: unknown,
+  isFenced: unknown,
+): Pick<NodeRecord, 'isSpare' | 'isFenced'> {
+  return { ...(isSpare === true && { isSpare }), ...(isFenced === true && { isFenced }) };
+}
+
+export interface ShardRecord {
+  readonly shard: number;
+  /** Nodes that hold a replica, ascending. */
+  readonly members: readonly number[];
+  /** Rises by one whenever the members or the slots of the shard change. */
+  readonly epoch: number;
+  /** Members that it began with; absent for shards that the cluster was founded with. */
+  readonly founders?: readonly MemberName[];
+}
+
+export function encodeNode(node: NodeRecord): Uint8Array {
+  return encoded(node);
+}
+
+/** Earlier releases require a `leader` field. */
+export function encodeShard(shard: ShardRecord): Uint8Array {
+  return encoded({ ...shard, leader: null });
+}
+
+export function encodeMove(move: SlotMove): Uint8Array {
+  return encoded(move);
+}
+
+/** Throws THEMIS_STATE_CORRUPT. */
+export function decodeNode(bytes: Uint8Array): NodeRecord {
+  const { node, incarnation, address, zone, state, isSpare, isFenced } = fieldsOf(bytes);
+  const isPlace = typeof address === 'string' && typeof zone === 'string';
+  if (!isCount(node) || !isCount(incarnation) || !isPlace || !isOneOf(nodeStates, state)) {
+    throw malformed('a node', bytes);
+  }
+  return { node, incarnation, address, zone, state, ...nodeMarks(isSpare, isFenced) };
+}
+
+export function encodePowerOffs(attempts: readonly PowerOffRecord[]): Uint8Array {
+  return encoded({ attempts });
+}
+
+/** Throws THEMIS_STATE_CORRUPT. */
+export function decodePowerOffs(bytes: Uint8Array): PowerOffRecord[] {
+  const { attempts } = fieldsOf(bytes);
+  if (!Array.isArray(attempts)) throw malformed('power-offs', bytes);
+  return attempts.map((attempt) => {
+    const { node, atMs, outcome } = { ...attempt };
+    if (isCount(node) && isCount(atMs) && isOneOf(powerOffOutcomes, outcome)) {
+      return { node, atMs, outcome };
+    }
+    throw malformed('power-offs', bytes);
+  });
+}
+
+/** Throws THEMIS_STATE_CORRUPT. */
+export function decodeShard(bytes: Uint8Array): ShardRecord {
+  const { shard, members, epoch, founders } = fieldsOf(bytes);
+  if (!isCount(shard) || !isCount(epoch) || !Array.isArray(members)) {
+    throw malformed('a shard', bytes);
+  }
+  const nodes: number[] = [];
+  for (const member of members) {
+    if (!isCount(member) || member <= (nodes.at(-1) ?? -1)) throw malformed('a shard', bytes);
+    nodes.push(member);
+  }
+  const record = { shard, members: nodes, epoch };
+  if (founders === undefined) return record;
+  if (!Array.isArray(founders) || !founders.every(isMemberName)) throw malformed('a shard', bytes);
+  return { ...record, founders };
+}
+
+/** Throws THEMIS_STATE_CORRUPT. */
+export function decodeMove(bytes: Uint8Array): SlotMove {
+  const { from, to, attempt, phase } = fieldsOf(bytes);
+  if (!isCount(from) || !isCount(to) || !isCount(attempt) || !isOneOf(movePhases, phase)) {
+    throw malformed('a move of slots', bytes);
+  }
+  return { from, to, attempt, phase };
+}
+
+function isMemberName(value: unknown): value is MemberName {
+  if (typeof value !== 'object' || value === null) return false;
+  const { node, incarnation } = value as Partial<MemberName>;
+  return isCount(node) && isCount(incarnation);
+}
+
+function encoded(value: object): Uint8Array {
+  return Buffer.from(JSON.stringify(value));
+}
+
+function fieldsOf(bytes: Uint8Array): Readonly<Record<string, unknown>> {
+  let value: unknown;
+  try {
+    value = JSON.parse(Buffer.from(bytes).toString());
+  } catch (error) {
+    const message = `A record of the topology is no JSON: ${messageOf(error)}.`;
+    throw new ThemisError('THEMIS_STATE_CORRUPT', message, error);
+  }
+  if (typeof value === 'object' && value !== null) return { ...value };
+  throw malformed('a record', bytes);
+}
+
+function isCount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+}
+
+function isOneOf<T>(values: readonly T[], value: unknown): value is T {
+  return values.some((one) => one === value);
+}
+
+function malformed(what: string, bytes: Uint8Array): ThemisError {
+  const text = Buffer.from(bytes.subarray(0, 80)).toString();
+  const message = `What the topology says of ${what} is malformed: ${text}.`;
+  return new ThemisError('THEMIS_STATE_CORRUPT', message);
+}

@@ -1,0 +1,304 @@
+/**
+ * Runs one saga: calls the function that its record names, records the result, and repeats until
+ * the end. After any interruption, another process can continue from the record.
+ *
+ * Invariants:
+ * - A function is called only after the record that names it is durable.
+ * - All writes check the turn of the record: a coordinator whose saga another one has taken over
+ *   can no longer write, and neither does a late function of its own.
+ */
+import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock, Timers } from '../../runtime/io/index.js';
+import type { Closing } from './closing.js';
+import {
+  type AnyStep,
+  type CompensationContext,
+  invalid,
+  type StepTransactionOptions,
+} from './definition.js';
+import { advance, type CalledState, isCalled, type SagaEvent, type StepPlan } from './protocol.js';
+import { readAny, readOpen, writeRecord } from './records.js';
+import { isOutage, repeat, retryDelayMs } from './repeat.js';
+import type { SagaDatabase } from './saga-database.js';
+import type { SagaMeter } from './saga-metrics.js';
+import {
+  type Direction,
+  type Effect,
+  encodeRecord,
+  jsonOf,
+  openKey,
+  type SagaRecord,
+} from './saga-record.js';
+import { storedFailure } from './step-failure.js';
+
+export interface CoordinatorDeps<Tx> {
+  readonly database: SagaDatabase<Tx>;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly closing: Closing;
+  /** Null while the database is not open. */
+  readonly meter: () => SagaMeter | null;
+}
+
+export function planOf<Tx>(steps: readonly AnyStep<Tx>[]): StepPlan[] {
+  return steps.map(({ name, attemptsMax = 1, isPivot = false, compensate }) => {
+    return { name, attemptsMax, isPivot, isCompensated: compensate !== undefined };
+  });
+}
+
+type CallContext<Tx> = CompensationContext<unknown, Record<string, unknown>, Tx>;
+
+export class Coordinator<Tx> {
+  readonly #deps: CoordinatorDeps<Tx>;
+  readonly #steps: readonly AnyStep<Tx>[];
+  #record: SagaRecord;
+  #beatenTurn = 0;
+  /** Interrupts the function that is being called. */
+  #stop: AbortController | null = null;
+  /** The turn of the last call, unless that failed without a doubt: it may have taken effect. */
+  #calledTurn: number | null = null;
+  #lastThrown: unknown;
+  #cause: unknown;
+
+  /** `record` names this process as the one that runs it. */
+  constructor(deps: CoordinatorDeps<Tx>, steps: readonly AnyStep<Tx>[], record: SagaRecord) {
+    this.#deps = deps;
+    this.#steps = steps;
+    this.#record = record;
+  }
+
+  /** The thrown value that made the saga compensate or park, if this process caught it. */
+  get cause(): unknown {
+    return this.#record.state.kind === 'parked' ? this.#lastThrown : this.#cause;
+  }
+
+  /**
+   * Resolves with the record when the saga has ended or is parked, and with null when another
+   * process has taken it over. Rejects when the database is closed or fails.
+   */
+  async run(): Promise<SagaRecord | null> {
+    for (;;) {
+      const { state } = this.#record;
+      if (!isCalled(state)) return this.#record;
+      if (state.failures > 0) await this.#deps.closing.pause(retryDelayMs(state.failures));
+      const event = await this.#call(this.#record, state);
+      if (event.kind === 'failed' && event.isInDoubt !== true) this.#calledTurn = null;
+      this.#deps.meter()?.called(state.kind, event.kind !== 'failed');
+      const next = await this.#advance(event);
+      if (next === null) return null;
+      if (state.kind === 'running') this.#cause = this.#lastThrown;
+      this.#record = next;
+      this.#countEnd();
+    }
+  }
+
+  /**
+   * Writes a heartbeat for other processes, unless the saga has advanced since the last call.
+   * Interrupts the function if another process has taken the saga over.
+   */
+  async beat(): Promise<void> {
+    const [own, stop] = [this.#record, this.#stop];
+    const { id, turn } = own;
+    const hasMoved = turn !== this.#beatenTurn;
+    this.#beatenTurn = turn;
+    if (hasMoved) return;
+    const isOwn = await this.#deps.database.update(async (records) => {
+      const record = await readOpen(records, id);
+      if (record === null || !isTurnOf(own, record)) return false;
+      records.put(openKey(id), encodeRecord({ ...record, beats: record.beats + 1 }, 'notes'));
+      return true;
+    });
+    // If that call has ended meanwhile, this process may have advanced the record itself.
+    if (isOwn || stop !== this.#stop) return;
+    const message = `Another process has taken saga ${id} over; end this call.`;
+    stop?.abort(new ThemisError('THEMIS_TRANSACTION_ENDED', message));
+  }
+
+  /** The steps, if a call of the stored turn has begun and its outcome was not recorded. */
+  interruptedPlan({ turn }: SagaRecord): StepPlan[] {
+    return turn === this.#calledTurn ? planOf(this.#steps) : [];
+  }
+
+  #countEnd(): void {
+    const { state, begunMs } = this.#record;
+    if (isCalled(state)) return;
+    const seconds = Math.max(0, this.#deps.clock.wallMs() - begunMs) / 1000;
+    this.#deps.meter()?.stopped(state.kind, seconds);
+  }
+
+  async #call(record: SagaRecord, { kind, step: position }: CalledState): Promise<SagaEvent> {
+    const step = must(this.#steps[position], 'a step');
+    this.#deps.closing.check();
+    const { timeoutMs = limits.sagaCallMs } = step;
+    const { closing, timers } = this.#deps;
+    const stop = new AbortController();
+    const stopped = new Promise<never>((_, reject) => {
+      stop.signal.addEventListener('abort', () => reject(stop.signal.reason), { once: true });
+    });
+    const ignore = closing.listen((error) => stop.abort(error));
+    const timer = timers.after(timeoutMs, () => {
+      const message = `It took longer than ${timeoutMs} ms.`;
+      stop.abort(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
+    });
+    this.#stop = stop;
+    this.#calledTurn = record.turn;
+    this.#lastThrown = undefined;
+    try {
+      const running = new Set<Promise<unknown>>();
+      const called = callOf(kind, step, this.#contextOf(record, step, stop.signal, running));
+      const result = await Promise.race([called, stopped]);
+      // A transaction that the function has not awaited still belongs to its step.
+      if (running.size > 0) await Promise.race([...running, stopped]);
+      return answerOf(step.name, kind === 'running' ? result : undefined);
+    } catch (error) {
+      closing.check();
+      const what = kind === 'running' ? step.name : `compensation of ${step.name}`;
+      this.#lastThrown = error;
+      return { kind: 'failed', ...storedFailure(what, error), isInDoubt: stop.signal.aborted };
+    } finally {
+      this.#stop = null;
+      timer.cancel();
+      ignore();
+    }
+  }
+
+  #contextOf(
+    record: SagaRecord,
+    step: AnyStep<Tx>,
+    signal: AbortSignal,
+    running: Set<Promise<unknown>>,
+  ): CallContext<Tx> {
+    const { id, input, results, state } = record;
+    const runKey = `${id}/${step.name}`;
+    const isRun = state.kind === 'running';
+    let hasTransaction = false;
+    return {
+      id,
+      input,
+      results,
+      key: isRun ? runKey : `${runKey}/compensate`,
+      runKey,
+      signal,
+      transaction: (work, options) => {
+        if (hasTransaction) {
+          const message = `Step ${step.name} makes two transactions; make a step for each.`;
+          return Promise.reject(invalid(message));
+        }
+        hasTransaction = true;
+        return keptUntilSeen(
+          this.#effect(record, step.name, isRun ? 'done' : 'undone', work, options),
+          running,
+        );
+      },
+    };
+  }
+
+  /** Records the effect in the same transaction, so that it happens once. */
+  #effect<T>(
+    called: SagaRecord,
+    step: string,
+    kind: Effect['kind'],
+    work: (tx: Tx) => Promise<T> | T,
+    options: StepTransactionOptions | undefined,
+  ): Promise<T | undefined> {
+    const { database } = this.#deps;
+    // An error of `work` says nothing about the commit, whatever its code.
+    let hasWorkFailed = false;
+    const attempt = (): Promise<T | undefined> =>
+      database.transaction(async (records, withTx) => {
+        hasWorkFailed = false;
+        const record = await readOpen(records, called.id);
+        if (record === null || !isTurnOf(called, record)) throw lateError(called, step);
+        const before = record.effects[step];
+        if (before?.kind === kind) return before.result as T | undefined;
+        // Nothing took effect that has to be undone.
+        if (kind === 'undone' && before === undefined) return undefined;
+        hasWorkFailed = true;
+        const result = await withTx(work);
+        hasWorkFailed = false;
+        const effect = { kind, result: jsonOf(`The result of ${step}`, result) };
+        const effects = { ...record.effects, [step]: effect };
+        const change = kind === 'done' ? 'data' : 'notes';
+        records.put(openKey(called.id), encodeRecord({ ...record, effects }, change));
+        return result;
+      }, options);
+    return repeat(this.#deps.closing, attempt, (error) => !hasWorkFailed && isOutage(error));
+  }
+
+  /** Null when another process has taken the saga over. */
+  async #advance(event: SagaEvent): Promise<SagaRecord | null> {
+    try {
+      return await repeat(this.#deps.closing, () => this.#write(event));
+    } catch (error) {
+      if (event.kind !== 'answered' || !isTooLong(error)) throw error;
+      const { state } = this.#record;
+      const { name } = must(isCalled(state) ? this.#steps[state.step] : undefined, 'a step');
+      return this.#advance({ kind: 'unstorable', error: storedFailure(name, error).error });
+    }
+  }
+
+  #write(event: SagaEvent): Promise<SagaRecord | null> {
+    const { database, clock } = this.#deps;
+    return database.update(async (records) => {
+      const record = await readAny(records, this.#record.id);
+      if (record === null) return null;
+      // The answer to an earlier attempt of this very write was lost.
+      if (isTurnOf({ ...this.#record, turn: this.#record.turn + 1 }, record)) return record;
+      if (!isTurnOf(this.#record, record)) return null;
+      const next = advance(record, planOf(this.#steps), event);
+      const isResult = event.kind === 'answered' && record.state.kind === 'running';
+      writeRecord(records, next, isResult ? 'data' : 'notes', clock);
+      return next;
+    });
+  }
+}
+
+/**
+ * Keeps a transaction in the set until it has ended and the function has used its promise. So a
+ * failure that the function ignores fails its step, and is no unhandled rejection.
+ */
+function keptUntilSeen<T>(effect: Promise<T>, unseen: Set<Promise<unknown>>): Promise<T> {
+  unseen.add(effect);
+  effect.catch(() => undefined); // The function or its step gets it.
+  // `await` calls `then` only of what is no native promise.
+  const seen: Promise<T> = Object.create(Promise.prototype);
+  // biome-ignore lint/suspicious/noThenProperty: it is meant to be awaited
+  seen.then = (fulfilled, rejected) => {
+    return effect.finally(() => unseen.delete(effect)).then(fulfilled, rejected);
+  };
+  return seen;
+}
+
+/** The record exceeds its own limit, or that of a log with small segments. */
+function isTooLong(error: unknown): boolean {
+  const codes = ['THEMIS_CONFIG_INVALID', 'THEMIS_BATCH_TOO_LARGE'] as const;
+  return codes.some((code) => isThemisError(error, code));
+}
+
+function answerOf(step: string, result: unknown): SagaEvent {
+  try {
+    return { kind: 'answered', result: jsonOf('Its result', result) };
+  } catch (error) {
+    return { kind: 'unstorable', error: storedFailure(step, error).error };
+  }
+}
+
+/** Turns a synchronous throw into a rejection. */
+async function callOf<Tx>(
+  kind: Direction,
+  { run, compensate }: AnyStep<Tx>,
+  context: CallContext<Tx>,
+): Promise<unknown> {
+  return kind === 'running' ? run(context) : must(compensate, 'a compensation')(context);
+}
+
+/** Is the record still as its owner left it? */
+function isTurnOf(own: SagaRecord, record: SagaRecord): boolean {
+  return record.turn === own.turn && record.runner === own.runner;
+}
+
+function lateError({ id }: SagaRecord, step: string): ThemisError {
+  const message = `Saga ${id} has gone on without this call of ${step}; nothing was written.`;
+  return new ThemisError('THEMIS_TRANSACTION_ENDED', message);
+}

@@ -1,0 +1,127 @@
+/** The definition of a saga: its steps, and the context that their functions receive. */
+import type { Transcoder } from 'abstract-level';
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+
+/** As abstract-level types values in JSON. */
+export type Json = Transcoder.KnownEncodingOutput<'json'>;
+
+/** As those of `db.transaction`. */
+export interface StepTransactionOptions {
+  readonly timeoutMs?: number;
+  readonly attemptsMax?: number;
+  readonly signal?: AbortSignal | undefined;
+  readonly lease?: { readonly name: string; readonly token: number } | undefined;
+}
+
+/** `Results`: the return values of the steps, by their names. */
+export interface SagaContext<Input, Results, Tx> {
+  readonly id: string;
+  readonly input: Input;
+  /** Of the steps that have returned. */
+  readonly results: Readonly<Partial<Results>>;
+  /** The same each time this function is called for this saga: an idempotency key for services. */
+  readonly key: string;
+  /** Fires when the function takes too long, the saga is taken over, or the database closes. */
+  readonly signal: AbortSignal;
+  /**
+   * Runs a transaction that takes effect once, however often this function is called, and returns
+   * its result; a repeated call gets that after a round trip through JSON. In `compensate` it runs
+   * only if that of `run` took effect. One for each function.
+   */
+  transaction<T>(
+    work: (tx: Tx) => Promise<T> | T,
+    options?: StepTransactionOptions,
+  ): Promise<T | undefined>;
+}
+
+export interface CompensationContext<Input, Results, Tx> extends SagaContext<Input, Results, Tx> {
+  /** The `key` of the function that is compensated. */
+  readonly runKey: string;
+}
+
+export interface SagaStep<Input, Results, Tx> {
+  readonly name: string;
+  /** Its result must survive JSON. It may be called again after a crash, with the same key. */
+  run(context: SagaContext<Input, Results, Tx>): unknown;
+  /**
+   * Undoes the effects that `run` had, or may have had: it is also called for the step that failed.
+   * It is called until it succeeds.
+   */
+  compensate?(context: CompensationContext<Input, Results, Tx>): unknown;
+  /** How often `run` may fail before the saga compensates. Default 1. */
+  readonly attemptsMax?: number;
+  /** How long each call may take, in milliseconds. Default 30,000. */
+  readonly timeoutMs?: number;
+  /** Once this step has succeeded, the saga never compensates: later steps must succeed. */
+  readonly isPivot?: boolean;
+}
+
+export interface SagaDefinition<Input, Results, Tx> {
+  readonly steps: readonly SagaStep<Input, Results, Tx>[];
+}
+
+/** A step as the coordinator calls it, without the user's JSON types. */
+export type AnyStep<Tx> = SagaStep<unknown, Record<string, unknown>, Tx>;
+
+/** Longest time that a timer takes, in milliseconds. */
+const timeoutMsMax = 2 ** 31 - 1;
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function checkedSteps<Tx>(
+  saga: string,
+  definition: SagaDefinition<unknown, Record<string, unknown>, Tx>,
+): readonly AnyStep<Tx>[] {
+  checkName('The name of a saga', saga);
+  const steps: unknown = definition?.steps;
+  if (!Array.isArray(steps) || steps.length === 0 || steps.length > limits.sagaStepsMax) {
+    throw invalid(`Saga ${saga} needs steps: a list of 1 to ${limits.sagaStepsMax}.`);
+  }
+  const names = new Set<string>();
+  for (const step of definition.steps) {
+    checkName(`The name of a step of saga ${saga}`, step?.name);
+    if (names.has(step.name)) throw invalid(`Saga ${saga} has two steps ${step.name}.`);
+    names.add(step.name);
+    checkStep(`step ${step.name} of saga ${saga}`, step);
+  }
+  return definition.steps.map(ownStep);
+}
+
+/** Reads by name, since a step may inherit its fields, as from a class. */
+function ownStep<Tx>(step: AnyStep<Tx>): AnyStep<Tx> {
+  const { name, run, compensate, attemptsMax, timeoutMs, isPivot } = step;
+  return {
+    name,
+    run: run.bind(step),
+    ...(compensate !== undefined && { compensate: compensate.bind(step) }),
+    ...(attemptsMax !== undefined && { attemptsMax }),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(isPivot !== undefined && { isPivot }),
+  };
+}
+
+function checkStep<Tx>(where: string, step: AnyStep<Tx>): void {
+  const { run, compensate = run, attemptsMax = 1, timeoutMs = limits.sagaCallMs } = step;
+  if (typeof run !== 'function' || typeof compensate !== 'function') {
+    throw invalid(`In ${where}, run must be a function, and so must compensate if it is there.`);
+  }
+  for (const [name, value] of Object.entries({ attemptsMax, timeoutMs })) {
+    if (Number.isSafeInteger(value) && value > 0 && value <= timeoutMsMax) continue;
+    throw invalid(
+      `In ${where}, ${name} is ${String(value)}; give a whole number from 1 to ${timeoutMsMax}.`,
+    );
+  }
+}
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function checkName(what: string, name: unknown): asserts name is string {
+  if (typeof name !== 'string' || name.length === 0 || name.length > limits.sagaNameMax) {
+    throw invalid(`${what} must be a string with a length of 1 to ${limits.sagaNameMax}.`);
+  }
+  // Such halves would all be stored as one character.
+  if (/\p{Surrogate}/u.test(name)) throw invalid(`${what} contains half of a surrogate pair.`);
+}
+
+export function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

@@ -1,0 +1,37 @@
+/** Reads and writes the record of a saga within a transaction. */
+import { limits } from '../../runtime/config/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { isCalled } from './protocol.js';
+import type { SagaRecords } from './saga-database.js';
+import { decodeRecord, encodeRecord, endedKey, openKey, type SagaRecord } from './saga-record.js';
+
+/** Null when there is none, or it has ended. */
+export async function readOpen(records: SagaRecords, id: string): Promise<SagaRecord | null> {
+  const bytes = await records.get(openKey(id));
+  return bytes === undefined ? null : decodeRecord(bytes);
+}
+
+/** The record of an open or recently ended saga. */
+export async function readAny(records: SagaRecords, id: string): Promise<SagaRecord | null> {
+  const open = await readOpen(records, id);
+  if (open !== null) return open;
+  const bytes = await records.get(endedKey(id));
+  return bytes === undefined ? null : decodeRecord(bytes);
+}
+
+/** The record of an ended saga moves to another key, and expires. */
+export function writeRecord(
+  records: SagaRecords,
+  record: SagaRecord,
+  change: 'data' | 'notes',
+  clock: Clock,
+): void {
+  const { id, state } = record;
+  if (isCalled(state) || state.kind === 'parked') {
+    records.put(openKey(id), encodeRecord(record, change));
+    return;
+  }
+  records.del(openKey(id));
+  const expiresMs = Math.floor(clock.wallMs()) + limits.sagaOutcomeMs;
+  records.put(endedKey(id), encodeRecord(record, change), expiresMs);
+}

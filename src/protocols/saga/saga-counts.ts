@@ -1,0 +1,69 @@
+/** Counts of sagas on their way from the client that runs them to the metrics of a node. */
+import { ThemisError } from '../../runtime/base/index.js';
+import type { Timers } from '../../runtime/io/index.js';
+import type { SagaMeter } from './saga-metrics.js';
+
+export type SagaCount =
+  | readonly ['called', ...Parameters<SagaMeter['called']>]
+  | readonly ['stopped', ...Parameters<SagaMeter['stopped']>];
+
+/** Events that one call carries, and how long the first of them waits for others. */
+const eventsMax = 1_000;
+const gatherMs = 100;
+
+/** Counts in a meter of its own, and sends the same in batches. A batch that fails is dropped. */
+export class ReportedSagas implements SagaMeter {
+  readonly #own: SagaMeter;
+  readonly #timers: Timers;
+  readonly #send: (events: readonly SagaCount[]) => Promise<void>;
+  #events: SagaCount[] = [];
+  #sent: Promise<void> = Promise.resolve();
+
+  constructor(
+    own: SagaMeter,
+    timers: Timers,
+    send: (events: readonly SagaCount[]) => Promise<void>,
+  ) {
+    this.#own = own;
+    this.#timers = timers;
+    this.#send = send;
+  }
+
+  called(...event: Parameters<SagaMeter['called']>): void {
+    this.#own.called(...event);
+    this.#add(['called', ...event]);
+  }
+
+  stopped(...event: Parameters<SagaMeter['stopped']>): void {
+    this.#own.stopped(...event);
+    this.#add(['stopped', ...event]);
+    // The process may exit after its saga, and a timer would not keep it.
+    this.#timers.defer(() => void this.flush());
+  }
+
+  /** Never rejects. */
+  flush(): Promise<void> {
+    const events = this.#events.splice(0);
+    // A released node lacks the call; the client's own metrics have the counts.
+    if (events.length > 0) this.#sent = this.#send(events).catch(() => undefined);
+    return this.#sent;
+  }
+
+  #add(event: SagaCount): void {
+    const count = this.#events.push(event);
+    if (count === 1) this.#timers.after(gatherMs, () => void this.flush());
+    if (count === eventsMax) void this.flush();
+  }
+}
+
+/** Counts events that came over a connection. Throws THEMIS_MESSAGE_INVALID. */
+export function addSagaCounts(meter: SagaMeter, events: unknown): void {
+  if (!Array.isArray(events) || events.length > eventsMax || !events.every(Array.isArray)) {
+    throw new ThemisError('THEMIS_MESSAGE_INVALID', 'The counts of sagas are malformed.');
+  }
+  for (const [name, kind, value] of events as unknown[][]) {
+    const stop = (['completed', 'compensated', 'parked'] as const).find((one) => one === kind);
+    if (name === 'called') meter.called(kind === 'running' ? kind : 'compensating', value === true);
+    else if (stop !== undefined && Number.isFinite(value)) meter.stopped(stop, Number(value));
+  }
+}

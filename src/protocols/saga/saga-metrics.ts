@@ -1,0 +1,54 @@
+/** Metrics of sagas. Labels are outcomes only, because names of sagas and steps are unbounded. */
+import { logLinearBounds, type MetricsArena } from '../../runtime/telemetry/index.js';
+import type { Direction } from './saga-record.js';
+
+export interface SagaMeter {
+  /** A function returned, or failed. */
+  called(direction: Direction, isDone: boolean): void;
+  /** `seconds` since the saga began. */
+  stopped(kind: 'completed' | 'compensated' | 'parked', seconds: number): void;
+}
+
+export function defineSagaMetrics(arena: MetricsArena): SagaMeter {
+  const counters = <Result extends string>(
+    name: string,
+    help: string,
+    results: readonly Result[],
+  ) => {
+    const series = results.map(
+      (result) => [result, arena.counter(name, help, { result })] as const,
+    );
+    return new Map(series);
+  };
+  const calls = ['success', 'failure'] as const;
+  const steps = counters('themis_saga_steps_total', 'Calls of steps of sagas.', calls);
+  const compensations = counters(
+    'themis_saga_compensations_total',
+    'Calls of compensations of sagas.',
+    calls,
+  );
+  const sagas = counters(
+    'themis_saga_transactions_total',
+    'Sagas that completed (success), were compensated (failure), or wait for an operator (parked).',
+    ['success', 'failure', 'parked'],
+  );
+  const duration = arena.histogram(
+    'themis_saga_duration_seconds',
+    'Time from the begin of a saga until it was completed or compensated.',
+    logLinearBounds(0.001, 1000),
+  );
+  const resultOf = { completed: 'success', compensated: 'failure', parked: 'parked' } as const;
+  return {
+    called: (direction, isDone) => {
+      const family = direction === 'running' ? steps : compensations;
+      family.get(isDone ? 'success' : 'failure')?.inc();
+    },
+    stopped: (kind, seconds) => {
+      sagas.get(resultOf[kind])?.inc();
+      if (kind !== 'parked') duration.observe(seconds);
+    },
+  };
+}
+
+/** For a store whose metrics are those of another process. */
+export const silentSagaMeter: SagaMeter = { called: () => undefined, stopped: () => undefined };

@@ -1,0 +1,77 @@
+/** The public status of a saga. */
+
+import { ThemisError } from '../../runtime/base/index.js';
+import { isCalled } from './protocol.js';
+import type { SagaDatabase } from './saga-database.js';
+import { decodeRecord, openPrefix, type SagaRecord, type SagaState } from './saga-record.js';
+import { RestoredError } from './step-failure.js';
+
+export interface SagaStatus {
+  readonly id: string;
+  readonly name: string;
+  /** `parked`: it cannot continue until it is resumed; see `error`. */
+  readonly state: SagaState['kind'];
+  /** The step whose function is called, or was last; null at the end. */
+  readonly step: string | null;
+  /** Calls of that function that failed. */
+  readonly failures: number;
+  /** Why it is parked, or why it began to compensate. */
+  readonly error: string | null;
+  /** The `code` of that error, if it has one. */
+  readonly errorCode: string | number | null;
+  readonly input: unknown;
+  /** By the names of the steps. */
+  readonly results: Readonly<Record<string, unknown>>;
+  /** When it began, in milliseconds since 1970. */
+  readonly begunMs: number;
+}
+
+/** The unfinished sagas, up to `limit`. */
+export async function openSagas(
+  database: Pick<SagaDatabase<never>, 'list'>,
+  limit = Number.POSITIVE_INFINITY,
+): Promise<SagaStatus[]> {
+  const found: SagaStatus[] = [];
+  for await (const bytes of database.list(openPrefix)) {
+    if (found.push(statusOf(decodeRecord(bytes))) >= limit) break;
+  }
+  return found;
+}
+
+export function statusOf(record: SagaRecord): SagaStatus {
+  const { id, name, state, steps, input, results, begunMs } = record;
+  const { error, thrown } = state.kind === 'parked' ? state : record;
+  return {
+    id,
+    name,
+    state: state.kind,
+    step: 'step' in state ? (steps[state.step] ?? null) : null,
+    failures: isCalled(state) ? state.failures : 0,
+    error,
+    errorCode: thrown?.code ?? null,
+    input,
+    results,
+    begunMs,
+  };
+}
+
+/**
+ * The error for the caller of a saga that was compensated or is parked. `caught` is the step's own
+ * error; without it, the cause is restored from the record.
+ */
+export function errorOf(record: SagaRecord, caught: unknown): ThemisError {
+  const { id, name, state } = record;
+  const { error, thrown } = state.kind === 'parked' ? state : record;
+  const cause = caught ?? new RestoredError(error ?? '', thrown ?? { name: 'Error' });
+  if (state.kind !== 'parked') {
+    const message = `Saga ${id} (${name}) was compensated, because a step failed: ${error}`;
+    return new ThemisError('THEMIS_SAGA_COMPENSATED', message, cause);
+  }
+  const why = error?.replace(/\.$/, '');
+  return new ThemisError(
+    'THEMIS_SAGA_PARKED',
+    `Saga ${id} (${name}) cannot go on: ${why}. Remove the cause, then resume it with ` +
+      'themis saga resume, or db.sagas.resume.',
+    cause,
+  );
+}

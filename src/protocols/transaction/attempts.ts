@@ -1,0 +1,83 @@
+/** The attempts that a runner retries: at leaders in this process, or behind connections. */
+import { groupBy, ThemisError } from '../../runtime/base/index.js';
+import { staysWithShard } from '../../storage/state/index.js';
+import type { CommitProtocol } from './commit-protocol.js';
+import { nameOf } from './common/key-span.js';
+import type { Reads } from './common/recent-writes.js';
+import type { Attempt } from './transactions.js';
+import type { TransactionOperation } from './write-set.js';
+
+export interface AttemptDeps {
+  readonly protocol: CommitProtocol;
+  /** How long the callback may take, in milliseconds. */
+  readonly timeoutMs: number;
+  /** Shards that the attempt before this one has touched. */
+  readonly shardsBefore: readonly number[];
+  /** Of the attempt's turns at the leaders, by shard. */
+  readonly tickets: ReadonlyMap<number, number>;
+  /** Others wait for this attempt. */
+  readonly hasTurn: boolean;
+  /** Called when the commit is proposed: others may read its writes. */
+  readonly proposed: () => void;
+}
+
+/** The runner's view of an attempt. */
+export interface RunningAttempt extends Attempt {
+  /** Why the callback has to run again, or null. */
+  readonly conflict: ThemisError | null;
+  /** Resolves when a retry would not meet the same locks; null when it can start at once. */
+  readonly unlocked: Promise<unknown> | null;
+  /** The keys and ranges that it has read or written, by shard. */
+  touched(): Map<number, Reads>;
+  /** Rejects all further reads and writes. */
+  end(error?: () => ThemisError): void;
+  /** Refuses calls made after the callback has returned, because the commit would miss them. */
+  endCallback(): void;
+}
+
+/** See participant/leader-turns.ts. */
+export interface LeaderTurn {
+  readonly ticket: number;
+  readonly leave: () => void;
+}
+
+export interface Attempts<A extends RunningAttempt> {
+  begin(deps: AttemptDeps): A;
+  /** Whether a turn may hold up all writes of a shard. A client's may not. */
+  readonly mayHoldShards: boolean;
+  /** Null when the shard's leader gives no turn now. */
+  takeTurn(shard: number, keys: Reads): Promise<LeaderTurn | null>;
+}
+
+/** A record that each shard has of its own goes to the shard of the first operation. */
+export function writesByShard<T extends { readonly key: Uint8Array }>(
+  operations: readonly T[],
+  shards: { shardOf(key: Uint8Array): number },
+): Map<number, T[]> {
+  return groupBy(operations, ({ key }) => {
+    return shards.shardOf(staysWithShard(key) ? (operations[0] as T).key : key);
+  });
+}
+
+/** Adds the written keys to those that were read, by shard. */
+export function withWritten(
+  read: Iterable<Reads & { readonly number: number }>,
+  written: ReadonlyMap<number, readonly string[]>,
+): Map<number, Reads> {
+  const touched = new Map<number, Reads>();
+  for (const [shard, keys] of written) touched.set(shard, { keys, spans: [] });
+  for (const { number, keys, spans } of read) {
+    touched.set(number, { keys: [...keys, ...(written.get(number) ?? [])], spans });
+  }
+  return touched;
+}
+
+export function writeConflict(cause?: unknown): ThemisError {
+  const message = 'A concurrent write conflicted; the transaction has to run again.';
+  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
+}
+
+/** Under snapshot isolation, only these must be unchanged at the commit. */
+export function writtenKeys(operations: readonly TransactionOperation[]): Reads {
+  return { keys: operations.map(({ key }) => nameOf(key)), spans: [] };
+}

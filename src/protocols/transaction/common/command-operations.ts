@@ -1,0 +1,90 @@
+/** The operations of a write, and their encoding in a command. */
+import {
+  commandHeaderBytes,
+  commandOperations,
+  expiryBytes,
+  nextOperation,
+  operationBytes,
+  operationExpiry,
+  operationHeaderBytes,
+  operationKeyBytes,
+  operationKind,
+  operationKinds,
+  operationValue,
+  writeCommandHeader,
+  writeExpiringOperation,
+  writeOperation,
+} from '../../../storage/state/index.js';
+
+export type CommandOperation =
+  /** The value of a blob is its manifest. */
+  | {
+      readonly type: 'put' | 'blob';
+      readonly key: Uint8Array;
+      readonly value: Uint8Array;
+      /** When the value expires, in milliseconds since 1970. Default: never. */
+      readonly expiresMs?: number | undefined;
+    }
+  | {
+      readonly type: 'del';
+      readonly key: Uint8Array;
+      /** Deletes only a value that expires at this time. All operations of such a batch have one. */
+      readonly expiresMs?: number | undefined;
+    };
+
+const kinds = {
+  put: operationKinds.put,
+  blob: operationKinds.blob,
+  del: operationKinds.delete,
+} as const;
+
+/** Bytes that an operation takes in a command. */
+export function commandOperationBytes(operation: CommandOperation): number {
+  const timeBytes = operation.expiresMs === undefined ? 0 : expiryBytes;
+  const valueBytes = operation.type === 'del' ? 0 : operation.value.length;
+  return operationBytes(operation.key.length, timeBytes + valueBytes);
+}
+
+/** Writes one operation after the header of a command; returns where the next one goes. */
+export function writeCommandOperation(
+  memory: Uint8Array,
+  offset: number,
+  operation: CommandOperation,
+): number {
+  const { type, key, expiresMs } = operation;
+  const value = type === 'del' ? null : operation.value;
+  return expiresMs === undefined
+    ? writeOperation(memory, offset, kinds[type], key, value)
+    : writeExpiringOperation(memory, offset, kinds[type], key, value, expiresMs);
+}
+
+/** Returns where the command ends. */
+export function writeCommand(
+  memory: Uint8Array,
+  offset: number,
+  operations: readonly CommandOperation[],
+): number {
+  let at = writeCommandHeader(memory, offset, operations.length);
+  for (const operation of operations) at = writeCommandOperation(memory, at, operation);
+  return at;
+}
+
+/** Keys and values are views. */
+export function readCommand(memory: Uint8Array, offset: number): CommandOperation[] {
+  const operations: CommandOperation[] = [];
+  let at = offset + commandHeaderBytes;
+  for (let left = commandOperations(memory, offset); left > 0; left--) {
+    const kind = operationKind(memory, at);
+    const keyAt = at + operationHeaderBytes;
+    const key = memory.subarray(keyAt, keyAt + operationKeyBytes(memory, at));
+    const expiresMs = operationExpiry(memory, at) || undefined;
+    if (kind === operationKinds.delete || kind === operationKinds.expire) {
+      operations.push({ type: 'del', key, expiresMs });
+    } else {
+      const type = kind === operationKinds.blob ? 'blob' : 'put';
+      operations.push({ type, key, value: operationValue(memory, at), expiresMs });
+    }
+    at = nextOperation(memory, at);
+  }
+  return operations;
+}

@@ -1,0 +1,236 @@
+/**
+ * A shard's locks for cross-shard transactions: exclusive for written keys, shared for read keys
+ * and ranges. They are held from prepare until commit or abort.
+ *
+ * A lock ends in two steps. Once the transaction's end is proposed, others may write the keys.
+ * Readers of the committed state wait until that end is committed, because other shards may already
+ * show the transaction.
+ *
+ * Writes and new locks also wait for earlier claims on their keys: see key-claims.ts.
+ */
+import { assert, must, ThemisError } from '../../../runtime/base/index.js';
+import type { KeyRange } from '../../../storage/state/index.js';
+import { type Claim, KeyClaims, noTicket } from './key-claims.js';
+import { isInRange, isInSpans, joined, type KeySpan } from './key-span.js';
+import type { Reads } from './recent-writes.js';
+
+export interface LockedKeys {
+  readonly writes: readonly string[];
+  /** Keys and ranges that were read; keys that are also written may be omitted. */
+  readonly reads: Reads;
+  /** Of the transaction's turn. Default: `noTicket`. */
+  readonly ticket?: number | undefined;
+}
+
+/** The locks of one transaction. Its part keeps this, which saves a large map by name. */
+export interface Lock {
+  /** Position among the held locks; -1 once it has ended. */
+  place: number;
+  readonly writes: readonly string[];
+  /** In ascending order, without overlap. */
+  readonly spans: readonly KeySpan[];
+  readonly readNames: ReadonlySet<string>;
+  readonly waiting: (() => void)[];
+}
+
+const noSpans: readonly KeySpan[] = [];
+const noNames: ReadonlySet<string> = new Set();
+
+export class KeyLocks {
+  /** Called when others may write keys that were locked. */
+  released: () => void = () => undefined;
+  /** Called with the change in the number of waiters. */
+  blocked: (change: number) => void = () => undefined;
+  #locks: Lock[] = [];
+  readonly #writers = new Map<string, Lock>();
+  /** How many transactions have read a key. */
+  readonly #readers = new Map<string, number>();
+  /** Locks with ranges. */
+  readonly #ranges = new Set<Lock>();
+  /** Index of the proposed write, by key, until it is committed. */
+  readonly #ending = new Map<string, number>();
+  readonly #claims = new KeyClaims();
+
+  /** While false, writers can skip the lock check. */
+  get areHeld(): boolean {
+    return this.#locks.length > 0 || !this.#claims.isEmpty;
+  }
+
+  /** While true, readers of the committed state can skip the lock check. */
+  get isEmpty(): boolean {
+    return this.#locks.length === 0 && this.#ending.size === 0;
+  }
+
+  /** Locks keys for a transaction, or returns null when one of them is locked by another. */
+  take(keys: LockedKeys): Lock | null {
+    return this.mayTake(keys) ? this.restore(keys) : null;
+  }
+
+  /** False while another transaction has locked one of the keys. */
+  mayTake({ writes, reads, ticket = noTicket }: LockedKeys): boolean {
+    if (!this.areHeld) return true;
+    for (const name of writes) if (!this.isWritable(name, ticket)) return false;
+    if (!this.isReadable(reads)) return false;
+    // Shared locks that overlap in time would starve a waiting writer.
+    return this.#claims.isEmpty || this.#claims.before(reads, ticket).size === 0;
+  }
+
+  /** Takes the next place in the queues of these keys, until `leave`. */
+  claim(keys: Reads): Claim {
+    return this.#claims.add(keys);
+  }
+
+  leave(claim: Claim): void {
+    if (this.#claims.remove(claim)) this.released();
+  }
+
+  /** Takes locks without a conflict check, as an earlier leader held them. */
+  restore({ writes, reads }: LockedKeys): Lock {
+    const spans = reads.spans.length === 0 ? noSpans : joined(reads.spans);
+    const [firstRead] = reads.keys;
+    const readNames = firstRead === undefined ? noNames : new Set(reads.keys);
+    const lock: Lock = { place: this.#locks.length, writes, readNames, spans, waiting: [] };
+    this.#locks.push(lock);
+    for (const name of writes) this.#writers.set(name, lock);
+    for (const name of lock.readNames) this.#readers.set(name, (this.#readers.get(name) ?? 0) + 1);
+    if (lock.spans.length > 0) this.#ranges.add(lock);
+    return lock;
+  }
+
+  /** Others may write the keys. `endsAt`: index of the transaction's own write of them. */
+  release(lock: Lock, endsAt: number | null): void {
+    if (lock.place < 0) return;
+    const last = must(this.#locks.pop(), 'a held lock is listed');
+    if (last !== lock) this.#locks[lock.place] = last;
+    last.place = lock.place;
+    lock.place = -1;
+    for (const name of lock.writes) {
+      this.#writers.delete(name);
+      if (endsAt !== null) this.#ending.set(name, endsAt);
+    }
+    for (const name of lock.readNames) {
+      const others = must(this.#readers.get(name), 'a read lock is counted') - 1;
+      if (others === 0) this.#readers.delete(name);
+      else this.#readers.set(name, others);
+    }
+    this.#ranges.delete(lock);
+    const locked = this.#writers.size + this.#readers.size + this.#ranges.size;
+    assert(this.#locks.length > 0 || locked === 0, 'no key stays locked without a transaction');
+    for (const resolve of lock.waiting) resolve();
+    this.released();
+  }
+
+  /** The write at `endsAt` is committed. */
+  ended({ writes }: Lock, endsAt: number): void {
+    for (const name of writes) if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
+  }
+
+  /** Drops all locks when this replica loses leadership. */
+  reset(): void {
+    const locks = this.#locks;
+    this.#locks = [];
+    for (const lock of locks) lock.place = -1;
+    this.#writers.clear();
+    this.#readers.clear();
+    this.#ranges.clear();
+    this.#ending.clear();
+    this.#claims.clear();
+    for (const { waiting } of locks) for (const resolve of waiting) resolve();
+  }
+
+  /** False while a write of the key has to wait. */
+  isWritable(name: string, ticket = noTicket): boolean {
+    if (this.#writers.has(name) || this.#readers.has(name)) return false;
+    for (const { spans } of this.#ranges) if (isInSpans(name, spans)) return false;
+    return !this.#claims.isClaimed(name, ticket);
+  }
+
+  /** True while a transaction writes the key. */
+  isWritten(name: string): boolean {
+    return this.#writers.has(name);
+  }
+
+  /** False while a transaction writes one of these keys. */
+  isReadable({ keys, spans }: Reads): boolean {
+    if (this.#writers.size === 0) return true;
+    for (const name of keys) if (this.#writers.has(name)) return false;
+    if (spans.length === 0) return true;
+    const disjoint = joined(spans);
+    for (const name of this.#writers.keys()) if (isInSpans(name, disjoint)) return false;
+    return true;
+  }
+
+  /** Resolves when the current write locks on these keys are released. */
+  async whenReleased(names: Iterable<string>): Promise<void> {
+    const locks = new Set<Lock>();
+    for (const name of names) this.#addWriter(locks, name);
+    if (locks.size > 0) await this.#released(locks);
+  }
+
+  /** Resolves when the locks and claims that now conflict with the keys end; null without any. */
+  whenFree({ writes, reads, ticket = noTicket }: LockedKeys): Promise<void> | null {
+    if (!this.areHeld) return null;
+    const all = { keys: [...writes, ...reads.keys], spans: reads.spans };
+    const inTheWay = [...this.#conflicting(writes, reads), ...this.#claims.before(all, ticket)];
+    return inTheWay.length === 0 ? null : this.#released(inTheWay);
+  }
+
+  #conflicting(writes: readonly string[], reads: Reads): Set<Lock> {
+    const { keys, spans } = reads;
+    const locks = new Set<Lock>();
+    const isRead = this.#ranges.size > 0 || writes.some((name) => this.#readers.has(name));
+    if (spans.length === 0 && !isRead) {
+      for (const name of writes) this.#addWriter(locks, name);
+      for (const name of keys) this.#addWriter(locks, name);
+      return locks;
+    }
+    const disjoint = joined(spans);
+    for (const lock of this.#locks) {
+      const hasRead = (name: string) => lock.readNames.has(name) || isInSpans(name, lock.spans);
+      const isInTheWay =
+        writes.some((name) => this.#writers.get(name) === lock || hasRead(name)) ||
+        Array.from(keys).some((name) => this.#writers.get(name) === lock) ||
+        lock.writes.some((name) => isInSpans(name, disjoint));
+      if (isInTheWay) locks.add(lock);
+    }
+    return locks;
+  }
+
+  /** The write-locked keys in a range. */
+  writesIn(range: KeyRange): string[] {
+    return [...this.#writers.keys()].filter((name) => isInRange(name, range));
+  }
+
+  /** How many reads and transactions wait for a transaction. */
+  waitingFor(lock: Lock): number {
+    return lock.place < 0 ? 0 : lock.waiting.length;
+  }
+
+  /** Index up to which the log has to be committed before the keys can be read; 0 for any. */
+  endOf(names: Iterable<string>): number {
+    let end = 0;
+    if (this.#ending.size === 0) return end;
+    for (const name of names) end = Math.max(end, this.#ending.get(name) ?? 0);
+    return end;
+  }
+
+  #addWriter(locks: Set<Lock>, name: string): void {
+    const lock = this.#writers.get(name);
+    if (lock !== undefined) locks.add(lock);
+  }
+
+  async #released(locks: Iterable<Lock | Claim>): Promise<void> {
+    const all = Array.from(locks, ({ waiting }) => {
+      return new Promise<void>((resolve) => waiting.push(resolve));
+    });
+    this.blocked(1);
+    await Promise.all(all);
+    this.blocked(-1);
+  }
+}
+
+/** For a transaction whose keys another one has locked, or that has lost its own locks. */
+export function keysLocked(): ThemisError {
+  const message = 'Another transaction has locked a key; this one has to run again.';
+  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
+}

@@ -1,0 +1,84 @@
+/**
+ * Keys as latin1 strings (names), and spans of them. Names sort like the bytes and work as keys of
+ * maps and sets.
+ */
+import { bufferOf } from '../../../runtime/base/index.js';
+import { type Codec, fields, orNull } from '../../../runtime/codec/index.js';
+import type { KeyRange } from '../../../storage/state/index.js';
+
+/** All keys from `low` to `high`, both included; a null `high` is unbounded. */
+export interface KeySpan {
+  low: string;
+  high: string | null;
+}
+
+export function nameOf(key: Uint8Array): string {
+  return bufferOf(key).toString('latin1');
+}
+
+export function keyOf(name: string): Buffer {
+  return Buffer.from(name, 'latin1');
+}
+
+export const keyName: Codec<string> = {
+  write: (body, name) => body.blob(keyOf(name)),
+  read: (body) => nameOf(body.blob()),
+};
+
+export const keySpan: Codec<KeySpan> = fields({ low: keyName, high: orNull(keyName) });
+
+/** The span of a range. It includes exclusive bounds, which costs a retry at worst. */
+export function spanOf({ gte, gt, lte, lt }: KeyRange): KeySpan {
+  const low = gte ?? gt;
+  const high = lte ?? lt;
+  return {
+    low: low === undefined ? '' : nameOf(low),
+    high: high === undefined ? null : nameOf(high),
+  };
+}
+
+export function rangeOf({ low, high }: KeySpan): KeyRange {
+  return high === null ? { gte: keyOf(low) } : { gte: keyOf(low), lte: keyOf(high) };
+}
+
+/** The same keys in ascending spans that do not overlap, none of them empty. */
+export function joined(spans: readonly KeySpan[]): KeySpan[] {
+  const sorted = [...spans].sort((a, b) => (a.low < b.low ? -1 : a.low > b.low ? 1 : 0));
+  const disjoint: KeySpan[] = [];
+  for (const { low, high } of sorted) {
+    if (high !== null && high < low) continue;
+    const last = disjoint.at(-1);
+    if (last === undefined || (last.high !== null && low > last.high)) disjoint.push({ low, high });
+    else if (last.high !== null && (high === null || high > last.high)) last.high = high;
+  }
+  return disjoint;
+}
+
+/** Whether one of the spans, as `joined` gives them, has the key. */
+export function isInSpans(name: string, spans: readonly KeySpan[]): boolean {
+  let [from, to] = [0, spans.length];
+  while (from < to) {
+    const middle = (from + to) >>> 1;
+    if ((spans[middle] as KeySpan).low <= name) from = middle + 1;
+    else to = middle;
+  }
+  const span = spans[from - 1];
+  return span !== undefined && isInSpan(name, span);
+}
+
+function isInSpan(name: string, { low, high }: KeySpan): boolean {
+  return name >= low && (high === null || name <= high);
+}
+
+/** Exact, where `spanOf` is not. As in LevelDB, the inclusive bound counts when both are given. */
+export function isInRange(name: string, range: KeyRange): boolean {
+  return !isBelowRange(name, range) && !isAboveRange(name, range);
+}
+
+export function isBelowRange(name: string, { gte, gt }: KeyRange): boolean {
+  return gte !== undefined ? name < nameOf(gte) : gt !== undefined && name <= nameOf(gt);
+}
+
+export function isAboveRange(name: string, { lte, lt }: KeyRange): boolean {
+  return lte !== undefined ? name > nameOf(lte) : lt !== undefined && name >= nameOf(lt);
+}

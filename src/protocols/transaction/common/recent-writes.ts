@@ -1,0 +1,153 @@
+/**
+ * Recently written keys and their versions, in memory. A transaction validates its reads against
+ * them within one tick, instead of reading them again.
+ *
+ *   versions   ... 41  42  43  43  44 ...     ascending
+ *                    ^ oldest transaction      needs the writes after its version
+ *
+ * Writes are recorded only while a transaction is open. The memory is bounded: the oldest writes
+ * are dropped, and a transaction that began before them has to begin again.
+ */
+import { assert } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { isInSpans, joined, type KeySpan, nameOf } from './key-span.js';
+
+export interface Reads {
+  readonly keys: Iterable<string>;
+  readonly spans: readonly KeySpan[];
+}
+
+/** The open transactions that began at one version. */
+export interface Reader {
+  /** Their reads include all writes up to this version. */
+  readonly version: number;
+  /** How many of them are open. */
+  open: number;
+}
+
+/** Memory of a recorded write beside its key, in bytes. */
+const entryBytes = 96;
+
+export class RecentWrites {
+  readonly #bytesMax: number;
+  readonly #newest = new Map<string, number>();
+  #keys: string[] = [];
+  #versions: number[] = [];
+  #first = 0;
+  #bytes = 0;
+  /** Writes up to this version may be missing here. */
+  #droppedVersion = 0;
+  /** In the order of their versions. */
+  #readers: Reader[] = [];
+
+  constructor(bytesMax: number = limits.recentWritesBytesMax) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** False while no transaction is open: then `add` need not be called. */
+  get isRecording(): boolean {
+    return this.#readers.length > 0;
+  }
+
+  /** Every write after this version is recorded. */
+  get floor(): number {
+    return Math.max(this.#droppedVersion, this.#readers[0]?.version ?? Number.POSITIVE_INFINITY);
+  }
+
+  get size(): number {
+    return this.#keys.length - this.#first;
+  }
+
+  /** A transaction begins to read at `version`, not below that of an earlier one. */
+  begin(version: number): Reader {
+    const last = this.#readers.at(-1);
+    if (last?.version === version) {
+      last.open++;
+      return last;
+    }
+    assert(last === undefined || last.version < version, 'readers begin in the order of versions');
+    const reader = { version, open: 1 };
+    this.#readers.push(reader);
+    return reader;
+  }
+
+  /** To be called once for each `begin`. */
+  end(reader: Reader): void {
+    assert(reader.open > 0, 'a reader ends once for each begin');
+    reader.open--;
+    if (reader.open > 0) return;
+    const at = this.#readers.indexOf(reader);
+    if (at < 0) return;
+    this.#readers.splice(at, 1);
+    const [oldest] = this.#readers;
+    if (oldest === undefined) this.reset();
+    else if (at === 0) this.#dropWhile((version) => version <= oldest.version);
+  }
+
+  /** A write was proposed. Versions never fall from one call to the next. */
+  add(key: Uint8Array, version: number): void {
+    assert(version >= (this.#versions.at(-1) ?? 0), 'writes are recorded in the order of versions');
+    const name = nameOf(key);
+    this.#keys.push(name);
+    this.#versions.push(version);
+    this.#newest.set(name, version);
+    this.#bytes += name.length + entryBytes;
+    if (this.#bytes <= this.#bytesMax) return;
+    this.#dropWhile((at) => {
+      if (this.#bytes <= this.#bytesMax / 2) return false;
+      this.#droppedVersion = at;
+      return true;
+    });
+  }
+
+  /** Drops everything: no transaction is open, or none of the open ones can commit any more. */
+  reset(): void {
+    this.#readers = [];
+    this.#newest.clear();
+    this.#keys = [];
+    this.#versions = [];
+    this.#first = 0;
+    this.#bytes = 0;
+    this.#droppedVersion = 0;
+  }
+
+  /** The oldest version from which on these keys are known to be unchanged. */
+  unchangedSince(names: readonly string[]): number {
+    let version = this.floor;
+    for (const name of names) version = Math.max(version, this.#newest.get(name) ?? 0);
+    return version;
+  }
+
+  isKeyUnchanged(version: number, name: string): boolean {
+    return version >= this.#droppedVersion && (this.#newest.get(name) ?? 0) <= version;
+  }
+
+  /** True when it is certain that no key of `reads` was written after `version`. */
+  isUnchanged(version: number, { keys, spans }: Reads): boolean {
+    if (version < this.#droppedVersion) return false;
+    for (const name of keys) if ((this.#newest.get(name) ?? 0) > version) return false;
+    if (spans.length === 0) return true;
+    const disjoint = joined(spans);
+    for (let at = this.#keys.length - 1; at >= this.#first; at--) {
+      if ((this.#versions[at] as number) <= version) return true;
+      if (isInSpans(this.#keys[at] as string, disjoint)) return false;
+    }
+    return true;
+  }
+
+  #dropWhile(isDropped: (version: number) => boolean): void {
+    while (this.#first < this.#keys.length) {
+      const version = this.#versions[this.#first] as number;
+      if (!isDropped(version)) break;
+      const name = this.#keys[this.#first] as string;
+      if (this.#newest.get(name) === version) this.#newest.delete(name);
+      this.#bytes -= name.length + entryBytes;
+      this.#first++;
+    }
+    assert(this.size > 0 || this.#bytes === 0, 'no memory is counted without a write');
+    if (this.#first * 2 < this.#keys.length) return;
+    this.#keys = this.#keys.slice(this.#first);
+    this.#versions = this.#versions.slice(this.#first);
+    this.#first = 0;
+  }
+}

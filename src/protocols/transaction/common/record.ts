@@ -1,0 +1,176 @@
+/**
+ * Records that a shard's log keeps of a transaction over several shards. The key of each has the
+ * transaction's name; the record begins with its kind.
+ *
+ *   two-phase
+ *   prepared   | 1 | home | keys read | ranges read | operations |      at every shard but home
+ *   committed  | 2 | other shards | operations |                        at home
+ *
+ *   percolator; `committed` is at home then
+ *   staged     | 3 | home | other shards | operations |                 only home lists the others
+ *   written    | 4 | home |                                             replaces `staged`
+ *
+ *   three-phase
+ *   enlisted   | 5 | place | shards | keys read | ranges read | operations |
+ *   finished   | 6 | place | shards |                                   replaces `enlisted`
+ *   vote       | 7 | elected | number of the attempt, 0 for none | its verdict, 1 to commit |
+ *
+ * A vote has a record of its own, so that the operations are not written again. Numbers are
+ * varints. Keys and lists of them are prefixed with their lengths; the operations are those of a
+ * command. `committed` has none any more once they are written.
+ */
+import { bufferOf, smallBytes, ThemisError } from '../../../runtime/base/index.js';
+import {
+  BodyWriter,
+  bodyReader,
+  type Codec,
+  fields,
+  kindsOf,
+  listOf,
+  varint,
+} from '../../../runtime/codec/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import {
+  commandHeaderBytes,
+  type KeyRange,
+  transactionKeysStart,
+} from '../../../storage/state/index.js';
+import {
+  type CommandOperation,
+  commandOperationBytes,
+  readCommand,
+  writeCommand,
+} from './command-operations.js';
+import { keyName, keySpan } from './key-span.js';
+import type { Reads } from './recent-writes.js';
+import type { ParticipantPosition, Vote } from './voting-messages.js';
+import { position, vote } from './voting-wire.js';
+
+type Operations = readonly CommandOperation[];
+
+/** Records of transactions that one shard, `home`, decides. */
+export type DecidedRecord =
+  | {
+      readonly kind: 'prepared';
+      readonly home: number;
+      readonly reads: Reads;
+      readonly operations: Operations;
+    }
+  | {
+      readonly kind: 'committed';
+      /** The other shards that it writes. */
+      readonly others: readonly number[];
+      readonly operations: Operations;
+    }
+  | {
+      readonly kind: 'staged';
+      readonly home: number;
+      /** Empty at all shards but home. */
+      readonly others: readonly number[];
+      readonly operations: Operations;
+    }
+  | { readonly kind: 'written'; readonly home: number };
+
+/** Records of transactions that end by majority. */
+export type VotingRecord =
+  | {
+      readonly kind: 'enlisted';
+      readonly position: ParticipantPosition;
+      readonly reads: Reads;
+      readonly operations: Operations;
+    }
+  | { readonly kind: 'finished'; readonly position: ParticipantPosition }
+  | { readonly kind: 'vote'; readonly vote: Vote };
+
+export type TransactionRecord = DecidedRecord | VotingRecord;
+
+/** Keys of all records. */
+export const recordKeys: KeyRange = {
+  gte: transactionKeysStart,
+  lt: transactionKeysStart.map(
+    (byte, at) => byte + (at + 1 === transactionKeysStart.length ? 1 : 0),
+  ),
+};
+
+const keyStart = Buffer.from(transactionKeysStart).toString('latin1');
+/** Transaction names contain no slash. */
+const voteSuffix = '/vote';
+
+/** Transaction names are ASCII. */
+export function recordKey(transaction: string): Uint8Array {
+  return Buffer.from(keyStart + transaction, 'latin1');
+}
+
+export function voteKey(transaction: string): Uint8Array {
+  return recordKey(transaction + voteSuffix);
+}
+
+/** The transaction that a record key belongs to. */
+export function transactionOf(key: Uint8Array): string {
+  const name = bufferOf(key).toString('utf8', transactionKeysStart.length);
+  return name.endsWith(voteSuffix) ? name.slice(0, -voteSuffix.length) : name;
+}
+
+export function isVotingRecord(record: TransactionRecord): record is VotingRecord {
+  return 'position' in record || 'vote' in record;
+}
+
+const names = listOf(keyName);
+const reads: Codec<Reads> = fields({
+  keys: { write: (body, keys) => names.write(body, [...keys]), read: names.read },
+  spans: listOf(keySpan),
+});
+
+/** Operations are the last field of a record. */
+const operations: Codec<Operations> = {
+  write: (body, all) => writeCommand(body.room(commandBytesOf(all)), 0, all),
+  read: (body) => readCommand(body.rest(), 0),
+};
+
+const records = kindsOf<TransactionRecord>(
+  {
+    prepared: { home: varint, reads, operations },
+    committed: { others: listOf(varint), operations },
+    staged: { home: varint, others: listOf(varint), operations },
+    written: { home: varint },
+    enlisted: { position, reads, operations },
+    finished: { position },
+    vote: { vote },
+  },
+  1,
+  (kind) => {
+    const message = `The record of a transaction has the kind ${kind}; a newer Themis wrote it.`;
+    return new ThemisError('THEMIS_FORMAT_NEWER', message);
+  },
+);
+
+/** Bytes before the operations, unless the transaction read much. */
+const headBytes = 64;
+
+/** Throws THEMIS_BATCH_TOO_LARGE. */
+export function encodeRecord(record: TransactionRecord): Uint8Array {
+  // The end of the part writes them as one command, and must never be refused.
+  if ('operations' in record && record.operations.length > limits.batchOperationsMax) {
+    const message = `A batch has at most ${limits.batchOperationsMax} operations in a shard; split it.`;
+    throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
+  }
+  const bytes = 'operations' in record ? commandBytesOf(record.operations) : 0;
+  const body = new BodyWriter(bufferOf(smallBytes(headBytes + bytes)));
+  records.write(body, record);
+  const value = body.view();
+  if (value.length <= limits.valueBytesMax) return value;
+  const message =
+    `In each of several shards a transaction reads and writes ${limits.valueBytesMax} bytes at ` +
+    'most; split it.';
+  throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
+}
+
+export function decodeRecord(value: Buffer): TransactionRecord {
+  return records.read(bodyReader(value));
+}
+
+function commandBytesOf(operations: Operations): number {
+  let bytes = commandHeaderBytes;
+  for (const operation of operations) bytes += commandOperationBytes(operation);
+  return bytes;
+}

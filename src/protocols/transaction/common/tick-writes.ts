@@ -1,0 +1,163 @@
+/**
+ * Writes of transactions in the log of a shard. Those of one tick become one command: with hundreds
+ * of transactions in flight, an entry for each step of each of them would cost more than the steps.
+ *
+ * Each write is refused or proposed by its own check, at the moment at which the command is
+ * proposed. Without room for the command each write goes alone, and waits for room by itself.
+ */
+import { assert } from '../../../runtime/base/index.js';
+import { queueMicrotask } from '../../../runtime/io/index.js';
+import { type CommandOperation, commandOperationBytes } from './command-operations.js';
+import type { WriteCheck } from './write-check.js';
+
+export interface TickWritesDeps {
+  readonly write: (operations: readonly CommandOperation[], check: WriteCheck) => Promise<void>;
+  /** Whether `write` proposes these operations before it returns. Throws like `write`. */
+  readonly hasRoom: (operations: readonly CommandOperation[]) => boolean;
+}
+
+export interface TickWrite extends Pick<WriteCheck, 'check' | 'number' | 'session'> {
+  readonly operations: readonly CommandOperation[];
+  /** Called once it is proposed; waiters that it releases may then propose. */
+  readonly proposed?: () => void;
+  /** Called when the write is neither proposed nor refused by its check in this tick. */
+  readonly delayed?: () => void;
+}
+
+interface QueuedWrite {
+  readonly write: TickWrite;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Bytes of the operations that are written together, unless one has more; fits any log. */
+export const commandBytesMax = 48 * 1024;
+
+export class TickWrites {
+  readonly #deps: TickWritesDeps;
+  #open: QueuedWrite[] = [];
+
+  constructor(deps: TickWritesDeps) {
+    this.#deps = deps;
+  }
+
+  /** Resolves when the write is committed. */
+  add(write: TickWrite): Promise<void> {
+    if (this.#open.length === 0) queueMicrotask(() => this.flush());
+    return new Promise((resolve, reject) => {
+      this.#open.push({ write, resolve, reject });
+    });
+  }
+
+  /** Proposes the writes of this tick. */
+  flush(): void {
+    const open = this.#open;
+    if (open.length === 0) return;
+    this.#open = [];
+    for (const command of inCommands(open)) {
+      if (command.length > 1 && this.#hasRoom(command)) this.#propose(command);
+      else for (const one of command) this.#proposeAlone(one);
+    }
+  }
+
+  #hasRoom(command: readonly QueuedWrite[]): boolean {
+    const operations: CommandOperation[] = [];
+    for (const { write } of command) for (const one of write.operations) operations.push(one);
+    return this.hasRoom(operations);
+  }
+
+  /** Whether one command of these operations could be proposed now. */
+  hasRoom(operations: readonly CommandOperation[]): boolean {
+    try {
+      return this.#deps.hasRoom(operations);
+    } catch {
+      // Proposed alone, each write gets the error, unless the command's size caused it.
+      return false;
+    }
+  }
+
+  #propose(command: readonly QueuedWrite[]): void {
+    const operations: CommandOperation[] = [];
+    const proposed: QueuedWrite[] = [];
+    const waiting: QueuedWrite[] = [];
+    let hasEnded = false;
+    let number: ReturnType<NonNullable<WriteCheck['number']>> | undefined;
+    for (const one of command) {
+      try {
+        one.write.check();
+      } catch (error) {
+        // An earlier write of this tick may release the conflicting lock: retry after it.
+        if (hasEnded) waiting.push(one);
+        else one.reject(error);
+        continue;
+      }
+      // Sequence numbers rise, so the last one covers all.
+      const own = one.write.number?.();
+      if (own !== undefined && number !== undefined) {
+        assert(own.client === number.client, 'the writes of a command share one session');
+        assert(own.sequence > number.sequence, 'the sequence numbers of a command rise');
+      }
+      number = own ?? number;
+      for (const operation of one.write.operations) operations.push(operation);
+      proposed.push(one);
+      hasEnded ||= one.write.proposed !== undefined;
+    }
+    if (proposed.length === 0) return;
+    const options: WriteCheck = { check: () => undefined, isAhead: true };
+    const last = number;
+    const written = this.#deps.write(
+      operations,
+      last === undefined ? options : { ...options, number: () => last },
+    );
+    for (const { write } of proposed) write.proposed?.();
+    this.#propose(waiting);
+    written.then(
+      () => {
+        for (const { resolve } of proposed) resolve();
+      },
+      (error: unknown) => {
+        for (const { reject } of proposed) reject(error);
+      },
+    );
+  }
+
+  #proposeAlone({ write, resolve, reject }: QueuedWrite): void {
+    let isChecked = false;
+    const check = (): void => {
+      isChecked = true;
+      write.check();
+      if (write.proposed !== undefined) queueMicrotask(write.proposed);
+    };
+    const { operations, number } = write;
+    const options: WriteCheck = { check, isAhead: true };
+    try {
+      this.#deps
+        .write(operations, number === undefined ? options : { ...options, number })
+        .then(resolve, reject);
+    } catch (error) {
+      reject(error);
+    }
+    if (!isChecked) write.delayed?.();
+  }
+}
+
+/** Writes with numbers of two sessions cannot share a command, which has one number. */
+function inCommands(open: readonly QueuedWrite[]): QueuedWrite[][] {
+  const commands: QueuedWrite[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  let session: number | undefined;
+  for (const one of open) {
+    let own = 0;
+    for (const operation of one.write.operations) own += commandOperationBytes(operation);
+    const isOther = one.write.session !== undefined && session !== undefined;
+    if (bytes + own > commandBytesMax || (isOther && one.write.session !== session)) {
+      commands.push([]);
+      bytes = 0;
+      session = undefined;
+    }
+    commands.at(-1)?.push(one);
+    bytes += own;
+    session ??= one.write.session;
+  }
+  return commands;
+}

@@ -1,0 +1,64 @@
+/** Encoding of three-phase messages, answers and votes. */
+import { ThemisError } from '../../../runtime/base/index.js';
+import { type Codec, fields, kindsOf, listOf, varint } from '../../../runtime/codec/index.js';
+import type {
+  CommitVerdict,
+  ParticipantPosition,
+  Vote,
+  VotingAnswer,
+  VotingMessage,
+} from './voting-messages.js';
+
+const verdict: Codec<CommitVerdict> = {
+  write: (body, value) => body.u8(value === 'commit' ? 1 : 0),
+  read: (body) => (body.u8() === 1 ? 'commit' : 'abort'),
+};
+
+export const position: Codec<ParticipantPosition> = fields({
+  place: varint,
+  shards: listOf(varint),
+});
+
+/** Without an attempt, its number is 0 and there is no verdict. */
+const attempt: Codec<Vote['attempt']> = {
+  write: (body, value) => {
+    body.varint(value?.number ?? 0);
+    if (value !== null) verdict.write(body, value.verdict);
+  },
+  read: (body) => {
+    const number = body.varint();
+    return number === 0 ? null : { number, verdict: verdict.read(body) };
+  },
+};
+
+export const vote: Codec<Vote> = fields({ elected: varint, attempt });
+
+export const votingMessage = kindsOf<VotingMessage>(
+  {
+    prepare: { position },
+    elect: { number: varint },
+    attempt: { number: varint, verdict },
+    finish: { verdict },
+    forget: {},
+  },
+  0,
+  unknownKind,
+);
+
+export const votingAnswer = kindsOf<VotingAnswer>(
+  {
+    done: {},
+    agreed: { vote },
+    refused: { elected: varint },
+    absent: {},
+    written: {},
+    aborted: {},
+  },
+  0,
+  unknownKind,
+);
+
+function unknownKind(number: number): ThemisError {
+  const message = `A commit sent a message of the unknown kind ${number}; upgrade this node.`;
+  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+}

@@ -1,0 +1,110 @@
+/**
+ * transaction: serializable transactions over the stores of shards.
+ *
+ *   transaction-runner   retries within a budget, and turns for attempts that conflicted
+ *   transaction-attempt  one run of a callback: its reads, its own writes, its commit
+ *   remote-reads         a leader's reads and validation for attempts in other processes
+ *   commit-protocol      the protocols of commits over several shards, and the isolation of each
+ *   coordinator/         the caller's side of each protocol
+ *   participant/         a shard's side: its parts, and the recovery of abandoned ones
+ *   three-phase/         votes and elections of three-phase commit
+ *   common/              locks, recent writes, log records and messages
+ *
+ * Invariants: a commit within a shard is one command, proposed in the tick in which its reads were
+ * checked; one over several shards takes effect in all of them or in none; an attempt sees one
+ * moment and its own writes; nothing is kept, and no write pays, while no transaction may be open.
+ * May import: base, config, io, telemetry, codec, state.
+ */
+
+export {
+  type AttemptDeps,
+  type Attempts,
+  type RunningAttempt,
+  withWritten,
+  writeConflict,
+  writesByShard,
+  writtenKeys,
+} from './attempts.js';
+export {
+  type CommitProtocol,
+  commitProtocols,
+  defaultProtocol,
+  type Isolation,
+} from './commit-protocol.js';
+export {
+  type CommandOperation,
+  commandOperationBytes,
+  readCommand,
+  writeCommand,
+  writeCommandOperation,
+} from './common/command-operations.js';
+export type { ProtocolName } from './common/cross-shard-commit.js';
+export { type CommittingShard, isNeverLogged, isRefused } from './common/cross-shard-commit.js';
+export type { Claim } from './common/key-claims.js';
+export { KeyLocks } from './common/key-locks.js';
+export {
+  isInRange,
+  joined,
+  type KeySpan,
+  keyName,
+  keyOf,
+  keySpan,
+  nameOf,
+  rangeOf,
+  spanOf,
+} from './common/key-span.js';
+export { firstExpiry } from './common/read-expiries.js';
+export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
+export { recordKeys } from './common/record.js';
+export {
+  listingOf,
+  type PartsWanted,
+  type TransactionListing,
+  type TransactionListOptions,
+  type TransactionOutcome,
+  type TransactionPart,
+  type TransactionStatus,
+  type UnfinishedTransactions,
+  unfinishedOver,
+} from './common/unfinished-transactions.js';
+export type { VotingAnswer, VotingMessage } from './common/voting-messages.js';
+export { votingAnswer, votingMessage } from './common/voting-wire.js';
+export type { WriteCheck } from './common/write-check.js';
+export { localAttempts } from './local-attempts.js';
+export { unwritten } from './local-part.js';
+export { likelyShare, MergedCursor } from './merged-cursor.js';
+export { defineConflicts } from './metrics/percolator-metrics.js';
+export { defineTransactionMetrics, type TransactionMeter } from './metrics/transaction-metrics.js';
+export { committedWrites } from './participant/committed-writes.js';
+export { LeaderTurns } from './participant/leader-turns.js';
+export type { PartEnd } from './participant/part-state.js';
+export { Participant } from './participant/participant.js';
+export type { TransactionPeer } from './participant/peer.js';
+export { RecordedFor } from './participant/recorded-for.js';
+export type {
+  CommitRequest,
+  RangeRead,
+  ReadsAtPoint,
+  ShardCommits,
+  ShardPart,
+  TrackedPoint,
+  TrackedRead,
+  TrackRequest,
+  ValueRead,
+  VersionedReads,
+  VersionRead,
+} from './participant/shard-commits.js';
+export { namesOf, trackedRead, whileUnchanged } from './remote-reads.js';
+export { endedError, TransactionAttempt } from './transaction-attempt.js';
+export { TransactionCursor } from './transaction-cursor.js';
+export { TransactionRunner } from './transaction-runner.js';
+export type { TransactionShard, TransactionShards } from './transaction-shard.js';
+export {
+  type Attempt,
+  defaultBudget,
+  readingWork,
+  type TransactionBudget,
+  type Transactions,
+  type TransactionWork,
+} from './transactions.js';
+export { type TransactionOperation, WriteSet } from './write-set.js';

@@ -1,0 +1,114 @@
+/** A cursor over several shards, in the order of keys. Each shard is read at one version. */
+import { compareBytes } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { bytesOfEntry, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
+
+interface Source {
+  readonly cursor: StoreCursor;
+  buffer: StoreEntry[];
+  at: number;
+  /** Entries to fetch next; 0 before the first ones. */
+  next: number;
+  isDone: boolean;
+}
+
+/** Entries that are fetched from one shard at once. */
+const fetchMax = 1000;
+
+export class MergedCursor implements StoreCursor {
+  readonly #sources: readonly Source[];
+  readonly #isReverse: boolean;
+  #target: Uint8Array | null = null;
+
+  constructor(cursors: readonly StoreCursor[], isReverse: boolean) {
+    this.#isReverse = isReverse;
+    this.#sources = cursors.map((cursor) => ({
+      cursor,
+      buffer: [],
+      at: 0,
+      next: 0,
+      isDone: false,
+    }));
+  }
+
+  async nextv(count: number): Promise<StoreEntry[]> {
+    this.#seekAll();
+    const entries: StoreEntry[] = [];
+    for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes; ) {
+      if (this.#sources.some(isEmpty)) await fill(this.#sources, count);
+      const next = this.#nextOf();
+      if (next === null) break;
+      const entry = next.buffer[next.at++] as StoreEntry;
+      entries.push(entry);
+      bytes += bytesOfEntry(entry);
+    }
+    return entries;
+  }
+
+  seek(target: Uint8Array): void {
+    this.#target = target;
+  }
+
+  async close(): Promise<void> {
+    for (const { cursor } of this.#sources) await cursor.close();
+  }
+
+  #seekAll(): void {
+    if (this.#target === null) return;
+    for (const source of this.#sources) {
+      source.cursor.seek(this.#target);
+      source.buffer = [];
+      source.at = 0;
+      source.next = 0;
+      source.isDone = false;
+    }
+    this.#target = null;
+  }
+
+  #nextOf(): Source | null {
+    let best: Source | null = null;
+    for (const source of this.#sources) {
+      if (source.at === source.buffer.length) continue;
+      if (best === null || this.#isBefore(source, best)) best = source;
+    }
+    return best;
+  }
+
+  #isBefore(a: Source, b: Source): boolean {
+    const order = compareBytes(keyOf(a), keyOf(b));
+    return this.#isReverse ? order > 0 : order < 0;
+  }
+}
+
+function isEmpty({ isDone, at, buffer }: Source): boolean {
+  return !isDone && at === buffer.length;
+}
+
+/**
+ * Keys are mostly spread evenly, so a source first gives its share of `count`. Each further fetch
+ * doubles the count: the scan is long, or the keys share a shard.
+ */
+async function fill(sources: readonly Source[], count: number): Promise<void> {
+  const most = Math.min(count, fetchMax);
+  const first = likelyShare(count, sources.length);
+  // Concurrently, because shards may be remote.
+  await Promise.all(
+    sources.filter(isEmpty).map(async (source) => {
+      const wanted = Math.min(most, Math.max(source.next, first));
+      source.next = 2 * wanted;
+      source.buffer = await source.cursor.nextv(wanted);
+      source.at = 0;
+      source.isDone = source.buffer.length === 0;
+    }),
+  );
+}
+
+/** Of `count` entries from evenly filled shards, one has more than this in 1 of 700 scans. */
+export function likelyShare(count: number, shards: number): number {
+  const mean = count / shards;
+  return shards === 1 ? count : Math.ceil(mean + 3 * Math.sqrt(mean));
+}
+
+function keyOf({ buffer, at }: Source): Uint8Array {
+  return (buffer[at] as StoreEntry)[0];
+}

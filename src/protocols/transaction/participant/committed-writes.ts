@@ -1,0 +1,52 @@
+/**
+ * The committed but unapplied writes in shards that are read at one moment, derived from their
+ * records. A prepared part is committed if home has logged the commit; a staged part if all of its
+ * shards have staged it. For three-phase commit see three-phase/voted-commits.ts.
+ */
+import { must } from '../../../runtime/base/index.js';
+import type { StoreEntry } from '../../../storage/state/index.js';
+import type { CommandOperation } from '../common/command-operations.js';
+import { decodeRecord, isVotingRecord, transactionOf } from '../common/record.js';
+import { VotedCommits } from '../three-phase/voted-commits.js';
+
+interface FoundTransaction {
+  isCommitted: boolean;
+  /** The other shards, as home has staged them; null without that record. */
+  staged: readonly number[] | null;
+  readonly operations: Map<number, readonly CommandOperation[]>;
+}
+
+/** `records`: those of each shard at that moment. */
+export function committedWrites(
+  records: ReadonlyMap<number, readonly StoreEntry[]>,
+): Map<number, CommandOperation[]> {
+  const transactions = new Map<string, FoundTransaction>();
+  const voted = new VotedCommits();
+  for (const [shard, entries] of records) {
+    for (const [key, value] of entries) {
+      if (!(value instanceof Uint8Array)) continue;
+      const record = decodeRecord(Buffer.from(value));
+      const name = transactionOf(key);
+      const known = transactions.get(name);
+      const found = known ?? { isCommitted: false, staged: null, operations: new Map() };
+      transactions.set(name, found);
+      if (isVotingRecord(record)) voted.add(name, record);
+      else if (record.kind === 'committed' || record.kind === 'written') found.isCommitted = true;
+      else if (record.kind === 'staged' && record.home === shard) found.staged = record.others;
+      if ('operations' in record) found.operations.set(shard, record.operations);
+    }
+  }
+  for (const name of voted.committed()) {
+    must(transactions.get(name), 'it has a record').isCommitted = true;
+  }
+  const writes = new Map<number, CommandOperation[]>();
+  for (const { isCommitted, staged, operations } of transactions.values()) {
+    if (!isCommitted && staged?.every((shard) => operations.has(shard)) !== true) continue;
+    for (const [shard, own] of operations) {
+      const known = writes.get(shard) ?? [];
+      writes.set(shard, known);
+      for (const operation of own) known.push(operation);
+    }
+  }
+  return writes;
+}

@@ -1,0 +1,60 @@
+/** Deletes, in batches, the records of transactions that every shard has written. */
+import { isThemisError } from '../../../runtime/base/index.js';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import type { CommandOperation } from '../common/command-operations.js';
+import { recordKey } from '../common/record.js';
+
+/** Maximum records deleted by one write. */
+const deletedMax = 1_000;
+/** How long the first one waits for others, in milliseconds. */
+const gatherMs = 20;
+/** Fewer records wait up to so many times as long: their entry costs a round of the log. */
+const deletedMin = 32;
+const gathersMax = 10;
+
+export interface ForgottenRecordsDeps {
+  readonly timers: Timers;
+  readonly write: (operations: readonly CommandOperation[]) => Promise<void>;
+}
+
+export class ForgottenRecords {
+  readonly #deps: ForgottenRecordsDeps;
+  #names: string[] = [];
+  #gathering: TimerHandle | null = null;
+
+  constructor(deps: ForgottenRecordsDeps) {
+    this.#deps = deps;
+  }
+
+  add(transaction: string): void {
+    this.#names.push(transaction);
+    if (this.#gathering === null) this.#gather(1);
+  }
+
+  #gather(round: number): void {
+    this.#gathering = this.#deps.timers.after(gatherMs, () => {
+      this.#gathering = null;
+      if (this.#names.length < deletedMin && round < gathersMax) this.#gather(round + 1);
+      else void this.#deleteAll();
+    });
+  }
+
+  /** Drops the queue when leadership is lost; the next leader deletes the records. */
+  clear(): void {
+    this.#names = [];
+    this.#gathering?.cancel();
+    this.#gathering = null;
+  }
+
+  async #deleteAll(): Promise<void> {
+    try {
+      while (this.#names.length > 0) {
+        const names = this.#names.splice(0, deletedMax);
+        await this.#deps.write(names.map((name) => ({ type: 'del', key: recordKey(name) })));
+      }
+    } catch (error) {
+      // The next leader finds the records and deletes them.
+      if (!isThemisError(error)) throw error;
+    }
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * Ends abandoned transactions, in batches. A shard with a prepared part asks home for the outcome,
+ * and home sends it to the other shards.
+ */
+import { must } from '../../../runtime/base/index.js';
+import { OrphanQueue } from './orphan-queue.js';
+import { isStagedAtHome, type Part, type PartEnd } from './part-state.js';
+import type { TransactionPeer } from './peer.js';
+
+export interface OrphansDeps {
+  readonly partOf: (transaction: string) => Part | undefined;
+  /** Reaches other shards. The function's identity changes with each term as leader. */
+  readonly reach: () => ((shard: number) => TransactionPeer) | null;
+  /** Aborts a part that is only locked: the transaction never commits. */
+  readonly abort: (transaction: string) => void;
+  readonly finishAll: (ends: readonly PartEnd[]) => Promise<void>;
+  readonly forget: (transaction: string) => void;
+  /** Resolves if this replica has remained leader. */
+  readonly confirm: () => Promise<void>;
+}
+
+export class Orphans {
+  readonly #deps: OrphansDeps;
+  readonly #queue: OrphanQueue;
+
+  constructor(deps: OrphansDeps) {
+    this.#deps = deps;
+    this.#queue = new OrphanQueue({
+      partOf: deps.partOf,
+      end: (transactions, part) => this.#endAll(transactions, part),
+    });
+  }
+
+  /** Ends a transaction soon. */
+  add(transaction: string, part: Part): void {
+    this.#queue.add(transaction, part);
+  }
+
+  /** Retries the transactions whose shards did not answer. */
+  retry(): void {
+    this.#queue.retry();
+  }
+
+  /** Called when this replica loses leadership. */
+  clear(): void {
+    this.#queue.clear();
+  }
+
+  /** Ends a transaction, step by step. */
+  async endNow(transaction: string): Promise<void> {
+    for (let part = this.#deps.partOf(transaction); part !== undefined; ) {
+      const { state, operations } = part;
+      await this.#endAll([transaction], part);
+      const next = this.#deps.partOf(transaction);
+      part = next?.state === state && next.operations === operations ? undefined : next;
+    }
+  }
+
+  async areCommitted(transactions: readonly string[]): Promise<boolean[]> {
+    const parts = transactions.map((transaction) => this.#deps.partOf(transaction));
+    const staged: string[] = [];
+    const decided: Promise<void>[] = [];
+    for (const [at, transaction] of transactions.entries()) {
+      const state = parts[at]?.state;
+      if (state?.kind === 'locked') this.#deps.abort(transaction);
+      else if (state?.kind === 'deciding') decided.push(state.written);
+      else if (state?.kind === 'staged') staged.push(transaction);
+    }
+    await Promise.all(decided);
+    if (staged.length > 0) await this.#settle(staged);
+    await this.#deps.confirm();
+    for (const part of parts) if (part?.isCommitted === true) part.isOrphan = true;
+    return parts.map((part) => part?.isCommitted === true);
+  }
+
+  async areStaged(transactions: readonly string[]): Promise<boolean[]> {
+    const answers = transactions.map((transaction) => {
+      const kind = this.#deps.partOf(transaction)?.state.kind;
+      if (kind === 'locked') this.#deps.abort(transaction);
+      return kind === 'staged' || kind === 'written';
+    });
+    await this.#deps.confirm();
+    return answers;
+  }
+
+  /** Ends staged parts at home: a transaction commits if all of its shards have staged it. */
+  async #settle(transactions: readonly string[]): Promise<void> {
+    const reach = this.#deps.reach();
+    const asked = new Map<number, string[]>();
+    for (const transaction of transactions) {
+      const state = this.#deps.partOf(transaction)?.state;
+      for (const shard of state?.kind === 'staged' ? state.others : []) {
+        const known = asked.get(shard);
+        if (known === undefined) asked.set(shard, [transaction]);
+        else known.push(transaction);
+      }
+    }
+    const missing = new Set<string>();
+    const questions = Array.from(asked, async ([shard, wanted]) => {
+      const answers = await reach?.(shard).areStaged(wanted);
+      for (const [at, transaction] of wanted.entries()) {
+        if (!must(answers?.[at], 'each has an answer')) missing.add(transaction);
+      }
+    });
+    await Promise.all(questions);
+    const ends: PartEnd[] = [];
+    for (const transaction of transactions) {
+      const part = this.#deps.partOf(transaction);
+      // The coordinator may have ended it meanwhile, and the other shards deleted their records.
+      if (part?.state.kind !== 'staged') continue;
+      part.isOrphan = true;
+      ends.push({ transaction, isCommitted: !missing.has(transaction) });
+    }
+    await this.#deps.finishAll(ends);
+  }
+
+  /** Advances abandoned transactions by one step; all are in the state of this part. */
+  async #endAll(transactions: readonly string[], { state, operations }: Part): Promise<void> {
+    const reach = this.#deps.reach();
+    if (reach === null || state.kind === 'deciding') return;
+    if (state.kind === 'locked') {
+      for (const transaction of transactions) this.#deps.abort(transaction);
+      return;
+    }
+    if (isStagedAtHome(state)) return this.#settle(transactions);
+    if (state.kind === 'committed') {
+      const ends = transactions.map((transaction) => ({ transaction, isCommitted: true }));
+      for (const transaction of transactions) {
+        const part = this.#deps.partOf(transaction);
+        if (part !== undefined) part.isOrphan = true;
+      }
+      await this.#deps.finishAll(ends);
+      if (operations.length > 0) return;
+      await Promise.all(state.others.map((shard) => reach(shard).finishAll(ends)));
+    } else {
+      const answers = await reach(state.home).areCommitted(transactions);
+      const ends = transactions.map((transaction, at) => {
+        return { transaction, isCommitted: must(answers[at], 'each has an answer') };
+      });
+      if (state.kind !== 'written') return this.#deps.finishAll(ends);
+    }
+    // No shard will ask about these transactions again.
+    if (reach === this.#deps.reach())
+      for (const transaction of transactions) this.#deps.forget(transaction);
+  }
+}

@@ -1,0 +1,486 @@
+/**
+ * A shard leader's parts of cross-shard transactions. The shard that decides a transaction is its
+ * home; the others follow home's decision.
+ *
+ *   at home     locked -> deciding -> committed -> written -> forgotten
+ *   elsewhere   prepared -> written, or aborted
+ *   percolator  locked -> staged -> written -> forgotten, or aborted
+ *
+ * Keys are locked in memory. `prepared` and `committed` parts also have a log record, from which
+ * the next leader restores the locks before it serves. A transaction commits only under a lock
+ * granted by the current leader: if home has neither lock nor record it never commits, so no abort
+ * record is needed.
+ *
+ * Normally the coordinator ends a transaction; see orphans.ts for abandoned ones.
+ */
+import { assert, must, ThemisError } from '../../../runtime/base/index.js';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import type { CommandOperation } from '../common/command-operations.js';
+import { type KeyLocks, keysLocked, type Lock, type LockedKeys } from '../common/key-locks.js';
+import { nameOf } from '../common/key-span.js';
+import {
+  type DecidedRecord,
+  decodeRecord,
+  encodeRecord,
+  isVotingRecord,
+  recordKey,
+  transactionOf,
+} from '../common/record.js';
+import { type TickWrite, TickWrites, type TickWritesDeps } from '../common/tick-writes.js';
+import {
+  type PartsOfShard,
+  type PartsWanted,
+  type TransactionPart,
+  unfinishedPageParts,
+} from '../common/unfinished-transactions.js';
+import type { VotingAnswer, VotingMessage } from '../common/voting-messages.js';
+import type { WriteCheck } from '../common/write-check.js';
+import type { AbortReason, TransactionMeter } from '../metrics/transaction-metrics.js';
+import { VotingParts } from '../three-phase/voting-parts.js';
+import { type EndWrite, EndWriter, endWriteOf } from './end-write.js';
+import { ForgottenRecords } from './forgotten-records.js';
+import { Orphans } from './orphans.js';
+import {
+  type Part,
+  type PartEnd,
+  type PartState,
+  RestoredStates,
+  statusOfState,
+} from './part-state.js';
+import type { TransactionPeer } from './peer.js';
+
+export interface ParticipantDeps extends TickWritesDeps {
+  readonly locks: KeyLocks;
+  /** Throws THEMIS_DISK_FULL. Once a part is accepted, its records are written on a full disk. */
+  readonly checkRoom?: (operations: readonly CommandOperation[]) => void;
+  /** Index that the next write gets. */
+  readonly nextIndex: () => number;
+  /**
+   * Resolves when all that was proposed is committed, and this replica has confirmed its
+   * leadership.
+   */
+  readonly confirm: () => Promise<unknown>;
+  readonly timers: Timers;
+  readonly meter: TransactionMeter;
+  /** Monotonic time, in milliseconds. */
+  readonly nowMs: () => number;
+}
+
+export interface PreparedPart {
+  readonly home: number;
+  readonly keys: LockedKeys;
+  readonly operations: readonly CommandOperation[];
+}
+
+/** Interval of the sweep for abandoned transactions, in milliseconds. */
+const sweepMs = 500;
+/** Sweeps that a part survives before it counts as abandoned. */
+const sweepsMax = 4;
+
+const done = Promise.resolve();
+
+export class Participant implements TransactionPeer, PartsOfShard {
+  readonly #deps: ParticipantDeps;
+  readonly #parts = new Map<string, Part>();
+  readonly #voting: VotingParts;
+  readonly #writes: TickWrites;
+  readonly #ends: EndWriter;
+  /** Reaches other shards. The function's identity changes with each term as leader. */
+  #reach: ((shard: number) => TransactionPeer) | null = null;
+  #sweeps: TimerHandle | null = null;
+  readonly #orphans: Orphans;
+  readonly #forgotten: ForgottenRecords;
+  readonly #restored = new RestoredStates();
+  #lastNumber = 0;
+
+  constructor(deps: ParticipantDeps) {
+    this.#deps = deps;
+    const { meter, timers } = deps;
+    this.#writes = new TickWrites(deps);
+    this.#ends = new EndWriter({
+      ...deps,
+      parts: this.#parts,
+      writes: this.#writes,
+      drop: (transaction) => this.#drop(transaction),
+      failed: (part) => {
+        part.sweeps = sweepsMax;
+      },
+      term: () => this.#reach,
+      confirm: () => this.#confirm(),
+    });
+    this.#forgotten = new ForgottenRecords({
+      timers,
+      write: (operations) => this.#writes.add({ operations, check: () => undefined }),
+    });
+    this.#orphans = new Orphans({
+      partOf: (transaction) => this.#parts.get(transaction),
+      reach: () => this.#reach,
+      abort: (transaction) => this.#abort(transaction, 'abandoned'),
+      finishAll: (ends) => this.finishAll(ends),
+      forget: (transaction) => this.forget(transaction),
+      confirm: () => this.#confirm(),
+    });
+    this.#voting = new VotingParts({
+      ...deps,
+      meter: meter.voting,
+      active: (change) => meter.active(change),
+      nextNumber: () => ++this.#lastNumber,
+      locked: {
+        get: (transaction) => {
+          const state = this.#parts.get(transaction)?.state;
+          return state?.kind === 'locked' ? state.part : undefined;
+        },
+        handOver: (transaction) => must(this.#drop(transaction), 'a locked part').lock,
+        abort: (transaction) => this.#abort(transaction, 'abandoned'),
+      },
+      write: (write) => this.#writes.add(write),
+      forget: (transaction) => this.#forgotten.add(transaction),
+      confirm: () => this.#confirm(),
+    });
+  }
+
+  /** Transactions that have a lock or a record here. */
+  get open(): number {
+    return this.#parts.size + this.#voting.open;
+  }
+
+  /**
+   * Proposes the pending writes of this tick. True when every committed transaction is written here
+   * in the same tick as in the other shards of this process.
+   */
+  settle(): boolean {
+    this.#writes.flush();
+    for (const { isOrphan } of this.#parts.values()) if (isOrphan) return false;
+    return this.#voting.isSettled;
+  }
+
+  /** Restores a record of an earlier leader, before this replica serves. */
+  restore(key: Uint8Array, value: Buffer): void {
+    const record = decodeRecord(value);
+    if (isVotingRecord(record)) this.#voting.restore(transactionOf(key), record);
+    else this.#restore(transactionOf(key), record);
+  }
+
+  /** Called when this replica starts serving as leader. */
+  start(reach: (shard: number) => TransactionPeer): void {
+    this.#reach = (shard) => reach(shard);
+    this.#restored.clear();
+    this.#voting.start((shard, transaction, message) => reach(shard).ask(transaction, message));
+    for (const [transaction, part] of this.#parts) this.#orphans.add(transaction, part);
+    if (this.#parts.size > 0) this.#keepSweeping();
+  }
+
+  /** Called when this replica loses leadership. */
+  stop(): void {
+    this.#reach = null;
+    const { meter } = this.#deps;
+    meter.active(-this.#parts.size);
+    for (const { state, operations } of this.#parts.values()) {
+      if (state.kind === 'staged') meter.percolator.intents(-operations.length);
+    }
+    this.#parts.clear();
+    this.#restored.clear();
+    this.#orphans.clear();
+    this.#voting.stop();
+    this.#forgotten.clear();
+    this.#sweeps?.cancel();
+    this.#sweeps = null;
+    this.#deps.locks.reset();
+  }
+
+  /** Locks keys at home. Throws THEMIS_TRANSACTION_CONFLICT. */
+  lock(transaction: string, { keys, operations }: Omit<PreparedPart, 'home'>): void {
+    this.#deps.checkRoom?.(operations);
+    let lock = this.#take(transaction, keys);
+    if (lock === null) {
+      // A pending write of this tick may release the conflicting lock.
+      this.#writes.flush();
+      lock = this.#take(transaction, keys);
+      if (lock === null) throw keysLocked();
+    }
+    const part = { reads: keys.reads, operations };
+    this.#add(transaction, { kind: 'locked', part }, operations, lock);
+  }
+
+  /** Locks keys of another shard than home, durably. Rejects with THEMIS_TRANSACTION_CONFLICT. */
+  async prepare(
+    transaction: string,
+    { home, keys, operations }: PreparedPart,
+    check: () => void,
+  ): Promise<void> {
+    const { nowMs, meter } = this.#deps;
+    this.#deps.checkRoom?.(operations);
+    const startMs = nowMs();
+    const value = encodeRecord({ kind: 'prepared', home, reads: keys.reads, operations });
+    await this.#writes.add({
+      operations: [{ type: 'put', key: recordKey(transaction), value }],
+      check: () => {
+        check();
+        const lock = this.#take(transaction, keys);
+        if (lock === null) throw keysLocked();
+        this.#add(transaction, { kind: 'prepared', home }, operations, lock);
+      },
+    });
+    meter.answered('prepare', (nowMs() - startMs) / 1000);
+  }
+
+  /** Commits a transaction at home, for good. With `writes`, the same entry writes home's part. */
+  async decide(
+    transaction: string,
+    others: readonly number[],
+    options: WriteCheck,
+    writes = false,
+  ): Promise<void> {
+    const part = this.#parts.get(transaction);
+    if (part?.state.kind !== 'locked') throw keysLocked();
+    const value = encodeRecord({
+      kind: 'committed',
+      others,
+      operations: writes ? [] : part.operations,
+    });
+    const before = part.state;
+    const written = writes
+      ? this.#logWithWrites(transaction, part, value, options)
+      : this.#log(transaction, part, value, options);
+    part.state = { kind: 'deciding', written };
+    try {
+      await written;
+      part.state = { kind: 'committed', others };
+      part.isCommitted = true;
+      const { nowMs, meter } = this.#deps;
+      meter.committed((nowMs() - part.sinceMs) / 1000);
+      part.sinceMs = nowMs();
+    } catch (error) {
+      // Either refused, or in doubt and left to the next leader.
+      part.state = before;
+      throw error;
+    }
+  }
+
+  /** Logs a part whose keys are locked: see coordinator/percolator.ts. */
+  async stage(
+    transaction: string,
+    home: number,
+    others: readonly number[],
+    options: WriteCheck,
+  ): Promise<void> {
+    const part = this.#parts.get(transaction);
+    if (part?.state.kind !== 'locked') throw keysLocked();
+    const state = { kind: 'staged', home, others } as const;
+    const value = encodeRecord({ ...state, operations: part.operations });
+    const { meter, nowMs } = this.#deps;
+    const check = (): void => {
+      options.check();
+      part.state = state;
+      meter.percolator.intents(part.operations.length);
+    };
+    await this.#log(transaction, part, value, { ...options, check });
+    meter.percolator.staged((nowMs() - part.sinceMs) / 1000);
+  }
+
+  /** Logs the record of a part whose keys are locked, unless it was aborted meanwhile. */
+  #log(
+    transaction: string,
+    part: Part,
+    value: Uint8Array,
+    write: Omit<TickWrite, 'operations'>,
+    own: readonly CommandOperation[] = [],
+  ): Promise<void> {
+    const check = (): void => {
+      if (this.#parts.get(transaction) !== part) throw keysLocked();
+      write.check();
+    };
+    const operations = [...own, { type: 'put', key: recordKey(transaction), value }] as const;
+    return this.#writes.add({ ...write, operations, check });
+  }
+
+  async #logWithWrites(transaction: string, part: Part, value: Uint8Array, options: WriteCheck) {
+    const { locks, nextIndex } = this.#deps;
+    const { operations } = part;
+    let endsAt = 0;
+    const check = (): void => {
+      options.check();
+      endsAt = nextIndex();
+      part.operations = [];
+    };
+    const proposed = () => locks.release(part.lock, endsAt);
+    await this.#log(transaction, part, value, { ...options, check, proposed }, operations);
+    locks.ended(part.lock, endsAt);
+  }
+
+  /** Resolves when the end is committed. It is proposed in this tick, if the log has room. */
+  finish(transaction: string, isCommitted: boolean): Promise<void> {
+    const end = this.#planEnd(transaction, isCommitted);
+    if (end === 'ended') return this.#confirm();
+    return end === 'unlogged' ? done : this.#ends.write(end);
+  }
+
+  async finishAll(ends: readonly PartEnd[]): Promise<void> {
+    const planned = new Map<string, EndWrite>();
+    let hasEnded = false;
+    for (const { transaction, isCommitted } of ends) {
+      if (planned.has(transaction)) continue;
+      const end = this.#planEnd(transaction, isCommitted);
+      if (end === 'ended') hasEnded = true;
+      else if (end !== 'unlogged') planned.set(transaction, end);
+    }
+    await this.#ends.writeAll([...planned.values()]);
+    if (hasEnded) await this.#confirm();
+  }
+
+  /** `ended`: by an earlier write, which may still be uncommitted. `unlogged`: needs no write. */
+  #planEnd(transaction: string, isCommitted: boolean): EndWrite | 'ended' | 'unlogged' {
+    const part = this.#parts.get(transaction);
+    if (part === undefined) return isCommitted ? 'ended' : 'unlogged';
+    const { state } = part;
+    if (state.kind === 'locked') this.#abort(transaction, 'refused');
+    if (state.kind === 'locked' || state.kind === 'deciding') return 'unlogged';
+    return endWriteOf(transaction, part, state, isCommitted) ?? 'ended';
+  }
+
+  /** Queues the record for deletion, once every shard has written its part. */
+  forget(transaction: string): void {
+    const part = this.#drop(transaction);
+    if (part === undefined) return;
+    if (part.state.kind === 'committed') {
+      this.#deps.meter.written((this.#deps.nowMs() - part.sinceMs) / 1000);
+    }
+    this.#deps.locks.release(part.lock, null);
+    this.#forgotten.add(transaction);
+  }
+
+  ask(transaction: string, message: VotingMessage): Promise<VotingAnswer> {
+    return this.#voting.answer(transaction, message);
+  }
+
+  areCommitted(transactions: readonly string[]): Promise<boolean[]> {
+    return this.#orphans.areCommitted(transactions);
+  }
+
+  areStaged(transactions: readonly string[]): Promise<boolean[]> {
+    return this.#orphans.areStaged(transactions);
+  }
+
+  async parts(wanted: PartsWanted): Promise<TransactionPart[]> {
+    await this.#confirm();
+    if ('id' in wanted) {
+      const part = this.#parts.get(wanted.id);
+      if (part === undefined) return this.#voting.statusOf(wanted.id);
+      return [this.#statusOf(wanted.id, part)];
+    }
+    const page: TransactionPart[] = [];
+    for (const [transaction, part] of this.#parts) {
+      if (part.number <= wanted.after) continue;
+      page.push(this.#statusOf(transaction, part));
+      if (page.length === unfinishedPageParts) break;
+    }
+    page.push(...this.#voting.statusPage(wanted.after, unfinishedPageParts));
+    return page.sort((a, b) => a.number - b.number).slice(0, unfinishedPageParts);
+  }
+
+  async resolve(transaction: string): Promise<boolean | null> {
+    const part = this.#parts.get(transaction);
+    if (part?.state.kind === 'deciding') await part.state.written;
+    try {
+      await this.#orphans.endNow(transaction);
+    } catch (error) {
+      // Another call ended it meanwhile.
+      if (part?.isCommitted == null) throw error;
+    }
+    const voted = part === undefined ? await this.#voting.resolve(transaction) : null;
+    await this.#confirm();
+    return part?.isCommitted ?? voted;
+  }
+
+  /**
+   * Resolves if this replica has remained leader: then a missing part does not exist, and an ended
+   * part cannot return.
+   */
+  async #confirm(): Promise<void> {
+    const reach = this.#reach;
+    await this.#deps.confirm();
+    if (reach !== null && reach === this.#reach) return;
+    throw new ThemisError('THEMIS_NOT_LEADER', 'Leadership was lost; ask the next leader.');
+  }
+
+  /** A remote coordinator chooses the name, so one that is in use is refused like a conflict. */
+  #take(transaction: string, keys: LockedKeys): Lock | null {
+    if (this.#parts.has(transaction) || this.#voting.has(transaction)) return null;
+    return this.#deps.locks.take(keys);
+  }
+
+  #add(transaction: string, state: PartState, operations: Part['operations'], lock: Lock): Part {
+    const nowMs = this.#deps.nowMs();
+    const part: Part = {
+      number: ++this.#lastNumber,
+      begunMs: nowMs,
+      lock,
+      state,
+      operations,
+      isOrphan: false,
+      isQueued: false,
+      sweeps: 0,
+      sinceMs: nowMs,
+      isCommitted: state.kind === 'committed' || state.kind === 'written' ? true : null,
+    };
+    this.#parts.set(transaction, part);
+    this.#deps.meter.active(1);
+    // `start` handles restored parts.
+    if (this.#reach !== null) this.#keepSweeping();
+    return part;
+  }
+
+  #statusOf(id: string, { number, begunMs, state, lock }: Part): TransactionPart {
+    const { locks, nowMs } = this.#deps;
+    return {
+      id,
+      number,
+      ...statusOfState(state),
+      ageMs: Math.floor(nowMs() - begunMs),
+      waiting: locks.waitingFor(lock),
+    };
+  }
+
+  #drop(transaction: string): Part | undefined {
+    const part = this.#parts.get(transaction);
+    if (this.#parts.delete(transaction)) this.#deps.meter.active(-1);
+    return part;
+  }
+
+  /** Releases the keys of a part that is only locked: the transaction never commits. */
+  #abort(transaction: string, reason: AbortReason): void {
+    const part = this.#drop(transaction);
+    if (part === undefined) return;
+    assert(part.state.kind === 'locked', 'only a part without a record is aborted in memory');
+    part.isCommitted = false;
+    this.#deps.meter.aborted(reason);
+    this.#deps.locks.release(part.lock, null);
+  }
+
+  #restore(transaction: string, record: DecidedRecord): void {
+    const state = this.#restored.of(record);
+    // Most of a decoded list is room to grow, which a copy lacks.
+    const operations = record.kind === 'written' ? [] : record.operations.slice();
+    const writes = operations.map(({ key }) => nameOf(key));
+    const reads = record.kind === 'prepared' ? record.reads : { keys: [], spans: [] };
+    const lock = this.#deps.locks.restore({ writes, reads });
+    this.#add(transaction, state, operations, lock).isOrphan = true;
+    if (record.kind === 'staged') this.#deps.meter.percolator.intents(operations.length);
+  }
+
+  #keepSweeping(): void {
+    this.#sweeps ??= this.#deps.timers.every(sweepMs, () => this.#sweep());
+  }
+
+  /** Ends abandoned transactions; stops the timer when no parts are left. */
+  #sweep(): void {
+    if (this.#parts.size === 0) {
+      this.#sweeps?.cancel();
+      this.#sweeps = null;
+    }
+    for (const [transaction, part] of this.#parts) {
+      if (++part.sweeps > sweepsMax) this.#orphans.add(transaction, part);
+    }
+    this.#orphans.retry();
+  }
+}

@@ -1,0 +1,119 @@
+/** A leader's reads for transactions in other processes, and their validation at the commit. */
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { nameOf, rangeOf } from './common/key-span.js';
+import type { Reads } from './common/recent-writes.js';
+import type { TrackedRead, TrackRequest, VersionedReads } from './participant/shard-commits.js';
+import type { TransactionShard } from './transaction-shard.js';
+
+/** `shardNow` throws when the replica does not lead, or the shard has given slots away. */
+export async function trackedRead(
+  shardNow: () => TransactionShard,
+  request: TrackRequest,
+): Promise<TrackedRead> {
+  const names = request.keys.map(nameOf);
+  if (request.span !== null) {
+    const { locks } = shardNow();
+    await locks.whenReleased(locks.writesIn(rangeOf(request.span)));
+  }
+  for (let tries = 0; tries < limits.transactionAttemptsMax; tries++) {
+    const shard = shardNow();
+    if (!shard.locks.isReadable({ keys: names, spans: [] })) {
+      await shard.locks.whenReleased(names);
+      continue;
+    }
+    const read = await readOnce(shard, names, request);
+    if (read !== null) return read;
+  }
+  throw changed();
+}
+
+/** Null when one of the keys was written meanwhile. */
+async function readOnce(
+  shard: TransactionShard,
+  names: readonly string[],
+  { keys, span, withVersions, keepMs }: TrackRequest,
+): Promise<TrackedRead | null> {
+  const { ballot, recentWrites, wallMs, proposedVersion: version } = shard;
+  shard.recorded.keep(keepMs);
+  const expiries = new Map<string, number>();
+  let lapsedMs = 0;
+  const hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
+    if (expiresMs === 0) return false;
+    if (expiresMs <= wallMs) lapsedMs = Math.max(lapsedMs, expiresMs);
+    else expiries.set(nameOf(key), expiresMs);
+    return expiresMs <= wallMs;
+  };
+  const [values, versions] = await Promise.all([
+    shard.getMany(keys, hasExpired),
+    withVersions ? Promise.all(keys.map((key) => shard.versionOf(key, hasExpired))) : [],
+    span === null ? null : shard.whenCommitted(version),
+  ]);
+  const since = recentWrites.unchangedSince(names);
+  if (shard.ballot !== ballot || since > version) return null;
+  return {
+    point: { ballot, version },
+    since,
+    wallMs: Math.floor(wallMs),
+    lapsedMs,
+    values: names.map((name, at) => {
+      return { value: values[at], version: versions[at] ?? 0, expiresMs: expiries.get(name) ?? 0 };
+    }),
+  };
+}
+
+export function namesOf({ keys, ranges, tracked }: VersionedReads): Reads {
+  return {
+    keys: [...keys.map(({ key }) => nameOf(key)), ...(tracked?.keys ?? [])],
+    spans: [...ranges.map(({ span }) => span), ...(tracked?.spans ?? [])],
+  };
+}
+
+/**
+ * Calls `work`, at once if all reads are tracked. Its `check` throws THEMIS_TRANSACTION_CONFLICT if
+ * any of the reads was overwritten, is locked or has expired.
+ */
+export async function whileUnchanged(
+  shard: TransactionShard,
+  reads: VersionedReads,
+  work: (check: () => void) => Promise<void>,
+): Promise<void> {
+  const { keys, ranges, tracked, expiresMs } = reads;
+  const { recentWrites, locks, ballot } = shard;
+  const names = namesOf(reads);
+  const check = (): void => {
+    // The caller may hold locks, too, so waiting for another transaction's could deadlock.
+    if (shard.ballot !== ballot || !locks.isReadable(names)) throw changed();
+    if (expiresMs !== undefined && expiresMs <= shard.wallMs) throw changed();
+    if (tracked === null) return;
+    const isRecorded = ballot === tracked.ballot && recentWrites.floor <= tracked.version;
+    if (!isRecorded || !recentWrites.isUnchanged(tracked.version, tracked)) throw changed();
+  };
+  if (keys.length === 0 && ranges.length === 0) return work(check);
+  check();
+  const reader = shard.beginTransaction();
+  try {
+    await checkVersions(shard, reads);
+    await work(() => {
+      check();
+      if (!recentWrites.isUnchanged(reader.version, names)) throw changed();
+    });
+  } finally {
+    recentWrites.end(reader);
+  }
+}
+
+async function checkVersions(shard: TransactionShard, reads: VersionedReads): Promise<void> {
+  const { wallMs } = shard;
+  const hasExpired = (expiresMs: number) => expiresMs !== 0 && expiresMs <= wallMs;
+  const versions = await Promise.all(reads.keys.map(({ key }) => shard.versionOf(key, hasExpired)));
+  if (reads.keys.some(({ version }, at) => version !== versions[at])) throw changed();
+  for (const { span, version } of reads.ranges) {
+    if (await shard.hasChanged(rangeOf(span), version)) throw changed();
+  }
+}
+
+function changed(): ThemisError {
+  const message = 'Something that the transaction has read was written; it has to run again.';
+  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
+}

@@ -1,0 +1,81 @@
+/**
+ * An attempt's reads of one shard, all at the version that was newest when it began there. A later
+ * write to a key or range that was read ends the attempt.
+ */
+import type { far, HasExpired } from '../../storage/state/index.js';
+import { type KeySpan, keyOf } from './common/key-span.js';
+import type { Reader, Reads } from './common/recent-writes.js';
+import type { TransactionShard } from './transaction-shard.js';
+
+export class ShardReads implements Reads {
+  readonly number: number;
+  readonly shard: TransactionShard;
+  readonly keys: string[] = [];
+  readonly spans: KeySpan[] = [];
+  readonly #ballot: number;
+  readonly #reader: Reader;
+  #isEnded = false;
+
+  constructor(number: number, shard: TransactionShard) {
+    this.number = number;
+    this.shard = shard;
+    this.#ballot = shard.ballot;
+    this.#reader = shard.beginTransaction();
+  }
+
+  /** Whether the replica lost leadership, possibly while the attempt began. */
+  get isLeaderLost(): boolean {
+    return this.#ballot <= 0 || this.shard.ballot !== this.#ballot;
+  }
+
+  get isEmpty(): boolean {
+    return this.keys.length === 0 && this.spans.length === 0;
+  }
+
+  read(names: readonly string[], hasExpired: HasExpired): Promise<(Buffer | undefined)[]> {
+    return this.shard.getMany(names.map(keyOf), hasExpired);
+  }
+
+  /** The value if it is in memory, or `far`. */
+  getNear(name: string, key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far {
+    return this.shard.getNear(name, key, hasExpired);
+  }
+
+  versionOf(name: string, hasExpired: HasExpired): Promise<number> {
+    return this.shard.versionOf(keyOf(name), hasExpired);
+  }
+
+  /** Resolves when the state contains everything that the attempt may read. */
+  whenCommitted(): Promise<void> {
+    return this.shard.whenCommitted(this.#reader.version);
+  }
+
+  /** Resolves when the reads are committed and the shard has confirmed its leadership. */
+  async confirm(): Promise<void> {
+    await this.shard.whenReadCommitted(this.keys, this.#reader.version);
+    await this.shard.confirm();
+  }
+
+  /** `isUnchanged` for one key. */
+  isKeyUnchanged(name: string): boolean {
+    const { ballot, recentWrites } = this.shard;
+    return this.#leads(ballot) && recentWrites.isKeyUnchanged(this.#reader.version, name);
+  }
+
+  /** False when another leader may have written, too. */
+  isUnchanged(reads: Reads): boolean {
+    const { ballot, recentWrites } = this.shard;
+    return this.#leads(ballot) && recentWrites.isUnchanged(this.#reader.version, reads);
+  }
+
+  /** The ballot is negative when the shard's key ranges changed after the attempt found it. */
+  #leads(ballot: number): boolean {
+    return ballot === this.#ballot && ballot >= 0;
+  }
+
+  end(): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.shard.recentWrites.end(this.#reader);
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * The writes of a transaction in the order of their keys, for its cursors. They lie in sorted runs
+ * that never change, each more than twice as long as the next newer one. So a cursor sees the
+ * writes as of its creation without a copy, and a write is merged a logarithmic number of times.
+ */
+import type { KeyRange } from '../../storage/state/index.js';
+import { isAboveRange, isBelowRange, isInRange } from './common/key-span.js';
+
+/** A write as the transaction's own cursors see it. */
+export interface OwnEntry {
+  readonly name: string;
+  /** Null for a deletion. Not to be changed. */
+  readonly value: Uint8Array | null;
+}
+
+type SortedRun = readonly OwnEntry[];
+
+export class SortedWrites {
+  /** Oldest first. */
+  readonly #runs: SortedRun[] = [];
+
+  /** Takes writes of different keys, which replace the earlier ones. */
+  add(entries: OwnEntry[]): void {
+    if (entries.length === 0) return;
+    let run: SortedRun = entries.sort((a, b) => (a.name < b.name ? -1 : 1));
+    for (let older = this.#runs.at(-1); older !== undefined; older = this.#runs.at(-1)) {
+      if (older.length > 2 * run.length) break;
+      this.#runs.pop();
+      run = merged(older, run);
+    }
+    this.#runs.push(run);
+  }
+
+  cursor(range: KeyRange): OwnCursor {
+    return new OwnCursor(this.#runs, range);
+  }
+}
+
+/** The entries of a run from `low` up to `end` are in the range; `at` is the next one. */
+interface RunPosition {
+  readonly run: SortedRun;
+  readonly low: number;
+  readonly end: number;
+  at: number;
+}
+
+/** Goes through the writes in a range, in the range's direction. */
+export class OwnCursor {
+  /** Undefined at the end. */
+  current: OwnEntry | undefined;
+  readonly #range: KeyRange;
+  readonly #step: 1 | -1;
+  readonly #positions: readonly RunPosition[];
+
+  constructor(runs: readonly SortedRun[], range: KeyRange) {
+    const { reverse } = range;
+    this.#range = range;
+    this.#step = reverse === true ? -1 : 1;
+    this.#positions = runs.map((run) => {
+      const low = firstOf(run, (name) => !isBelowRange(name, range));
+      const end = firstOf(run, (name) => isAboveRange(name, range));
+      return { run, low, end, at: reverse === true ? end - 1 : low };
+    });
+    this.#findCurrent();
+  }
+
+  next(): void {
+    const name = this.current?.name;
+    for (const position of this.#positions) {
+      if (position.run[position.at]?.name === name) position.at += this.#step;
+    }
+    this.#findCurrent();
+  }
+
+  /** A target outside the range ends the cursor until the next seek. */
+  seek(target: string): void {
+    const isInside = isInRange(target, this.#range);
+    for (const position of this.#positions) {
+      if (!isInside) position.at = -1;
+      else if (this.#step === 1) position.at = firstOf(position.run, (name) => name >= target);
+      else position.at = firstOf(position.run, (name) => name > target) - 1;
+    }
+    this.#findCurrent();
+  }
+
+  /** Of equal keys, that of the newest run counts. */
+  #findCurrent(): void {
+    let first: OwnEntry | undefined;
+    for (const { run, low, end, at } of this.#positions) {
+      if (at < low || at >= end) continue;
+      const entry = run[at] as OwnEntry;
+      if (first === undefined) first = entry;
+      else if (this.#step === 1 ? entry.name <= first.name : entry.name >= first.name)
+        first = entry;
+    }
+    this.current = first;
+  }
+}
+
+/** The place from which on `isPast` holds; the run's length if it never does. */
+function firstOf(run: SortedRun, isPast: (name: string) => boolean): number {
+  let [from, to] = [0, run.length];
+  while (from < to) {
+    const middle = (from + to) >>> 1;
+    if (isPast((run[middle] as OwnEntry).name)) to = middle;
+    else from = middle + 1;
+  }
+  return from;
+}
+
+function merged(older: SortedRun, newer: SortedRun): SortedRun {
+  const all: OwnEntry[] = [];
+  let at = 0;
+  for (const entry of newer) {
+    for (let old = older[at]; old !== undefined && old.name <= entry.name; old = older[++at]) {
+      if (old.name !== entry.name) all.push(old);
+    }
+    all.push(entry);
+  }
+  return all.concat(older.slice(at));
+}

@@ -1,0 +1,41 @@
+/**
+ * Which transactions of three-phase commit are committed, by the records of all shards at one
+ * moment: those that a shard has written, and those whose attempt a majority has logged.
+ */
+import { ThemisError } from '../../../runtime/base/index.js';
+import type { VotingRecord } from '../common/record.js';
+import { isMajority } from './recovery.js';
+
+interface VoteTally {
+  shards: number;
+  isWritten: boolean;
+  /** Numbers of the attempts to commit, one a shard. */
+  readonly attempts: number[];
+}
+
+export class VotedCommits {
+  readonly #seen = new Map<string, VoteTally>();
+
+  add(transaction: string, record: VotingRecord): void {
+    const seen = this.#seen.get(transaction) ?? { shards: 0, isWritten: false, attempts: [] };
+    this.#seen.set(transaction, seen);
+    if (record.kind !== 'vote') {
+      seen.shards = record.position.shards.length;
+      if (record.kind === 'finished') seen.isWritten = true;
+    } else if (record.vote.attempt?.verdict === 'commit') {
+      seen.attempts.push(record.vote.attempt.number);
+    }
+  }
+
+  /** Throws THEMIS_UNAVAILABLE while an election may change what a majority has logged. */
+  committed(): string[] {
+    return [...this.#seen].flatMap(([transaction, { shards, isWritten, attempts }]) => {
+      const last = Math.max(...attempts);
+      const same = attempts.filter((number) => number === last);
+      if (isWritten || isMajority(same.length, shards)) return [transaction];
+      if (!isMajority(attempts.length, shards)) return [];
+      const message = `The shards are electing how transaction ${transaction} ends; retry.`;
+      throw new ThemisError('THEMIS_UNAVAILABLE', message);
+    });
+  }
+}

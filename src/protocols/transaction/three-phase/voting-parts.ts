@@ -1,0 +1,448 @@
+/**
+ * A shard leader's parts of three-phase transactions; see participant.ts for the steps. All of it
+ * is in the log, so the next leader continues where this one stopped.
+ *
+ * Normally the coordinator ends a transaction. This class ends abandoned ones: the transaction's
+ * first shard tries first, so that elections rarely collide.
+ */
+import { assert, inLanes, isThemisError, must } from '../../../runtime/base/index.js';
+import { pause, type TimerHandle, type Timers } from '../../../runtime/io/index.js';
+import type { CommandOperation } from '../common/command-operations.js';
+import { type KeyLocks, keysLocked, type Lock } from '../common/key-locks.js';
+import { nameOf } from '../common/key-span.js';
+import type { Reads } from '../common/recent-writes.js';
+import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../common/record.js';
+import type { TickWrite } from '../common/tick-writes.js';
+import { type TransactionPart, tooFewAnswer } from '../common/unfinished-transactions.js';
+import {
+  type CommitVerdict,
+  coordinatorNumber,
+  type ParticipantPosition,
+  type VotingAnswer,
+  type VotingMessage,
+  type VotingState,
+} from '../common/voting-messages.js';
+import type { VotingMeter } from '../metrics/voting-metrics.js';
+import { absent, step } from './participant.js';
+import { RecentVerdicts } from './recent-verdicts.js';
+import { answersOf, elect, isLogged, type Voters, verdictOf } from './recovery.js';
+
+/** Sends a message to a shard's current leader. */
+export type AskShard = (
+  shard: number,
+  transaction: string,
+  message: VotingMessage,
+) => Promise<VotingAnswer>;
+
+/** Parts that are locked in memory, before the coordinator's next call selects the protocol. */
+export interface LockedParts {
+  get(transaction: string): LockedPart | undefined;
+  /** Transfers the part to three-phase commit; its keys stay locked. */
+  handOver(transaction: string): Lock;
+  abort(transaction: string): void;
+}
+
+export interface LockedPart {
+  readonly reads: Reads;
+  readonly operations: readonly CommandOperation[];
+}
+
+export interface VotingPartsDeps {
+  readonly locked: LockedParts;
+  readonly locks: KeyLocks;
+  readonly write: (write: TickWrite) => Promise<void>;
+  /** Deletes a record soon, with others. */
+  readonly forget: (transaction: string) => void;
+  /** Index that the next write gets. */
+  readonly nextIndex: () => number;
+  /** Resolves when all that was proposed is committed, and this replica has remained leader. */
+  readonly confirm: () => Promise<void>;
+  readonly timers: Timers;
+  readonly nowMs: () => number;
+  readonly meter: VotingMeter;
+  /** Rises with each part, of whichever protocol. */
+  readonly nextNumber: () => number;
+  /** Change in the number of transactions with a record here. */
+  readonly active: (change: number) => void;
+}
+
+interface VotingPart {
+  readonly number: number;
+  readonly position: ParticipantPosition;
+  /** Null for a part that was restored after its write. */
+  readonly lock: Lock | null;
+  state: VotingState;
+  /** Not written yet. */
+  operations: readonly CommandOperation[];
+  /** Its shards end it one by one, not in one tick. */
+  isOrphan: boolean;
+  /** Sweeps until this shard takes over. */
+  sweepsLeft: number;
+  /** Highest election number seen. */
+  elected: number;
+  readonly sinceMs: number;
+}
+
+/** Interval of the sweep for abandoned transactions, in milliseconds. */
+const sweepMs = 500;
+/** Sweeps before the first shard takes over a transaction. */
+const sweepsMax = 4;
+/** The same for a restored transaction, or after a failed takeover. */
+const sweepsRestored = 1;
+/** The same while another shard has no leader and has not written. */
+const sweepsLeaderless = 20;
+/** Maximum transactions ended concurrently. */
+const endedAtOnce = 256;
+/** Maximum elections of `resolve`, and the pause between them per place, in milliseconds. */
+const electionsMax = 5;
+const electionPauseMs = 50;
+
+const locked: VotingState = { kind: 'locked' };
+const firstState: VotingState = {
+  kind: 'prepared',
+  vote: { elected: coordinatorNumber, attempt: null },
+};
+
+export class VotingParts {
+  readonly #deps: VotingPartsDeps;
+  readonly #parts = new Map<string, VotingPart>();
+  readonly #verdicts = new RecentVerdicts();
+  #ask: AskShard | null = null;
+  #sweeps: TimerHandle | null = null;
+  /** The states for which a sweep is running. */
+  #ending = new Set<VotingState['kind']>();
+
+  constructor(deps: VotingPartsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Transactions that have a record here. */
+  get open(): number {
+    return this.#parts.size;
+  }
+
+  has(transaction: string): boolean {
+    return this.#parts.has(transaction);
+  }
+
+  /** See Participant. */
+  get isSettled(): boolean {
+    for (const { isOrphan } of this.#parts.values()) if (isOrphan) return false;
+    return true;
+  }
+
+  /** Restores a record of an earlier leader. */
+  restore(transaction: string, record: VotingRecord): void {
+    if (record.kind === 'vote') {
+      const part = must(this.#parts.get(transaction), 'a vote follows the record of its part');
+      part.state = { kind: 'prepared', vote: record.vote };
+      return;
+    }
+    const { position } = record;
+    const isPrepared = record.kind === 'enlisted';
+    const operations = isPrepared ? record.operations : [];
+    let lock: Lock | null = null;
+    if (isPrepared) {
+      const writes = operations.map((operation) => nameOf(operation.key));
+      lock = this.#deps.locks.restore({ writes, reads: record.reads });
+    }
+    const state: VotingState = isPrepared ? firstState : { kind: 'written' };
+    const part = this.#add(transaction, position, state, operations, lock);
+    part.isOrphan = true;
+    // Scans wait for orphans, and one that is written holds no election that could collide.
+    part.sweepsLeft = isPrepared ? sweepsRestored + position.place : -1;
+  }
+
+  /** Called when this replica starts serving as leader. */
+  start(ask: AskShard): void {
+    this.#ask = ask;
+    if (this.#parts.size === 0) return;
+    this.#keepSweeping();
+    void this.#endAll('written', (transaction, part) => this.#forget(transaction, part));
+  }
+
+  /** Called when this replica loses leadership. */
+  stop(): void {
+    this.#ask = null;
+    this.#ending = new Set();
+    this.#deps.active(-this.#parts.size);
+    this.#parts.clear();
+    this.#verdicts.clear();
+    this.#sweeps?.cancel();
+    this.#sweeps = null;
+  }
+
+  /**
+   * Applies a message, and answers when the change is durable. The end of a transaction is proposed
+   * before this returns, if the log has room.
+   */
+  async answer(transaction: string, message: VotingMessage): Promise<VotingAnswer> {
+    for (;;) {
+      const part = this.#parts.get(transaction);
+      const before = part?.state ?? this.#lockedOrAbsent(transaction);
+      const { state, answer } = step(before, message);
+      if (state === before) {
+        const known = this.#verdicts.answer(transaction, message);
+        await this.#deps.confirm();
+        return known ?? answer;
+      }
+      const isChanged =
+        part === undefined
+          ? await this.#changeLocked(transaction, message)
+          : await this.#changePart(transaction, part, state);
+      if (isChanged) return answer;
+    }
+  }
+
+  /** Up to `count` parts with numbers greater than `after`. */
+  statusPage(after: number, count: number): TransactionPart[] {
+    const page: TransactionPart[] = [];
+    for (const [transaction, { number }] of this.#parts) {
+      if (page.length === count) break;
+      if (number > after) page.push(...this.statusOf(transaction));
+    }
+    return page;
+  }
+
+  /** The part of one transaction, or nothing. */
+  statusOf(id: string): TransactionPart[] {
+    const part = this.#parts.get(id);
+    if (part === undefined) return [];
+    const { number, position, state, sinceMs, lock } = part;
+    const { locks, nowMs } = this.#deps;
+    return [
+      {
+        id,
+        number,
+        protocol: 'three-phase',
+        state: state.kind === 'written' ? 'committed' : 'preparing',
+        home: position.place === 0 ? null : (position.shards[0] ?? null),
+        others: position.shards,
+        ageMs: Math.floor(nowMs() - sinceMs),
+        waiting: lock === null ? 0 : locks.waitingFor(lock),
+      },
+    ];
+  }
+
+  /**
+   * Ends a transaction now; resolves to whether it is committed, or null when this shard has no
+   * part. Rejects with THEMIS_UNAVAILABLE while too few of its shards answer.
+   */
+  async resolve(transaction: string): Promise<boolean | null> {
+    const part = this.#parts.get(transaction);
+    if (part === undefined) return null;
+    for (let elections = 0; elections < electionsMax; elections++) {
+      const { kind } = part.state;
+      if (kind === 'written') await this.#forget(transaction, part);
+      if (kind !== 'prepared') return kind === 'written';
+      const verdict = await this.#takeOver(transaction, part);
+      if (verdict !== null) return verdict === 'commit';
+      // Staggers competing shards; the first one retries at once.
+      await pause(this.#deps.timers, part.position.place * electionPauseMs);
+    }
+    return tooFewAnswer();
+  }
+
+  #lockedOrAbsent(transaction: string): VotingState {
+    return this.#deps.locked.get(transaction) === undefined ? absent : locked;
+  }
+
+  /** False when the lock was replaced before the change was proposed. */
+  async #changeLocked(transaction: string, message: VotingMessage): Promise<boolean> {
+    const part = must(this.#deps.locked.get(transaction), 'an absent part does not change');
+    if (message.kind !== 'prepare') {
+      this.#deps.locked.abort(transaction);
+      await this.#deps.confirm();
+      return true;
+    }
+    const { position } = message;
+    const value = encodeRecord({ kind: 'enlisted', position, ...part });
+    return this.#write([{ type: 'put', key: recordKey(transaction), value }], () => {
+      if (this.#deps.locked.get(transaction) !== part) return false;
+      const lock = this.#deps.locked.handOver(transaction);
+      this.#add(transaction, position, firstState, part.operations, lock);
+      return true;
+    });
+  }
+
+  /** False when the part has changed before this change is proposed. */
+  #changePart(transaction: string, part: VotingPart, state: VotingState): Promise<boolean> {
+    const before = part.state;
+    if (state.kind !== 'prepared') return this.#end(transaction, part, state);
+    assert(before.kind === 'prepared', 'only a prepared part votes');
+    assert(state.vote.elected >= before.vote.elected, 'the number of a vote never falls');
+    const value = encodeRecord({ kind: 'vote', vote: state.vote });
+    return this.#write([{ type: 'put', key: voteKey(transaction), value }], () => {
+      if (part.state !== before || this.#parts.get(transaction) !== part) return false;
+      part.state = state;
+      if (state.vote.elected > coordinatorNumber) part.isOrphan = true;
+      return true;
+    });
+  }
+
+  async #end(transaction: string, part: VotingPart, state: VotingState): Promise<boolean> {
+    const { locks, meter, nowMs, nextIndex } = this.#deps;
+    const { state: before, operations, position } = part;
+    if (before.kind === 'written') {
+      this.#drop(transaction);
+      this.#deps.forget(transaction);
+      return true;
+    }
+    assert(before.kind === 'prepared', 'only a prepared part is written or aborted');
+    const isWritten = state.kind === 'written';
+    const key = recordKey(transaction);
+    const record: CommandOperation = isWritten
+      ? { type: 'put', key, value: encodeRecord({ kind: 'finished', position }) }
+      : { type: 'del', key };
+    const vote = { type: 'del', key: voteKey(transaction) } as const;
+    let endsAt = 0;
+    const propose = (): boolean => {
+      if (part.state !== before || this.#parts.get(transaction) !== part) return false;
+      part.state = state;
+      part.operations = [];
+      if (!isWritten) this.#drop(transaction);
+      // Without an election, a commit is the coordinator's own.
+      if (!isWritten || before.vote.elected > coordinatorNumber) {
+        this.#verdicts.add(transaction, isWritten ? 'commit' : 'abort');
+      }
+      endsAt = nextIndex();
+      return true;
+    };
+    const lock = must(part.lock, 'a part that ends has locks');
+    const proposed = () => locks.release(lock, isWritten ? endsAt : null);
+    const delayed = (): void => {
+      part.isOrphan = true;
+    };
+    const command = [...(isWritten ? operations : []), record, vote];
+    if (!(await this.#write(command, propose, { proposed, delayed }))) return false;
+    if (isWritten) locks.ended(lock, endsAt);
+    if (position.place > 0) return true;
+    if (isWritten) meter.committed((nowMs() - part.sinceMs) / 1000);
+    else meter.aborted();
+    return true;
+  }
+
+  /** Proposes a write unless `propose` returns false; resolves with its result. */
+  async #write(
+    operations: readonly CommandOperation[],
+    propose: () => boolean,
+    callbacks: Pick<TickWrite, 'proposed' | 'delayed'> = {},
+  ): Promise<boolean> {
+    let isStale = false;
+    const check = (): void => {
+      isStale = !propose();
+      if (isStale) throw keysLocked();
+    };
+    try {
+      await this.#deps.write({ ...callbacks, operations, check });
+    } catch (error) {
+      if (!isStale) throw error;
+    }
+    return !isStale;
+  }
+
+  #add(
+    transaction: string,
+    position: ParticipantPosition,
+    state: VotingState,
+    operations: readonly CommandOperation[],
+    lock: Lock | null,
+  ): VotingPart {
+    const part: VotingPart = {
+      number: this.#deps.nextNumber(),
+      position,
+      lock,
+      state,
+      operations,
+      isOrphan: false,
+      sweepsLeft: sweepsMax + position.place,
+      elected: 0,
+      sinceMs: this.#deps.nowMs(),
+    };
+    this.#parts.set(transaction, part);
+    this.#deps.active(1);
+    if (this.#ask !== null) this.#keepSweeping();
+    return part;
+  }
+
+  #drop(transaction: string): void {
+    if (this.#parts.delete(transaction)) this.#deps.active(-1);
+  }
+
+  #keepSweeping(): void {
+    this.#sweeps ??= this.#deps.timers.every(sweepMs, () => this.#sweep());
+  }
+
+  /** Ends abandoned transactions; stops the timer when no parts are left. */
+  #sweep(): void {
+    if (this.#parts.size === 0) {
+      this.#sweeps?.cancel();
+      this.#sweeps = null;
+    }
+    for (const part of this.#parts.values()) part.sweepsLeft--;
+    // Separately, so that parts with locks do not wait behind those that need a leaderless shard.
+    void this.#endAll('prepared', (transaction, part) => this.#takeOver(transaction, part));
+    void this.#endAll('written', (transaction, part) => this.#forget(transaction, part));
+  }
+
+  async #endAll(
+    kind: VotingState['kind'],
+    end: (transaction: string, part: VotingPart) => Promise<unknown>,
+  ): Promise<void> {
+    const ending = this.#ending;
+    if (ending.has(kind)) return;
+    ending.add(kind);
+    const due = [...this.#parts].filter(([, { state, sweepsLeft }]) => {
+      return state.kind === kind && sweepsLeft < 0;
+    });
+    await inLanes(due.length, endedAtOnce, async (at) => {
+      const [transaction, part] = must(due[at], 'it is due');
+      if (this.#parts.get(transaction) !== part || part.state.kind !== kind) return;
+      try {
+        await end(transaction, part);
+      } catch (error) {
+        // This replica lost leadership.
+        if (!isThemisError(error)) throw error;
+      }
+    });
+    ending.delete(kind);
+  }
+
+  /** Resolves to how the transaction ends, or null when too few shards agree. */
+  async #takeOver(transaction: string, part: VotingPart): Promise<CommitVerdict | null> {
+    const { state, position } = part;
+    if (state.kind !== 'prepared') return null;
+    const { vote } = state;
+    this.#deps.meter.takenOver(vote.attempt === null ? 'prepare' : 'pre-commit');
+    part.sweepsLeft = sweepsRestored + position.place;
+    const voters = this.#votersOf(transaction, part);
+    const number = Math.max(vote.elected, part.elected) + 1;
+    const ending = await elect(voters, number);
+    const verdict = verdictOf(ending);
+    if (ending.kind === 'open') part.elected = Math.max(number, ending.elected);
+    if (verdict === null) return null;
+    const isEnough = (answers: ReadonlyMap<number, VotingAnswer>) =>
+      isLogged(answers, position.shards.length);
+    await answersOf(voters, { kind: 'finish', verdict }, isEnough);
+    return verdict;
+  }
+
+  /** Deletes the records when all shards have written. */
+  async #forget(transaction: string, part: VotingPart): Promise<void> {
+    const { position } = part;
+    const voters = this.#votersOf(transaction, part);
+    part.sweepsLeft = part.isOrphan ? sweepsRestored + position.place : sweepsLeaderless;
+    const finish = { kind: 'finish', verdict: 'commit' } as const;
+    const answers = await answersOf(voters, finish, () => false);
+    if (answers.size === position.shards.length)
+      await answersOf(voters, { kind: 'forget' }, () => false);
+    // A leaderless shard serves no reads, and its next leader restores the locks first.
+    else part.isOrphan = false;
+  }
+
+  #votersOf(transaction: string, { position }: VotingPart): Voters {
+    const ask = this.#ask;
+    if (ask === null) throw keysLocked();
+    return { shards: position.shards, ask: (shard, message) => ask(shard, transaction, message) };
+  }
+}

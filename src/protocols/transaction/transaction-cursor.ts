@@ -1,0 +1,142 @@
+/**
+ * A transaction's cursor: the store's entries merged with the transaction's own writes, both as of
+ * its creation. Its span covers everything that it has read, gaps included.
+ */
+import { must } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  bytesOfEntry,
+  type KeyRange,
+  type StoreCursor,
+  type StoreEntry,
+} from '../../storage/state/index.js';
+import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
+import type { OwnCursor } from './sorted-writes.js';
+
+export interface TransactionCursorDeps {
+  /** Throws when the transaction has ended. */
+  readonly checkOpen: () => void;
+  /** Opens the cursor of the store; called by the first read. */
+  readonly open: () => Promise<StoreCursor>;
+  readonly range: KeyRange;
+  /** Over the transaction's writes in the range. */
+  readonly own: OwnCursor;
+  /** A span that the cursor extends as it reads; it counts as read from then on. */
+  readonly track: (span: KeySpan) => void;
+  /** Called after each read with the added span; throws when that span was written meanwhile. */
+  readonly check: (span: KeySpan) => void;
+  readonly closed: () => void;
+}
+
+export class TransactionCursor implements StoreCursor {
+  /** The end of the transaction closes the cursor, too. */
+  onClose: () => void = () => undefined;
+  readonly #deps: TransactionCursorDeps;
+  readonly #isReverse: boolean;
+  /** Where the next read begins; null stands for the end of all keys. */
+  #from: string | null;
+  #span: KeySpan | null = null;
+  #cursor: StoreCursor | null = null;
+  #target: Uint8Array | null = null;
+  #isClosed = false;
+  #stored: { readonly name: string; readonly entry: StoreEntry }[] = [];
+  #storedAt = 0;
+  #isDone = false;
+
+  constructor(deps: TransactionCursorDeps) {
+    this.#deps = deps;
+    this.#isReverse = deps.range.reverse === true;
+    const { low, high } = spanOf(deps.range);
+    this.#from = this.#isReverse ? high : low;
+  }
+
+  async nextv(count: number): Promise<StoreEntry[]> {
+    const entries: StoreEntry[] = [];
+    let hidden = 0;
+    // Only stored entries count: the transaction's own are in memory anyway.
+    for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes; ) {
+      if (this.#storedAt === this.#stored.length && !this.#isDone) {
+        // Doubles while own deletes hide what it reads: a fetch may be a round trip.
+        await this.#fetch(Math.max(count - entries.length, hidden));
+      }
+      const stored = this.#stored[this.#storedAt];
+      const own = this.#deps.own.current;
+      if (stored === undefined && own === undefined) break;
+      if (stored !== undefined && (own === undefined || this.#isBefore(stored.name, own.name))) {
+        entries.push(stored.entry);
+        bytes += bytesOfEntry(stored.entry);
+        this.#storedAt++;
+        continue;
+      }
+      const { name, value } = must(own, 'one of both is there');
+      if (stored?.name === name) {
+        this.#storedAt++;
+        if (value === null) hidden++;
+      }
+      this.#deps.own.next();
+      if (value !== null) entries.push([keyOf(name), Buffer.from(value)]);
+    }
+    return entries;
+  }
+
+  seek(target: Uint8Array): void {
+    const name = nameOf(target);
+    this.#target = Uint8Array.from(target);
+    this.#stored = [];
+    this.#storedAt = 0;
+    this.#isDone = false;
+    this.#from = name;
+    this.#span = null;
+    this.#deps.own.seek(name);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const cursor = this.#cursor;
+    this.#cursor = null;
+    this.#deps.closed();
+    this.onClose();
+    await cursor?.close();
+  }
+
+  async #fetch(count: number): Promise<void> {
+    const entries = await (await this.#opened()).nextv(count);
+    this.#stored = entries.map((entry) => ({ name: nameOf(entry[0]), entry }));
+    this.#storedAt = 0;
+    this.#isDone = entries.length === 0;
+    this.#extendSpan(this.#stored.at(-1)?.name);
+  }
+
+  async #opened(): Promise<StoreCursor> {
+    const { checkOpen, open } = this.#deps;
+    checkOpen();
+    const cursor = this.#cursor ?? (await open());
+    this.#cursor = cursor;
+    if (this.#isClosed) await this.close();
+    checkOpen();
+    if (this.#target !== null) cursor.seek(this.#target);
+    this.#target = null;
+    return cursor;
+  }
+
+  /** Everything up to the last entry was read; without one, everything up to the end. */
+  #extendSpan(last: string | undefined): void {
+    const { range, track, check } = this.#deps;
+    const { low, high } = spanOf(range);
+    const from = this.#from;
+    this.#from = last ?? (this.#isReverse ? low : high);
+    const read: KeySpan = this.#isReverse
+      ? { low: this.#from ?? '', high: from }
+      : { low: from ?? '', high: this.#from };
+    if (this.#span === null) {
+      this.#span = read;
+      track(read);
+    } else if (this.#isReverse) this.#span.low = read.low;
+    else this.#span.high = read.high;
+    check(read);
+  }
+
+  #isBefore(a: string, b: string): boolean {
+    return this.#isReverse ? a > b : a < b;
+  }
+}

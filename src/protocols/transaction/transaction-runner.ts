@@ -1,0 +1,186 @@
+/**
+ * Runs transactions, retrying after a conflict until an attempt commits or the budget of attempts
+ * is used up.
+ *
+ *   attempt 1        does not wait
+ *   from attempt 2   takes a turn on the keys that it has touched (transaction-turns.ts)
+ *   from attempt 6   also takes turns on them at their leaders (participant/leader-turns.ts), so
+ *                    that plain writes and other processes wait, too
+ *   from attempt 11  in this process on all keys of its shards: each run may meet another key
+ */
+import { assert, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
+import { commitProtocols, defaultProtocol } from './commit-protocol.js';
+import type { Reads } from './common/recent-writes.js';
+import { RunningCallbacks } from './running-callbacks.js';
+import { TransactionTurns } from './transaction-turns.js';
+import type { TransactionBudget, Transactions, TransactionWork } from './transactions.js';
+
+export interface TransactionRunnerDeps<A extends RunningAttempt> {
+  readonly attempts: Attempts<A>;
+  readonly timers: Timers;
+  /** Keeps the process alive until the returned function is called. */
+  readonly hold: () => () => void;
+  /** Called when an attempt under snapshot isolation conflicts. */
+  readonly conflicted?: (() => void) | undefined;
+}
+
+/** Turns that an attempt takes after a conflict. */
+interface Turn {
+  readonly shardsBefore: readonly number[];
+  readonly tickets: ReadonlyMap<number, number>;
+  readonly leave: () => void;
+}
+
+/** State of one transaction across its attempts. */
+interface RetryState {
+  /** False once it held up writers for too long: it may be waiting for a writer that it blocks. */
+  mayHoldOthers: boolean;
+}
+
+const allKeys: Reads = { keys: [], spans: [{ low: '', high: null }] };
+const noTickets: Turn['tickets'] = new Map();
+const noTurn: Turn = { shardsBefore: [], tickets: noTickets, leave: () => undefined };
+
+export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implements Transactions {
+  readonly #deps: TransactionRunnerDeps<A>;
+  readonly #turns: TransactionTurns;
+  /** Transactions that wait for a free slot, in order. */
+  readonly #waiting = new Set<() => void>();
+  readonly #callbacks: RunningCallbacks;
+  #running = 0;
+  #release: () => void = () => undefined;
+  #closed: ThemisError | null = null;
+
+  constructor(options: TransactionRunnerDeps<A>) {
+    this.#deps = options;
+    this.#turns = new TransactionTurns(options.timers);
+    this.#callbacks = new RunningCallbacks(options.timers);
+  }
+
+  async run<T>(work: TransactionWork<T, A>, budget: TransactionBudget): Promise<T> {
+    if (!this.#enter()) await this.#wait();
+    const { attempts } = this.#deps;
+    const { timeoutMs } = budget;
+    const pace = { mayHoldOthers: true };
+    const protocol = commitProtocols[work.protocol ?? defaultProtocol];
+    let before: A | null = null;
+    try {
+      for (let number = 1; ; number++) {
+        const turn = before === null ? noTurn : await this.#takeTurn(before, number, pace);
+        const { shardsBefore, tickets, leave: proposed } = turn;
+        const hasTurn = turn !== noTurn;
+        const options = { protocol, timeoutMs, shardsBefore, tickets, hasTurn, proposed };
+        const attempt: A = attempts.begin(options);
+        try {
+          if (this.#closed !== null) throw this.#closed;
+          const result = await this.#callbacks.run(attempt, work.run, timeoutMs);
+          const mayWait = !hasTurn && work.isReadOnly !== true && !this.#turns.isEmpty;
+          if (mayWait) await this.#turns.before(keysOf(attempt.touched()));
+          await work.commit(attempt);
+          return result;
+        } catch (error) {
+          if (attempt.conflict === null) throw error;
+          if (protocol.isolation === 'snapshot') this.#deps.conflicted?.();
+          if (number >= budget.attemptsMax) throw attemptsExhausted(number, attempt.conflict);
+        } finally {
+          attempt.end();
+          turn.leave();
+        }
+        before = attempt;
+      }
+    } finally {
+      this.#leave();
+    }
+  }
+
+  /** Ends the attempts that run, unless their commit is proposed. */
+  close(): void {
+    const message = 'The database was closed during the transaction; nothing was written.';
+    this.#closed = new ThemisError('THEMIS_CLOSED', message);
+    this.#callbacks.interrupt(this.#closed);
+  }
+
+  /** False when too many transactions run already. */
+  #enter(): boolean {
+    if (this.#running >= limits.transactionsAtOnce) return false;
+    if (this.#running === 0) this.#release = this.#deps.hold();
+    this.#running++;
+    return true;
+  }
+
+  async #wait(): Promise<void> {
+    if (this.#waiting.size >= limits.transactionsWaitingMax) {
+      const message = `${this.#waiting.size} transactions wait already; await some of them first.`;
+      throw new ThemisError('THEMIS_OVERLOADED', message);
+    }
+    await new Promise<void>((resolve) => {
+      this.#waiting.add(resolve);
+    });
+  }
+
+  /** Hands the slot to the first waiting transaction. */
+  #leave(): void {
+    assert(this.#running > 0, 'a transaction that ends was counted');
+    const [next] = this.#waiting;
+    if (next !== undefined) {
+      assert(this.#running === limits.transactionsAtOnce, 'transactions wait only at the limit');
+      this.#waiting.delete(next);
+      next();
+      return;
+    }
+    this.#running--;
+    if (this.#running === 0) this.#release();
+  }
+
+  /** Waits for the turn of a transaction that met a conflict. */
+  async #takeTurn(before: A, number: number, pace: RetryState): Promise<Turn> {
+    await before.unlocked;
+    const touched = before.touched();
+    // Ascending order prevents deadlock.
+    const ascending = [...touched].sort(([a], [b]) => a - b);
+    const shardsBefore = ascending.map(([shard]) => shard);
+    const end = await this.#turns.take(keysOf(touched));
+    const isBeside = number <= limits.optimisticAttemptsMax || !pace.mayHoldOthers;
+    if (isBeside) return { shardsBefore, tickets: noTickets, leave: end };
+    const { attempts } = this.#deps;
+    const isWide = attempts.mayHoldShards && number > 2 * limits.optimisticAttemptsMax;
+    const tickets = new Map<number, number>();
+    const taken: LeaderTurn[] = [];
+    let timer: TimerHandle | null = null;
+    const leave = (): void => {
+      timer?.cancel();
+      for (const turn of taken.splice(0)) turn.leave();
+      end();
+    };
+    try {
+      for (const [shard, keys] of ascending) {
+        const turn = await attempts.takeTurn(shard, isWide ? allKeys : keys);
+        if (turn === null) continue;
+        tickets.set(shard, turn.ticket);
+        taken.push(turn);
+      }
+    } catch (error) {
+      leave();
+      throw error;
+    }
+    timer = this.#deps.timers.after(limits.transactionTurnMs, () => {
+      pace.mayHoldOthers = false;
+      leave();
+    });
+    return { shardsBefore, tickets, leave };
+  }
+}
+
+function keysOf(touched: ReadonlyMap<number, Reads>): string[] {
+  return [...touched.values()].flatMap(({ keys }) => [...keys]);
+}
+
+function attemptsExhausted(attempts: number, cause: ThemisError): ThemisError {
+  const message =
+    `Other writes conflicted in each of ${attempts} attempts; nothing was written. Retry, or ` +
+    'let the transaction read less and end sooner. Inside of it, write through it only.';
+  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
+}

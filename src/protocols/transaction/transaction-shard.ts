@@ -1,0 +1,89 @@
+/** Interface of the stores below transactions. */
+import type { far, HasExpired, KeyRange, StoreCursor } from '../../storage/state/index.js';
+import type { KeyLocks } from './common/key-locks.js';
+import type { Reader, RecentWrites } from './common/recent-writes.js';
+import type { WriteCheck } from './common/write-check.js';
+import type { LeaderTurns } from './participant/leader-turns.js';
+import type { Participant } from './participant/participant.js';
+import type { TransactionPeer } from './participant/peer.js';
+import type { RecordedFor } from './participant/recorded-for.js';
+import type { TransactionOperation } from './write-set.js';
+
+/** The store of one shard, at the replica that leads it. */
+export interface TransactionShard {
+  /** The ballot under which this replica may propose; changes when another may have proposed. */
+  readonly ballot: number;
+  readonly recentWrites: RecentWrites;
+  readonly locks: KeyLocks;
+  readonly participant: Participant;
+  readonly turns: LeaderTurns;
+  readonly recorded: RecordedFor;
+  /** The newest version, which may not be committed yet. */
+  readonly proposedVersion: number;
+  /** A version, and a monotonic time by which it was committed: when this replica began to lead. */
+  term(): Promise<{ readonly version: number; readonly sinceMs: number }>;
+  /** Records writes from now on, until `recentWrites.end`. */
+  beginTransaction(): Reader;
+  /**
+   * The newest values, proposed or committed. A write made after such a read commits only if the
+   * values read commit, because the log keeps their order; a read-only caller must `confirm`. A key
+   * locked by a cross-shard transaction is read after that transaction ends.
+   */
+  getMany(keys: readonly Uint8Array[], hasExpired: HasExpired): Promise<(Buffer | undefined)[]>;
+  /** The value that `getMany` gives, if it is in memory; otherwise `far`. */
+  getNear(name: string, key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far;
+  /** The time by which values expire, in milliseconds since 1970. */
+  readonly wallMs: number;
+  /** Resolves when everything up to `version` is committed. */
+  whenCommitted(version: number): Promise<void>;
+  /** Resolves when the values that these keys had at `version` are committed. */
+  whenReadCommitted(names: Iterable<string>, version: number): Promise<void>;
+  /** Resolves when this replica has confirmed its leadership. */
+  confirm(): Promise<unknown>;
+  /** Version of the newest value; 0 for none. */
+  versionOf(key: Uint8Array, hasExpired: HasExpired): Promise<number>;
+  /** Whether a key of the range was, or may have been, written after `version`. */
+  hasChanged(range: KeyRange, version: number): Promise<boolean>;
+  /** The committed state. */
+  iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor;
+  /** Writes an atomic batch, unless the check refuses it. */
+  writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void>;
+}
+
+export interface TransactionShards {
+  /** Number of the shard that holds a key. */
+  shardOf(key: Uint8Array): number;
+  /** Number of the shard that holds all keys of a range, or null when there are several. */
+  shardOfRange(range: KeyRange): number | null;
+  /** The replica that leads the shard, as far as is known. */
+  open(shard: number): Promise<TransactionShard> | TransactionShard;
+  /** Writes an atomic batch at `leader`, unless the check refuses it. */
+  write(
+    shard: number,
+    leader: TransactionShard,
+    operations: readonly TransactionOperation[],
+    check: WriteCheck,
+  ): Promise<void>;
+  /** Absent where there is one shard, which has the number 0. */
+  readonly several?: SeveralShards;
+}
+
+/** The extra services that a cross-shard transaction needs. */
+export interface SeveralShards {
+  /** Numbers of all shards that hold keys. */
+  all(): readonly number[];
+  /** A unique name for a transaction whose home is this shard. */
+  nameAt(home: number, leader: TransactionShard): Promise<string> | string;
+  /** The shard at whichever replica leads it. */
+  peerOf(shard: number): TransactionPeer;
+  /**
+   * Calls `write`, which logs a commit, or a part of one, at the leader of a shard. When that
+   * leader is lost before it answers, the next leader reports whether it was written.
+   */
+  decide(
+    shard: number,
+    leader: TransactionShard,
+    check: WriteCheck,
+    write: (check: WriteCheck) => Promise<void>,
+  ): Promise<void>;
+}

@@ -1,0 +1,94 @@
+/** Writes of a transaction: the last operation on each key. */
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { KeyRange } from '../../storage/state/index.js';
+import { nameOf } from './common/key-span.js';
+import { type OwnCursor, SortedWrites } from './sorted-writes.js';
+
+export type TransactionOperation =
+  | {
+      readonly type: 'put';
+      readonly key: Uint8Array;
+      readonly value: Uint8Array;
+      /** When the value expires, in milliseconds since 1970. Default: never. */
+      readonly expiresMs?: number | undefined;
+    }
+  | { readonly type: 'del'; readonly key: Uint8Array };
+
+export class WriteSet {
+  readonly #operations = new Map<string, TransactionOperation>();
+  #bytes = 0;
+  /** Kept from the first cursor on. `unsorted`: the keys that were written since the last one. */
+  #order: { readonly sorted: SortedWrites; readonly unsorted: Set<string> } | null = null;
+
+  get size(): number {
+    return this.#operations.size;
+  }
+
+  names(): Iterable<string> {
+    return this.#operations.keys();
+  }
+
+  /** Copies the bytes. Throws THEMIS_BATCH_TOO_LARGE. */
+  add(operation: TransactionOperation): void {
+    const name = nameOf(operation.key);
+    const key = Buffer.from(operation.key);
+    const own: TransactionOperation =
+      operation.type === 'del'
+        ? { type: 'del', key }
+        : {
+            type: 'put',
+            key,
+            value: Buffer.from(operation.value),
+            expiresMs: operation.expiresMs,
+          };
+    const before = this.#operations.get(name);
+    this.#bytes += bytesOf(own) - (before === undefined ? 0 : bytesOf(before));
+    this.#operations.set(name, own);
+    this.#order?.unsorted.add(name);
+    if (
+      this.#operations.size <= limits.batchOperationsMax &&
+      this.#bytes <= limits.transactionBytesMax
+    )
+      return;
+    throw new ThemisError(
+      'THEMIS_BATCH_TOO_LARGE',
+      `A transaction writes at most ${limits.batchOperationsMax} keys and ` +
+        `${limits.transactionBytesMax} bytes; split it.`,
+    );
+  }
+
+  /** A copy of the value, null when the key was deleted, undefined when it was not written. */
+  get(name: string): Buffer | null | undefined {
+    const operation = this.#operations.get(name);
+    if (operation === undefined) return undefined;
+    return operation.type === 'del' ? null : Buffer.from(operation.value);
+  }
+
+  /** When a value that was written expires; undefined for never, or when it was not written. */
+  expiryOf(name: string): number | undefined {
+    const operation = this.#operations.get(name);
+    return operation?.type === 'put' ? operation.expiresMs : undefined;
+  }
+
+  operations(): TransactionOperation[] {
+    return [...this.#operations.values()];
+  }
+
+  /** Over the writes in a range, as they are now. */
+  cursor(range: KeyRange): OwnCursor {
+    const names = this.#order?.unsorted ?? this.#operations.keys();
+    const sorted = this.#order?.sorted ?? new SortedWrites();
+    const entries = Array.from(names, (name) => {
+      const operation = this.#operations.get(name);
+      return { name, value: operation?.type === 'put' ? operation.value : null };
+    });
+    sorted.add(entries);
+    this.#order = { sorted, unsorted: new Set() };
+    return sorted.cursor(range);
+  }
+}
+
+function bytesOf(operation: TransactionOperation): number {
+  return operation.key.length + (operation.type === 'del' ? 0 : operation.value.length);
+}

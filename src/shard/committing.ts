@@ -1,7 +1,0 @@
-/** The refusal of a scan of one shard, while other shards decide a write in its range. */
-import { ThemisError } from '../base/index.js';
-
-export function committing(): ThemisError {
-  const message = 'A transaction is committing in the range; read all shards at one moment.';
-  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
-}

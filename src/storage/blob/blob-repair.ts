@@ -1,0 +1,126 @@
+/**
+ * Repairs one value, stripe by stripe.
+ *
+ *   plan -> rebuild -> append (durable) -> read back -> delete the other copies
+ *   \------ holds a slot of the slab -/
+ *
+ * Invariant: a copy is deleted only after the copy that stays was read from its disk and verified.
+ * An interrupted repair therefore leaves at worst a surplus copy, which the next one deletes.
+ */
+import { type ErrorCode, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import type { FragmentName } from '../device/index.js';
+import type { FragmentCopy, FragmentPlaces, LocatedValue } from './fragment-places.js';
+import { fragmentLength, slotBytes, strideOf, stripeLength } from './stripe-layout.js';
+import { chooseTargets, planStripe, type StripePlan } from './stripe-plan.js';
+import { asThemisError } from './task-error.js';
+
+export interface BlobRepairDeps {
+  readonly places: Pick<FragmentPlaces, 'slab' | 'stripesAtOnce' | 'tooFew'>;
+  /** Awaited before each stripe; rejects when repair has stopped. */
+  readonly pace: () => Promise<void>;
+  /** Called for each rebuilt fragment, once it is verified. */
+  readonly rebuilt: () => void;
+}
+
+/** Reported in preference to others when several stripes fail. */
+const gravest: readonly ErrorCode[] = ['THEMIS_CLOSED', 'THEMIS_NOT_LEADER', 'THEMIS_BLOB_LOST'];
+
+/**
+ * Repairs as much of the stripes as possible, in their order. Throws THEMIS_BLOB_LOST,
+ * THEMIS_DEVICES_TOO_FEW and the errors of the places.
+ */
+export async function repairStripes(
+  deps: BlobRepairDeps,
+  value: LocatedValue,
+  stripes: readonly number[],
+): Promise<void> {
+  const errors: ThemisError[] = [];
+  const remaining = stripes.values();
+  const work = async (): Promise<void> => {
+    for (const stripe of remaining) {
+      try {
+        await repairStripe(deps, value, stripe);
+      } catch (error) {
+        errors.push(asThemisError(error, 'repairing a stripe'));
+        if (isThemisError(error, 'THEMIS_CLOSED') || isInterruption(error)) return;
+      }
+    }
+  };
+  const length = Math.min(stripes.length, deps.places.stripesAtOnce);
+  await Promise.all(Array.from({ length }, work));
+  const error = errors.find(({ code }) => gravest.includes(code)) ?? errors[0];
+  if (error !== undefined) throw error;
+}
+
+/** A node was lost or the leader changed: the error says nothing about the value. */
+export function isInterruption(error: unknown): boolean {
+  return isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_NOT_LEADER');
+}
+
+async function repairStripe(
+  deps: BlobRepairDeps,
+  value: LocatedValue,
+  stripe: number,
+): Promise<void> {
+  const { plan, appends } = await writeMissing(deps, value, stripe);
+  const outcomes = await Promise.allSettled(
+    plan.fragments.map(async ({ number, kept, surplus }) => {
+      if (kept !== null && surplus.length === 0) return;
+      const name = { blob: value.manifest.blob, stripe, number };
+      const staying = kept ?? (await appends.get(number));
+      if (staying === undefined) return;
+      const defect = await value.verify(name, staying);
+      if (defect !== null) {
+        if (kept === null) await value.drop(name, staying);
+        throw notReadBack(name, defect);
+      }
+      if (kept === null) deps.rebuilt();
+      await Promise.all(surplus.map((copy) => value.drop(name, copy)));
+    }),
+  );
+  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  if (plan.fragments.some(({ number, kept }) => kept === null && !appends.has(number))) {
+    throw deps.places.tooFew(value.manifest);
+  }
+}
+
+interface WrittenStripe {
+  readonly plan: StripePlan;
+  /** By fragment number; all are settled. */
+  readonly appends: ReadonlyMap<number, Promise<FragmentCopy>>;
+}
+
+async function writeMissing(
+  { places: { slab }, pace }: BlobRepairDeps,
+  value: LocatedValue,
+  stripe: number,
+): Promise<WrittenStripe> {
+  const { manifest } = value;
+  const length = stripeLength(manifest, stripe);
+  const offset = await slab.slot(slotBytes(manifest, length));
+  try {
+    // The wait for memory can be long, so the foreground and the copies are checked after it.
+    await pace();
+    const plan = planStripe(value, stripe);
+    const targets = chooseTargets(plan, value.targets(), value.zones);
+    const wanted = [...targets.keys()];
+    if (wanted.length > 0) await value.rebuild(stripe, wanted, offset);
+    const stride = strideOf(fragmentLength(manifest, length));
+    const appends = new Map<number, Promise<FragmentCopy>>();
+    for (const [number, place] of targets) {
+      const name = { blob: manifest.blob, stripe, number };
+      appends.set(number, value.append(name, place, offset + number * stride, stride));
+    }
+    await Promise.allSettled(appends.values());
+    return { plan, appends };
+  } finally {
+    slab.free(offset);
+  }
+}
+
+function notReadBack({ blob, stripe, number }: FragmentName, defect: string): ThemisError {
+  const message =
+    `Fragment ${number} of stripe ${stripe} of blob ${blob} does not read back: ${defect}; ` +
+    'its other copies were kept.';
+  return new ThemisError('THEMIS_DEVICE_FAILED', message);
+}

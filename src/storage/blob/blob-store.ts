@@ -1,0 +1,277 @@
+/**
+ * Writes, reads and deletes large values on devices. The main thread keeps the state; other threads
+ * encode, write and read the bytes.
+ *
+ *   write -> draft -> its manifest goes through the log -> settle -> read -> unreferenced
+ *
+ * Fragments are durable before the log names them. A crash in between leaves unnamed fragments,
+ * which `collectGarbage` deletes, and never a name without data.
+ */
+
+import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock, FileSystem, RandomStream, Timers } from '../../runtime/io/index.js';
+import type { CodingKernel, FragmentReads, Kernel } from '../../runtime/kernel/index.js';
+import type { FragmentName } from '../device/index.js';
+import { BlobPins } from './blob-pins.js';
+import type { BlobDevices } from './blob-ports.js';
+import { readInChunks } from './blob-read-stream.js';
+import { BlobReader } from './blob-reader.js';
+import { BlobSession } from './blob-session.js';
+import type { BlobCompute } from './blob-tasks.js';
+import type { BlobWriteStream } from './blob-write-stream.js';
+import type { BlobDraft } from './blob-writer.js';
+import { BlobWrites } from './blob-writes.js';
+import { DirectReader } from './direct-reader.js';
+import { decodeManifest, type Manifest } from './manifest.js';
+import { readStripes } from './read-stripes.js';
+import type { FragmentDamage } from './read-triage.js';
+import type { DurableCode } from './redundancy.js';
+import { SharedSlab } from './shared-slab.js';
+import { type StripeRange, stripeCount, stripeRanges } from './stripe-layout.js';
+import { SyncReader } from './sync-reader.js';
+
+export interface BlobStoreDeps {
+  readonly devices: BlobDevices;
+  readonly compute: BlobCompute;
+  readonly kernel: Kernel;
+  /** For DirectReader; null sends all reads through BlobReader. */
+  readonly reads: FragmentReads | null;
+  /** For synchronous reads. */
+  readonly coding: CodingKernel;
+  readonly fileSystem: FileSystem;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Runs a task in a later tick. */
+  readonly defer: (task: () => void) => void;
+  readonly random: RandomStream;
+  readonly clusterId: Uint8Array;
+  /** Size of the slab for writes; at least two of the largest stripes. */
+  readonly memoryBytes: number;
+  readonly redundancyOf: (key: Uint8Array) => DurableCode;
+  /**
+   * The highest blob that the state or the log names; 0 for none. Called before the first write.
+   */
+  readonly knownBlobMax: () => Promise<number>;
+}
+
+/** Input for repair. */
+export interface BlobStoreListener {
+  /** A read found an unusable fragment. */
+  damaged(damage: FragmentDamage): void;
+  /** A value was committed without these fragments, because devices failed or were too slow. */
+  incomplete(missing: readonly FragmentName[]): void;
+}
+
+export interface ByteRange {
+  /** Inclusive; the default is 0. */
+  readonly start?: number | undefined;
+  /** Exclusive; the default and the maximum is the length of the value. */
+  readonly end?: number | undefined;
+}
+
+export class BlobStore {
+  readonly #deps: BlobStoreDeps;
+  readonly #session: BlobSession;
+  readonly #writes: BlobWrites;
+  readonly #slab: SharedSlab;
+  readonly #direct: DirectReader | null;
+  readonly #reader: BlobReader;
+  readonly #syncReader: SyncReader;
+  readonly #pins: BlobPins;
+  #listener: BlobStoreListener | null = null;
+  /** Running reads. */
+  #reads = 0;
+  readonly #readsEnded = new Waiters();
+  #isClosed = false;
+
+  constructor(deps: BlobStoreDeps) {
+    assert(deps.memoryBytes >= 2 * limits.blobSlotBytesMax, 'the slab holds two stripes');
+    const damaged = (damage: FragmentDamage): void => this.#listener?.damaged(damage);
+    this.#deps = deps;
+    this.#session = new BlobSession(deps.devices, deps.knownBlobMax);
+    this.#writes = new BlobWrites({
+      ...deps,
+      names: () => this.#session.names(),
+      incomplete: (missing) => this.#listener?.incomplete(missing),
+    });
+    this.#slab = new SharedSlab(deps.random, limits.blobReadMemoryBytes);
+    const slab = this.#slab;
+    const { reads } = deps;
+    this.#direct = reads === null ? null : new DirectReader({ ...deps, reads });
+    this.#reader = new BlobReader({ ...deps, damaged, slab });
+    this.#syncReader = new SyncReader({ ...deps, damaged, slab });
+    this.#pins = new BlobPins(({ blob, stripes, width }) => {
+      deps.devices.forgetBlob(blob, stripes, width);
+    });
+  }
+
+  /** Values that are being written or read. */
+  get active(): number {
+    return this.#writes.active + this.#reads;
+  }
+
+  set listener(listener: BlobStoreListener) {
+    this.#listener = listener;
+  }
+
+  /**
+   * Resolves when enough fragments are durable. The caller then writes `draft.manifest` to the log
+   * and calls `settle`. It may change the value once the call returns; `isStable` promises that it
+   * will not, which saves a copy when the slab is full. A failed write leaves nothing. Errors:
+   * THEMIS_VALUE_TOO_LARGE, THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL, THEMIS_DEADLINE_EXCEEDED,
+   * THEMIS_CLOSED.
+   */
+  write(key: Uint8Array, value: Uint8Array, isStable = false): Promise<BlobDraft> {
+    return this.#writes.write(this.#deps.redundancyOf(key), value, isStable);
+  }
+
+  /**
+   * Starts a value of unknown length, once fewer than `blobStreamsMax` streams run. Errors: those
+   * of `write`, THEMIS_OVERLOADED, and THEMIS_ABORTED if the signal fires during the wait.
+   */
+  openWriteStream(key: Uint8Array, signal?: AbortSignal): Promise<BlobWriteStream> {
+    return this.#writes.openStream(this.#deps.redundancyOf(key), signal);
+  }
+
+  /**
+   * `committed`: the log names the draft. `abandoned`: it never will, so its fragments are deleted.
+   */
+  settle(draft: BlobDraft, outcome: 'committed' | 'abandoned'): void {
+    this.#writes.settle(draft.blob, outcome);
+  }
+
+  /**
+   * Returns the value in a new buffer. Errors: THEMIS_BLOB_LOST; THEMIS_VALUE_TOO_LARGE for one
+   * that must be streamed; THEMIS_STATE_CORRUPT for a damaged manifest; THEMIS_OVERLOADED.
+   */
+  async read(manifest: Uint8Array): Promise<Buffer> {
+    return this.readRange(manifest, {});
+  }
+
+  /** Like `read`, but reads only the blocks that the range touches. */
+  async readRange(manifest: Uint8Array, range: ByteRange): Promise<Buffer> {
+    this.#checkOpen();
+    const decoded = decodeManifest(this.#deps.kernel, manifest);
+    const { start, end } = clamped(decoded, range);
+    checkReadable(end - start);
+    return this.#readPinned(decoded, stripeRanges(decoded, start, end));
+  }
+
+  /** Like `read`, but blocks the event loop. */
+  readSync(manifest: Uint8Array): Buffer {
+    this.#checkOpen();
+    const decoded = decodeManifest(this.#deps.kernel, manifest);
+    checkReadable(decoded.length);
+    return this.#syncReader.read(decoded, 0, decoded.length);
+  }
+
+  /**
+   * Yields a range of a value in chunks of up to a stripe, and pins the blob until the iteration
+   * ends. Errors: those of `read`, without its limit on the length.
+   */
+  async *readStream(
+    manifest: Uint8Array,
+    range: ByteRange = {},
+  ): AsyncGenerator<Buffer, void, undefined> {
+    this.#checkOpen();
+    const decoded = decodeManifest(this.#deps.kernel, manifest);
+    const { start, end } = clamped(decoded, range);
+    this.#pins.pin(decoded.blob);
+    try {
+      const read = (stripe: StripeRange) => this.#readPinned(decoded, [stripe]);
+      yield* readInChunks(decoded, start, end, read);
+    } finally {
+      this.#pins.unpin(decoded.blob);
+    }
+  }
+
+  /** Delays the deletion of the blob. Pins are counted. */
+  pin(blob: number): void {
+    this.#pins.pin(blob);
+  }
+
+  unpin(blob: number): void {
+    this.#pins.unpin(blob);
+  }
+
+  /** Deletes blobs that no version needs; the log must already have that durably. */
+  unreferenced(blobs: Iterable<{ readonly manifest: Uint8Array }>): void {
+    for (const { manifest } of blobs) {
+      const decoded = decodeManifest(this.#deps.kernel, manifest);
+      const width = decoded.data + decoded.parity;
+      this.#pins.release({ blob: decoded.blob, stripes: stripeCount(decoded), width });
+    }
+  }
+
+  /**
+   * Deletes unnamed blobs of earlier sessions, left by crashed writes, and returns their number.
+   * Call it after the log is applied, when no command can name them any more. `settle` and
+   * `unreferenced` cover the current session. Yields to the event loop between steps.
+   */
+  async collectGarbage(isNamed: (blob: number) => boolean): Promise<number> {
+    const { devices } = this.#deps;
+    const garbage = new Set<number>();
+    let cursor: number | null = 0;
+    while (cursor !== null && !this.#isClosed) {
+      cursor = devices.visit(cursor, limits.garbageStepEntries, (name, place) => {
+        const { blob } = name;
+        if (!this.#session.isOlder(blob) || isNamed(blob)) return;
+        garbage.add(blob);
+        devices.forgetFragment(name, place);
+      });
+      if (cursor !== null) await new Promise<void>((resolve) => this.#deps.defer(resolve));
+    }
+    return garbage.size;
+  }
+
+  /** Rejects unfinished writes and queued reads, and waits for running ones. */
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#direct?.close();
+    this.#reader.rejectWaiting(closedError());
+    await this.#writes.close();
+    if (this.#reads > 0) await this.#readsEnded.wait();
+    this.#syncReader.close();
+    this.#slab.close();
+  }
+
+  async #readPinned(manifest: Manifest, ranges: readonly StripeRange[]): Promise<Buffer> {
+    this.#checkOpen();
+    const { blob } = manifest;
+    this.#pins.pin(blob);
+    this.#reads += 1;
+    try {
+      const direct = (await this.#direct?.read(manifest, ranges)) ?? null;
+      return direct ?? (await readStripes(manifest, ranges, this.#reader));
+    } finally {
+      this.#reads -= 1;
+      this.#pins.unpin(blob);
+      if (this.#reads === 0) this.#readsEnded.wake();
+    }
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed) throw closedError();
+  }
+}
+
+function closedError(): ThemisError {
+  return new ThemisError('THEMIS_CLOSED', 'The store of large values is closed.');
+}
+
+function checkReadable(bytes: number): void {
+  if (bytes <= limits.blobReadBytesMax) return;
+  const message =
+    `${bytes} bytes are too many to read in one piece (${limits.blobReadBytesMax}); ` +
+    'read a range or a stream.';
+  throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
+}
+
+function clamped(manifest: Manifest, range: ByteRange): { start: number; end: number } {
+  const { start = 0, end = manifest.length } = range;
+  assert(start >= 0 && end >= 0, 'ranges were checked at the edge');
+  const last = Math.min(end, manifest.length);
+  return { start: Math.min(start, last), end: last };
+}

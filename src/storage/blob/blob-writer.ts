@@ -1,0 +1,334 @@
+/**
+ * Writes one value, a stripe at a time as the slab has room.
+ *
+ *   writing ---> finished ---> durable (draft) ---> committed | abandoned
+ *      \------------\--------> failed (deleted)
+ *
+ * The value is durable when every stripe has all its fragments; or when every stripe has data +
+ * spare and either all devices have answered or the grace period for slow ones is over. Fragments
+ * of a failed or abandoned value are deleted, including those that a slow device writes later.
+ */
+
+import { assert, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import type { FragmentName } from '../device/index.js';
+import type { WriteDevices } from './blob-ports.js';
+import type { DeviceChoice } from './device-choice.js';
+import { checkBlobLength, encodeManifest, type Manifest } from './manifest.js';
+import type { DurableCode } from './redundancy.js';
+import type { SharedSlab } from './shared-slab.js';
+import type { Withdraw } from './slab-allocator.js';
+import type { StripeEncoder } from './stripe-encoder.js';
+import {
+  fragmentLength,
+  fullStripeBytes,
+  slotBytes,
+  strideOf,
+  stripeCount,
+} from './stripe-layout.js';
+import { type StripeListener, StripeWrite } from './stripe-write.js';
+
+/** A durable value that the log does not name yet. */
+export interface BlobDraft {
+  readonly blob: number;
+  /** Written to the log as the value of the key. */
+  readonly manifest: Uint8Array;
+}
+
+/** Supplies a value one stripe at a time. */
+export interface PartSource {
+  /**
+   * Length of the next part: a full stripe, or less for the last. After `wait`, the source calls
+   * `pull` when it has a part.
+   */
+  next(): number | 'wait' | 'end';
+  /** The bytes of that part; they must not change until `copied`. */
+  take(): Uint8Array;
+  copied(): void;
+}
+
+export interface WriterDeps {
+  readonly devices: WriteDevices;
+  readonly choice: DeviceChoice;
+  readonly kernel: Kernel;
+  readonly slab: SharedSlab;
+  readonly encoder: StripeEncoder;
+  readonly blockBytes: number;
+  readonly nonce: Uint8Array;
+}
+
+export interface WriterListener {
+  durable(writer: BlobWriter, draft: BlobDraft): void;
+  failed(writer: BlobWriter, error: ThemisError): void;
+  /** No append is pending any more. Follows `durable` or `failed`. */
+  ended(writer: BlobWriter): void;
+  /** A committed value lacks these fragments. */
+  incomplete(missing: readonly FragmentName[]): void;
+}
+
+type BlobWriterState = 'writing' | 'finished' | 'durable' | 'committed' | 'failed' | 'abandoned';
+
+export class BlobWriter implements StripeListener {
+  readonly blob: number;
+  readonly code: DurableCode;
+  readonly stripeBytes: number;
+  readonly #deps: WriterDeps;
+  readonly #source: PartSource;
+  readonly #listener: WriterListener;
+  readonly #digests: Uint32Array[] = [];
+  readonly #nonce: Uint8Array;
+  /** The value continues another writer's stripes, which must survive a failure of this one. */
+  readonly #isContinued: boolean;
+  /** Stripes that hold a slot. */
+  readonly #inFlight = new Set<StripeWrite>();
+  readonly #missing: FragmentName[] = [];
+  #state: BlobWriterState = 'writing';
+  #withdraw: Withdraw | null = null;
+  #isPulling = false;
+  #length = 0;
+  #stripes = 0;
+  #insufficient = 0;
+  /** The tick at which all stripes became sufficient, while slow devices are awaited. */
+  #sufficientSince: number | null = null;
+  #tick = 0;
+  #progress = 0;
+  #hasEnded = false;
+
+  /** `begun`: the number of a new value, or the manifest of whole stripes to continue. */
+  constructor(
+    begun: number | Manifest,
+    code: DurableCode,
+    source: PartSource,
+    deps: WriterDeps,
+    listener: WriterListener,
+  ) {
+    this.#isContinued = typeof begun === 'object';
+    this.blob = typeof begun === 'object' ? begun.blob : begun;
+    this.#nonce = typeof begun === 'object' ? begun.nonce : deps.nonce;
+    if (typeof begun === 'object') {
+      this.#length = begun.length;
+      this.#stripes = stripeCount(begun);
+      const width = code.data + code.parity;
+      for (let at = 0; at < begun.digests.length; at += width) {
+        this.#digests.push(begun.digests.subarray(at, at + width));
+      }
+    }
+    this.code = code;
+    this.stripeBytes = fullStripeBytes(code);
+    this.#source = source;
+    this.#deps = deps;
+    this.#listener = listener;
+  }
+
+  /** Takes parts from the source while there is room. */
+  pull(): void {
+    if (this.#isPulling) return;
+    this.#isPulling = true;
+    while (this.#state === 'writing' && this.#withdraw === null) {
+      if (this.#inFlight.size >= limits.blobStreamStripes) break;
+      const length = this.#source.next();
+      if (length === 'wait') break;
+      if (length === 'end') {
+        this.#state = 'finished';
+        this.#checkDurable();
+      } else {
+        this.#request(length);
+      }
+    }
+    this.#isPulling = false;
+  }
+
+  /** Does nothing once the value is durable. */
+  fail(error: ThemisError): void {
+    if (this.#state !== 'writing' && this.#state !== 'finished') return;
+    this.#state = 'failed';
+    this.#withdraw?.();
+    this.#withdraw = null;
+    this.#deleteFragments();
+    this.#listener.failed(this, error);
+    this.#checkEnded();
+  }
+
+  /** Reports missing fragments for repair, now or when a slow device fails. */
+  commit(): void {
+    assert(this.#state === 'durable', 'a draft is durable and settled once');
+    this.#state = 'committed';
+    for (const stripe of this.#inFlight) this.#missing.push(...stripe.missing());
+    this.#reportMissing();
+  }
+
+  /** Deletes the fragments. */
+  abandon(): void {
+    assert(this.#state === 'durable', 'a draft is durable and settled once');
+    this.#state = 'abandoned';
+    this.#deleteFragments();
+  }
+
+  /**
+   * A tick is half the grace period. After two ticks without progress, pending devices are marked
+   * as slow, and a sufficient value stops waiting for them.
+   */
+  tick(writeTicksMax: number): void {
+    this.#tick += 1;
+    if (this.#inFlight.size === 0) this.#progress = this.#tick;
+    if (this.#state === 'failed' || this.#tick - this.#progress < 2) return;
+    for (const stripe of this.#inFlight) {
+      for (const device of stripe.pendingDevices()) this.#deps.choice.markSlow(device);
+    }
+    if (this.#sufficientSince !== null && this.#tick - this.#sufficientSince >= 2) {
+      this.#becomeDurable();
+    }
+    if (this.#tick - this.#progress >= writeTicksMax) this.#timeOut();
+  }
+
+  sufficient(): void {
+    this.#insufficient -= 1;
+    this.#checkDurable();
+  }
+
+  insufficient(_stripe: StripeWrite, error: ThemisError): void {
+    this.fail(error);
+  }
+
+  answered(stripe: StripeWrite): void {
+    this.#inFlight.delete(stripe);
+    this.#progress = this.#tick;
+    this.#deps.slab.free(stripe.shape.offset);
+    if (this.#state !== 'failed' && this.#state !== 'abandoned') {
+      const before = this.#missing.length;
+      this.#missing.push(...stripe.missing());
+      if (this.#state === 'committed' && this.#missing.length > before) this.#reportMissing();
+    }
+    this.#checkDurable();
+    this.#checkEnded();
+    this.pull();
+  }
+
+  #request(length: number): void {
+    const stripe = this.#stripes;
+    this.#stripes += 1;
+    this.#insufficient += 1;
+    this.#length += length;
+    let isGranted = false;
+    const withdraw = this.#deps.slab.request(slotBytes(this.code, length), (offset) => {
+      isGranted = true;
+      this.#withdraw = null;
+      this.#encode({ stripe, length, offset });
+      this.pull();
+    });
+    if (!isGranted) this.#withdraw = withdraw;
+  }
+
+  #encode(shape: {
+    readonly stripe: number;
+    readonly length: number;
+    readonly offset: number;
+  }): void {
+    const { blob, code } = this;
+    const { data, parity } = code;
+    const write = new StripeWrite({ ...shape, code, blob }, this.#deps, this);
+    this.#inFlight.add(write);
+    fillSlot(this.#deps.slab.bytes, shape.offset, code, this.#source.take());
+    this.#source.copied();
+    this.#deps.encoder.add(
+      { ...shape, blob, data, parity },
+      (digests) => {
+        this.#digests[shape.stripe] = digests;
+        if (this.#state === 'failed') this.answered(write);
+        else write.place();
+      },
+      (error) => {
+        this.fail(error);
+        this.answered(write);
+      },
+    );
+  }
+
+  #checkDurable(): void {
+    if (this.#state !== 'finished' || this.#insufficient > 0) return;
+    if (this.#inFlight.size === 0) this.#becomeDurable();
+    else this.#sufficientSince ??= this.#tick;
+  }
+
+  #becomeDurable(): void {
+    const { data, parity } = this.code;
+    const manifest: Manifest = {
+      blob: this.blob,
+      nonce: this.#nonce,
+      blockBytes: this.#deps.blockBytes,
+      data,
+      parity,
+      length: this.#length,
+      stripeBytes: this.stripeBytes,
+      digests: joined(this.#digests, this.#stripes * (data + parity)),
+    };
+    try {
+      checkBlobLength(manifest);
+    } catch (error) {
+      assert(error instanceof ThemisError, 'limits raise typed errors');
+      this.fail(error);
+      return;
+    }
+    this.#sufficientSince = null;
+    this.#state = 'durable';
+    const bytes = encodeManifest(this.#deps.kernel, manifest);
+    this.#listener.durable(this, { blob: this.blob, manifest: bytes });
+    this.#checkEnded();
+  }
+
+  /** Fails the devices that have not answered within `blobWriteMs`. */
+  #timeOut(): void {
+    for (const stripe of this.#inFlight) {
+      for (const device of stripe.pendingDevices()) {
+        const message = `Device ${device} has not answered a write for ${limits.blobWriteMs} ms.`;
+        this.#deps.devices.reportFault(device, new ThemisError('THEMIS_IO', message));
+      }
+    }
+    const message = `Devices did not take blob ${this.blob} within ${limits.blobWriteMs} ms. Retry.`;
+    this.fail(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
+  }
+
+  #deleteFragments(): void {
+    if (this.#isContinued) return;
+    const { data, parity } = this.code;
+    this.#deps.devices.forgetBlob(this.blob, this.#stripes, data + parity);
+  }
+
+  #reportMissing(): void {
+    const missing = this.#missing.splice(0);
+    const isAbsent = ({ blob, stripe, number }: FragmentName) =>
+      this.#deps.devices.locate(blob, stripe, number) === null;
+    const absent = missing.filter(isAbsent);
+    if (absent.length > 0) this.#listener.incomplete(absent);
+  }
+
+  #checkEnded(): void {
+    if (this.#inFlight.size > 0 || this.#hasEnded) return;
+    if (this.#state === 'writing' || this.#state === 'finished') return;
+    // A slow device may have written fragments after the first deletion.
+    if (this.#state === 'failed' || this.#state === 'abandoned') this.#deleteFragments();
+    this.#hasEnded = true;
+    this.#listener.ended(this);
+  }
+}
+
+/** Copies a part of the value to the places of its data fragments. */
+function fillSlot(slab: Uint8Array, offset: number, code: DurableCode, part: Uint8Array): void {
+  const bytes = fragmentLength(code, part.length);
+  const stride = strideOf(bytes);
+  for (let number = 0; number * bytes < part.length; number++) {
+    const piece = part.subarray(number * bytes, (number + 1) * bytes);
+    slab.set(piece, offset + number * stride + limits.blockBytes);
+  }
+}
+
+function joined(parts: readonly Uint32Array[], length: number): Uint32Array {
+  const whole = new Uint32Array(length);
+  let at = 0;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
+}

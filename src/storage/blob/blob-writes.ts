@@ -1,0 +1,241 @@
+/**
+ * All running writes of values: they share a slab, which the first one allocates, and a timer that
+ * detects slow devices. Callers bound the number of waiting values; streams queue here.
+ */
+
+import { assert, must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { RandomStream, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import type { FragmentName } from '../device/index.js';
+import type { WriteDevices } from './blob-ports.js';
+import type { BlobNames } from './blob-session.js';
+import type { BlobCompute } from './blob-tasks.js';
+import { BlobWriteStream } from './blob-write-stream.js';
+import {
+  type BlobDraft,
+  BlobWriter,
+  type PartSource,
+  type WriterDeps,
+  type WriterListener,
+} from './blob-writer.js';
+import { DeviceChoice } from './device-choice.js';
+import { checkBlobLength, type Manifest } from './manifest.js';
+import type { DurableCode } from './redundancy.js';
+import { SharedSlab } from './shared-slab.js';
+import { StreamLimiter } from './stream-limiter.js';
+import { StripeEncoder } from './stripe-encoder.js';
+import { fullStripeBytes, layoutOf } from './stripe-layout.js';
+import { tooFewDevices } from './stripe-write.js';
+import { ValueSource } from './value-source.js';
+
+export interface WritesDeps {
+  readonly devices: WriteDevices;
+  readonly compute: BlobCompute;
+  readonly kernel: Kernel;
+  readonly timers: Timers;
+  readonly random: RandomStream;
+  readonly clusterId: Uint8Array;
+  /** Size of the slab. */
+  readonly memoryBytes: number;
+  /** Called before the first write. */
+  readonly names: () => Promise<BlobNames>;
+  /** Reports fragments that a committed value lacks. */
+  readonly incomplete: (missing: readonly FragmentName[]) => void;
+}
+
+/** Created by the first write. */
+interface WriteResources {
+  readonly names: BlobNames;
+  readonly writerDeps: WriterDeps;
+}
+
+interface StartedWrite {
+  readonly writer: BlobWriter;
+  readonly draft: Promise<BlobDraft>;
+}
+
+interface DraftWaiter {
+  readonly resolve: (draft: BlobDraft) => void;
+  readonly reject: (error: ThemisError) => void;
+}
+
+const tickMs = limits.blobGraceMs / 2;
+const writeTicksMax = Math.ceil(limits.blobWriteMs / tickMs);
+
+export class BlobWrites implements WriterListener {
+  readonly #deps: WritesDeps;
+  readonly #choice: DeviceChoice;
+  #resources: WriteResources | null = null;
+  #starting: Promise<WriteResources> | null = null;
+  /** Writers with pending work. */
+  readonly #active = new Map<BlobWriter, DraftWaiter>();
+  /** Durable values that wait for the result of their commit. */
+  readonly #unsettled = new Map<number, BlobWriter>();
+  readonly #streams = new StreamLimiter();
+  #ticker: TimerHandle | null = null;
+  #isClosed = false;
+  #onIdle: (() => void) | null = null;
+
+  constructor(deps: WritesDeps) {
+    this.#deps = deps;
+    this.#choice = new DeviceChoice(deps.devices);
+  }
+
+  get active(): number {
+    return this.#active.size;
+  }
+
+  isWriting(blob: number): boolean {
+    return [...this.#active.keys()].some((writer) => writer.blob === blob);
+  }
+
+  /** See BlobStore.write. */
+  async write(code: DurableCode, value: Uint8Array, isStable: boolean): Promise<BlobDraft> {
+    this.#checkOpen();
+    checkBlobLength(layoutOf(code, value.length));
+    const source = new ValueSource(value, fullStripeBytes(code));
+    if (this.#resources === null && !isStable) source.keep();
+    const resources = this.#resources ?? (await this.#startOpen());
+    this.#checkDevices(code);
+    const { writer, draft } = this.#begin(code, source, resources);
+    writer.pull();
+    if (!isStable) source.keep();
+    return draft;
+  }
+
+  /** `begun`: the manifest of whole stripes that the stream continues. */
+  async openStream(
+    code: DurableCode,
+    signal?: AbortSignal,
+    begun?: Manifest,
+  ): Promise<BlobWriteStream> {
+    this.#checkOpen();
+    await this.#streams.enter(signal);
+    const release = (): void => this.#streams.leave();
+    try {
+      const resources = this.#resources ?? (await this.#startOpen());
+      this.#checkOpen();
+      this.#checkDevices(code);
+      const begin = (source: PartSource): StartedWrite => {
+        const opened = this.#begin(code, source, resources, begun);
+        opened.draft.then(release, release);
+        return opened;
+      };
+      return new BlobWriteStream(begin, limits.blobBytesMax - (begun?.length ?? 0));
+    } catch (error) {
+      release();
+      throw error;
+    }
+  }
+
+  settle(blob: number, outcome: 'committed' | 'abandoned'): void {
+    const writer = must(this.#unsettled.get(blob), 'a draft is settled once');
+    this.#unsettled.delete(blob);
+    if (outcome === 'committed') writer.commit();
+    else writer.abandon();
+  }
+
+  /** Fails unfinished writes, and waits until no device uses the slab. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#starting?.catch(() => undefined); // The write that started it receives the error.
+    const closed = new ThemisError(
+      'THEMIS_CLOSED',
+      'The store was closed before the value was kept.',
+    );
+    this.#streams.close(closed);
+    for (const writer of [...this.#active.keys()]) writer.fail(closed);
+    if (this.#active.size > 0) {
+      await new Promise<void>((resolve) => {
+        this.#onIdle = resolve;
+        // A hung device must not keep the store open.
+        this.#deps.timers.after(limits.blobWriteMs, resolve);
+      });
+    }
+    this.#ticker?.cancel();
+    this.#resources?.writerDeps.slab.close();
+  }
+
+  durable(writer: BlobWriter, draft: BlobDraft): void {
+    this.#unsettled.set(writer.blob, writer);
+    this.#active.get(writer)?.resolve(draft);
+  }
+
+  failed(writer: BlobWriter, error: ThemisError): void {
+    this.#active.get(writer)?.reject(error);
+  }
+
+  ended(writer: BlobWriter): void {
+    assert(this.#active.delete(writer), 'a writer ends once');
+    if (this.#active.size === 0) this.#onIdle?.();
+  }
+
+  incomplete(missing: readonly FragmentName[]): void {
+    this.#deps.incomplete(missing);
+  }
+
+  #begin(
+    code: DurableCode,
+    source: PartSource,
+    resources: WriteResources,
+    begun?: Manifest,
+  ): StartedWrite {
+    const { names, writerDeps } = resources;
+    const writer = new BlobWriter(begun ?? names.next(), code, source, writerDeps, this);
+    const draft = new Promise<BlobDraft>((resolve, reject) => {
+      this.#active.set(writer, { resolve, reject });
+    });
+    this.#ticker ??= this.#deps.timers.every(tickMs, () => this.#tick());
+    return { writer, draft };
+  }
+
+  #tick(): void {
+    if (this.#active.size === 0) {
+      this.#ticker?.cancel();
+      this.#ticker = null;
+    }
+    for (const writer of [...this.#active.keys()]) writer.tick(writeTicksMax);
+  }
+
+  #start(): Promise<WriteResources> {
+    this.#starting ??= this.#deps.names().then(
+      (names) => {
+        this.#resources = { names, writerDeps: this.#allocate(names.nonce) };
+        return this.#resources;
+      },
+      (error: unknown) => {
+        this.#starting = null;
+        throw error;
+      },
+    );
+    return this.#starting;
+  }
+
+  #allocate(nonce: Uint8Array): WriterDeps {
+    const { devices, compute, kernel, clusterId, memoryBytes, random } = this.#deps;
+    const slab = new SharedSlab(random, memoryBytes);
+    const blockBytes = limits.fragmentBlockBytes;
+    const encoder = new StripeEncoder(compute, { slab: slab.posted, clusterId, nonce, blockBytes });
+    const choice = this.#choice;
+    return { devices, choice, kernel, slab, encoder, blockBytes, nonce };
+  }
+
+  #checkOpen(): void {
+    if (!this.#isClosed) return;
+    throw new ThemisError('THEMIS_CLOSED', 'The store of large values is closed.');
+  }
+
+  /** Refuses a value before it is encoded. Each stripe checks again. */
+  #checkDevices(code: DurableCode): void {
+    const least = code.data + code.spare;
+    const usable = this.#choice.usable(least).length;
+    if (usable < least) throw tooFewDevices(code, usable, this.#choice);
+  }
+
+  async #startOpen(): Promise<WriteResources> {
+    const resources = await this.#start();
+    this.#checkOpen();
+    return resources;
+  }
+}

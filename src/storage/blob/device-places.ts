@@ -1,0 +1,268 @@
+/** The devices of a plain store as places that hold fragments. All reads run in compute threads. */
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { RandomStream } from '../../runtime/io/index.js';
+import type {
+  FragmentName,
+  FragmentPlace,
+  FragmentRead,
+  ReadPlace,
+  WrittenFragment,
+} from '../device/index.js';
+import type { BlobCompute } from './blob-tasks.js';
+import { DamagedFragments } from './damaged-fragments.js';
+import type {
+  CatalogValue,
+  FragmentCopy,
+  FragmentPlaces,
+  LocatedValue,
+} from './fragment-places.js';
+import { digestOf, type Manifest } from './manifest.js';
+import type { FragmentFinding } from './read-pieces.js';
+import { isSamePlace } from './read-triage.js';
+import { type PlannedStripe, type StripeRebuild, stripesToRebuild } from './rebuild-stripes.js';
+import type { RepairMetrics } from './repair-metrics.js';
+import type { RepairDevices } from './repair-ports.js';
+import type { StripeToCheck } from './scrub-stripe.js';
+import type { PlaceFacts } from './shard-health-report.js';
+import { SharedSlab } from './shared-slab.js';
+import { slotBytes, stripeLength } from './stripe-layout.js';
+import { TaskBatcher } from './task-batcher.js';
+
+export interface DevicePlacesDeps {
+  readonly devices: RepairDevices;
+  readonly compute: BlobCompute;
+  readonly random: RandomStream;
+  readonly clusterId: Uint8Array;
+  readonly metrics: RepairMetrics;
+}
+
+interface DeviceCopy extends FragmentCopy {
+  readonly spot: FragmentPlace;
+  /** Written by this repair. */
+  readonly isNew?: true;
+}
+
+export interface ScrubbedStripe {
+  readonly bytes: number;
+  /** Fragments. */
+  readonly damaged: number;
+  /** All fragments are sound, but the parity does not match the data. */
+  readonly parityDiffers: boolean;
+}
+
+export class DevicePlaces implements FragmentPlaces {
+  readonly slab: SharedSlab;
+  readonly valuesAtOnce = limits.concurrentRepairsMax;
+  readonly stripesAtOnce = limits.stripesAtOnce;
+  readonly blocker = null;
+  readonly damaged = new DamagedFragments();
+  readonly #deps: DevicePlacesDeps;
+  readonly #rebuilds: TaskBatcher<PlannedStripe, StripeRebuild>;
+  readonly #checks: TaskBatcher<WrittenFragment, FragmentRead>;
+
+  constructor(deps: DevicePlacesDeps) {
+    const { compute, clusterId } = deps;
+    this.#deps = deps;
+    this.slab = new SharedSlab(deps.random, 2 * limits.blobSlotBytesMax);
+    this.#rebuilds = new TaskBatcher<PlannedStripe, StripeRebuild>({
+      tasksMax: compute.threads,
+      bytesMax: limits.repairTaskBytes,
+      bytesOf: ({ stripe }) => stripe.length,
+      run: (planned) =>
+        compute.run('rebuild-stripes', {
+          slab: this.slab.posted,
+          clusterId,
+          ...stripesToRebuild(planned),
+        }),
+    });
+    this.#checks = new TaskBatcher<WrittenFragment, FragmentRead>({
+      // One at a time, so that fragments written meanwhile are read with few long reads.
+      tasksMax: 1,
+      bytesMax: limits.repairTaskBytes,
+      bytesOf: ({ place }) => place.bytes,
+      run: (fragments) => compute.run('verify-fragments', { clusterId, fragments }),
+    });
+  }
+
+  get health(): PlaceFacts {
+    const active = this.#deps.devices.devices.filter(({ role }) => role === 'active');
+    return {
+      isDeviceUnhealthy: active.some(({ state }) => state === 'failed' || state === 'degraded'),
+      isDeviceRebuilding: active.some(({ state }) => state === 'rebuilding'),
+    };
+  }
+
+  async locate(values: readonly CatalogValue[]): Promise<LocatedValue<DeviceCopy>[]> {
+    return values.map(({ manifest }) => ({
+      manifest,
+      copies: (name) => this.#copies(name),
+      targets: () => this.#targets(),
+      rebuild: (stripe, wanted, offset) => this.#rebuild(manifest, stripe, wanted, offset),
+      append: (name, device, offset, bytes) => this.#append(name, device, offset, bytes),
+      verify: (name, copy) => this.#verify(manifest, name, copy),
+      drop: async (name, { spot }) => void this.#deps.devices.forgetFragment(name, spot),
+    }));
+  }
+
+  tooFew({ data, parity }: Manifest): ThemisError {
+    const message =
+      `A large value needs ${data + parity} devices that take writes, one for each fragment. ` +
+      'Replace the ones that failed, or add some.';
+    return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
+  }
+
+  /** Reads and verifies the fragments of a stripe, and records the damaged ones. */
+  async scrub(manifest: Manifest, stripe: number): Promise<ScrubbedStripe> {
+    const { compute, metrics } = this.#deps;
+    const offset = await this.slab.slot(slotBytes(manifest, stripeLength(manifest, stripe)));
+    try {
+      const toCheck = stripeToCheck(manifest, stripe, offset, { ...this.#deps, slab: this.slab });
+      const { findings, sound, bytes, parityDiffers } = await compute.run('scrub-stripe', toCheck);
+      const damaged = this.#recordAll(toCheck, findings);
+      metrics.fragmentsVerified.add(sound);
+      metrics.fragmentsDamaged.add(damaged);
+      metrics.readBytes.add(bytes);
+      return { bytes, damaged, parityDiffers };
+    } finally {
+      this.slab.free(offset);
+    }
+  }
+
+  /** Copies on active devices come before those on spares. */
+  #copies(name: FragmentName): DeviceCopy[] {
+    const { devices } = this.#deps;
+    const isDamaged = this.damaged.has(name);
+    const copies: DeviceCopy[] = [];
+    const onSpares: DeviceCopy[] = [];
+    for (const spot of devices.places(name)) {
+      const device = devices.devices.find(({ number }) => number === spot.device);
+      const isOffline = device === undefined || device.state === 'failed';
+      const online = isDamaged ? 'damaged' : 'sound';
+      const copy = { place: spot.device, state: isOffline ? 'offline' : online, spot } as const;
+      (device?.role === 'spare' ? onSpares : copies).push(copy);
+    }
+    return onSpares.length === 0 ? copies : [...copies, ...onSpares];
+  }
+
+  /** Devices that are being rebuilt come first, then the emptiest. */
+  #targets(): number[] {
+    const rank = (state: string): number => (state === 'rebuilding' ? 0 : 1);
+    return this.#deps.devices.devices
+      .filter(({ role, isWritable }) => role === 'active' && isWritable)
+      .sort((a, b) => rank(a.state) - rank(b.state) || a.liveBytes - b.liveBytes)
+      .map(({ number }) => number);
+  }
+
+  async #rebuild(
+    manifest: Manifest,
+    stripe: number,
+    wanted: readonly number[],
+    offset: number,
+  ): Promise<void> {
+    if (manifest.parity === 0) throw lost(manifest, stripe, 'it was kept without redundancy');
+    const toCheck = stripeToCheck(manifest, stripe, offset, { ...this.#deps, slab: this.slab });
+    const result = await this.#rebuilds.run({ stripe: toCheck, wanted });
+    this.#recordAll(toCheck, result.findings);
+    this.#deps.metrics.readBytes.add(result.bytes);
+    if (result.kind === 'lost') {
+      throw lost(manifest, stripe, result.findings.map(({ why }) => why).join('; '));
+    }
+    if (result.kind === 'inconsistent') {
+      const message =
+        `Fragment ${result.number} of stripe ${stripe} of blob ${manifest.blob} does not come ` +
+        'out as it was written; nothing was changed. Please report this.';
+      throw new ThemisError('THEMIS_BLOB_LOST', message);
+    }
+  }
+
+  async #append(
+    name: FragmentName,
+    device: number,
+    offset: number,
+    bytes: number,
+  ): Promise<DeviceCopy> {
+    const { devices } = this.#deps;
+    const old = devices.places(name);
+    const error = await new Promise<ThemisError | null>((done) => {
+      devices.append(device, name, this.slab, offset, bytes, done);
+    });
+    if (error !== null) throw error;
+    const spot = devices.places(name).find((one) => {
+      return one.device === device && !old.some((other) => isSamePlace(one, other));
+    });
+    if (spot !== undefined) return { place: device, state: 'sound', spot, isNew: true };
+    const message = `Device ${device} was removed during the repair of blob ${name.blob}.`;
+    throw new ThemisError('THEMIS_DEVICE_FAILED', message);
+  }
+
+  async #verify(manifest: Manifest, name: FragmentName, copy: DeviceCopy): Promise<string | null> {
+    const { devices } = this.#deps;
+    const isRemoved = (): boolean => !devices.places(name).some((one) => one.device === copy.place);
+    if (isRemoved()) return 'its device was removed';
+    const place = devices.readPlace(copy.spot);
+    const expected = { ...name, digest: digestOf(manifest, name) };
+    const read = await this.#checks.run({ place, expected });
+    if (read.kind !== 'ok') {
+      if (copy.isNew !== true) this.#record(name, { number: name.number, ...read }, place);
+      return read.why;
+    }
+    if (isRemoved()) return 'its device was removed';
+    if (copy.isNew === true) this.damaged.remove(name);
+    return null;
+  }
+
+  /** Returns the number of findings that are damage. */
+  #recordAll(
+    { blob, stripe, places }: StripeToCheck,
+    findings: readonly FragmentFinding[],
+  ): number {
+    return findings.filter((finding) => {
+      const { number } = finding;
+      return this.#record({ blob, stripe, number }, finding, places[number] ?? null);
+    }).length;
+  }
+
+  /** Returns false for a copy that was moved or deleted during the read: that is no damage. */
+  #record(name: FragmentName, finding: FragmentFinding, read: ReadPlace | null): boolean {
+    const { devices } = this.#deps;
+    const place = devices.places(name).find((one) => {
+      const { path, offset } = devices.readPlace(one);
+      return path === read?.path && offset === read.offset;
+    });
+    if (place === undefined) return false;
+    this.damaged.add(name, place.device);
+    if (finding.kind === 'failed')
+      devices.reportReadFailure(place.device, finding.code, finding.why);
+    else devices.reportDamage(place.device, finding.why);
+    return true;
+  }
+}
+
+export function stripeToCheck(
+  manifest: Manifest,
+  stripe: number,
+  offset: number,
+  deps: Pick<DevicePlacesDeps, 'devices' | 'clusterId'> & Pick<FragmentPlaces, 'slab'>,
+): StripeToCheck {
+  const { devices, clusterId } = deps;
+  const { blob, data, parity } = manifest;
+  const width = data + parity;
+  const places = Array.from({ length: width }, (_, number) => {
+    const place = devices.locate(blob, stripe, number);
+    return place === null ? null : devices.readPlace(place);
+  });
+  const length = stripeLength(manifest, stripe);
+  const digests = manifest.digests.slice(stripe * width, (stripe + 1) * width);
+  const slab = deps.slab.posted;
+  return { slab, offset, clusterId, blob, stripe, data, parity, length, digests, places };
+}
+
+function lost({ blob, parity }: Manifest, stripe: number, why: string): ThemisError {
+  const message = `Stripe ${stripe} of blob ${blob} has lost more than ${parity} fragments`;
+  const detail = why === '' ? '' : ` (${why})`;
+  return new ThemisError(
+    'THEMIS_BLOB_LOST',
+    `${message}${detail}. Bring missing devices back, or restore the value.`,
+  );
+}

@@ -1,0 +1,239 @@
+/**
+ * Repair in a plain store: ShardRepair over its devices, with a scrub in catalog order, hot spares
+ * and the states of devices. A device is healthy only after a full survey finds nothing missing.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import type { BlobEntry } from '../state/index.js';
+import { catalogPages } from './catalog-lookup.js';
+import { DevicePlaces, type DevicePlacesDeps } from './device-places.js';
+import { HotSpares } from './hot-spare.js';
+import type { FragmentDamage } from './read-triage.js';
+import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
+import { showRedundancy } from './repair-metrics.js';
+import type { BlobListing, RepairDeviceView } from './repair-ports.js';
+import { allBlobs, type RepairOutcomes } from './repair-watch.js';
+import { Scrub, type ScrubStep } from './scrub.js';
+import type { ShardHealthReport } from './shard-health-report.js';
+import { ShardRepair, type ShardRepairDeps } from './shard-repair.js';
+import { stripeCount } from './stripe-layout.js';
+
+/** The one shard of a plain store. */
+export const shardId = '0';
+
+export interface DeviceRepairDeps
+  extends DevicePlacesDeps,
+    Omit<ShardRepairDeps, 'shardId' | 'places' | 'listener'> {
+  readonly catalog: BlobListing & {
+    /** The current value of a key, or null if that is no blob. */
+    find(key: Uint8Array): Promise<BlobEntry | null>;
+  };
+  /** The data folder. */
+  readonly directory: string;
+  readonly scrubBytesPerSecond: number;
+  /** True for folders that the store created itself and may create again. */
+  readonly isOwnFolder: (path: string) => boolean;
+}
+
+type ProgressListener = (progress: JobProgress) => void;
+
+export class DeviceRepair {
+  readonly #deps: DeviceRepairDeps;
+  readonly #places: DevicePlaces;
+  readonly #repair: ShardRepair;
+  readonly #scrub: Scrub;
+  readonly #spares: HotSpares;
+  readonly #jobs: RepairJobs;
+  readonly #failedDevices = new Set<number>();
+
+  constructor(deps: DeviceRepairDeps) {
+    const { devices, compute, directory, clusterId } = deps;
+    this.#deps = deps;
+    this.#jobs = new RepairJobs(deps.clock, shardId);
+    this.#places = new DevicePlaces(deps);
+    this.#repair = new ShardRepair({
+      ...deps,
+      shardId,
+      places: this.#places,
+      namesKeys: true,
+      listener: {
+        surveying: () => {
+          // A new device is listed before its change is reported.
+          const before = devices.devices;
+          return (isWhole) => this.#surveyed(isWhole && before === devices.devices);
+        },
+        deleted: (blob) => this.#places.damaged.removeBlob(blob),
+      },
+    });
+    const failed = (error: ThemisError): void => this.#repair.note(error);
+    const place = { directory, clusterId };
+    this.#scrub = new Scrub({
+      ...deps,
+      steps: (after) => this.#scrubFrom(after),
+      notes: {
+        read: () => compute.run('read-scrub-note', place),
+        write: (note) => compute.run('write-scrub-note', { place, note }),
+      },
+      failed,
+    });
+    this.#spares = new HotSpares({
+      ...deps,
+      isNeeded: () => this.#isDeviceNeeded,
+      replaced: () => this.#repair.placesChanged(),
+      failed,
+    });
+  }
+
+  start(): void {
+    this.#repair.start();
+    for (const device of this.#deps.devices.devices) this.#spares.deviceChanged(device);
+    this.#scrub.start();
+  }
+
+  /** Running jobs end without success. */
+  async stop(): Promise<void> {
+    await Promise.all([this.#repair.stop(), this.#spares.stop(), this.#scrub.stop()]);
+    await this.#jobs.ended();
+    this.#places.slab.close();
+  }
+
+  /** A read found a damaged fragment. The same one may be reported many times. */
+  noteDamage(damage: FragmentDamage): void {
+    const { devices, metrics } = this.#deps;
+    const place = devices.locate(damage.blob, damage.stripe, damage.number);
+    if (place === null || this.#places.damaged.has(damage)) return;
+    metrics.fragmentsDamaged.inc();
+    this.#places.damaged.add(damage, place.device);
+    devices.reportDamage(place.device, 'a read found damage');
+    this.#repair.suspect(damage.blob);
+  }
+
+  /** Values were written without some of their fragments. */
+  noteIncomplete(blobs: Iterable<number>): void {
+    for (const blob of blobs) this.#repair.suspect(blob);
+  }
+
+  /** See ShardRepair. */
+  unreferenced(blobs: readonly { readonly blob: number }[]): void {
+    this.#repair.unreferenced(blobs);
+  }
+
+  deviceChanged(device: RepairDeviceView): void {
+    // Reads that failed while it was away say nothing about its fragments.
+    if (device.state === 'failed') this.#failedDevices.add(device.number);
+    else if (this.#failedDevices.delete(device.number))
+      this.#places.damaged.removeDevice(device.number);
+    this.#spares.deviceChanged(device);
+    this.#repair.placesChanged();
+  }
+
+  /** Resolves when the job has ended, with or without success. Throws THEMIS_OVERLOADED. */
+  run(request: RepairRequest, onChange?: (job: RepairJob) => void): Promise<RepairJob> {
+    return this.#jobs.run(request, onChange, async (progress) => {
+      const changed = ({ repaired, failures, pending }: RepairOutcomes): void => {
+        const counts = { documentsRepaired: repaired, documentsFailed: failures.size };
+        progress({ ...counts, documentsLeft: pending });
+      };
+      const entry = request.kind === 'key' ? await this.#deps.catalog.find(request.key) : undefined;
+      if (entry === null) return null;
+      const range = entry === undefined ? allBlobs : { after: entry.blob - 1, last: entry.blob };
+      const find = (): Promise<void> =>
+        entry === undefined ? this.#findAll(request, progress) : this.#findIn(entry, progress);
+      const { failures } = await this.#repair.repair(range, find, changed);
+      return [...failures.values()].at(-1)?.message ?? null;
+    });
+  }
+
+  get report(): ShardHealthReport {
+    return this.#repair.report;
+  }
+
+  /** Updates the gauges. */
+  sample(): void {
+    const { metrics } = this.#deps;
+    showRedundancy(metrics, this.report.status, this.#repair.spares);
+    metrics.scrubAgeSeconds.set(this.#scrub.ageSeconds);
+  }
+
+  async #findAll({ kind }: RepairRequest, progress: ProgressListener): Promise<void> {
+    const { scanned, bytes: bytesTotal } = await this.#repair.survey();
+    if (kind === 'survey') return progress({ documentsScanned: scanned, documentsTotal: scanned });
+    progress({ documentsTotal: scanned, bytesTotal });
+    let [documentsScanned, bytes, after] = [0, 0, 0];
+    for await (const step of this.#scrubFrom(0)) {
+      bytes += step.bytes;
+      if (step.after === after) continue;
+      after = step.after;
+      documentsScanned += 1;
+      progress({ documentsScanned, bytes });
+    }
+  }
+
+  async #findIn(entry: BlobEntry, progress: ProgressListener): Promise<void> {
+    let bytes = 0;
+    for await (const step of this.#scrubValue(entry, 0)) bytes += step.bytes;
+    await this.#repair.inspect([entry]);
+    progress({ documentsScanned: 1, documentsTotal: 1, bytes, bytesTotal: bytes });
+  }
+
+  async *#scrubFrom(first: number): AsyncGenerator<ScrubStep> {
+    let after = first;
+    for await (const entries of catalogPages(this.#deps.catalog, first)) {
+      for (const entry of entries) {
+        yield* this.#scrubValue(entry, after);
+        after = entry.blob;
+        yield { after, bytes: 0, damaged: 0 };
+      }
+    }
+  }
+
+  /** One step for each stripe. A damaged value is queued after its last stripe. */
+  async *#scrubValue(entry: BlobEntry, after: number): AsyncGenerator<ScrubStep> {
+    const [value] = this.#repair.decode([entry]);
+    if (value === undefined) return;
+    const { blobs } = this.#deps;
+    let isDamaged = false;
+    blobs.pin(entry.blob);
+    try {
+      for (let stripe = 0; stripe < stripeCount(value.manifest); stripe++) {
+        await this.#repair.pace.admit();
+        const { bytes, damaged, parityDiffers } = await this.#places.scrub(value.manifest, stripe);
+        if (parityDiffers) this.#repair.note(parityError(entry.blob, stripe));
+        isDamaged ||= damaged > 0;
+        yield { after, bytes, damaged };
+      }
+    } finally {
+      blobs.unpin(entry.blob);
+    }
+    if (isDamaged) await this.#repair.inspect([entry]);
+  }
+
+  #surveyed(isWhole: boolean): void {
+    if (isWhole) {
+      const { devices } = this.#deps;
+      const damaged = this.#places.damaged.devices();
+      for (const { number, state } of devices.devices) {
+        if (state === 'rebuilding') devices.endRebuild(number);
+        else if (state === 'degraded' && !damaged.has(number)) devices.reportHealed(number);
+      }
+      this.#spares.allIsWhole();
+    }
+    this.#spares.review();
+  }
+
+  /** True while a value lacks fragments, or fewer devices work than a value needs. */
+  get #isDeviceNeeded(): boolean {
+    const { counts, spares } = this.#repair;
+    if (spares.length > 0 || counts === null) return true;
+    const working = this.#deps.devices.devices.filter(
+      ({ role, state }) => role === 'active' && state !== 'failed',
+    );
+    return working.length < counts.widthMax;
+  }
+}
+
+function parityError(blob: number, stripe: number): ThemisError {
+  const message =
+    `Every fragment of stripe ${stripe} of blob ${blob} is as it was written, and yet its parity ` +
+    'is not that of its data: it was written wrong. Write the value again, and report this.';
+  return new ThemisError('THEMIS_BLOB_LOST', message);
+}

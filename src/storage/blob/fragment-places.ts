@@ -1,0 +1,76 @@
+/**
+ * Places that hold fragments, as repair sees them: the devices of a plain store (device-places.ts)
+ * or the nodes of a cluster (replica/values/cluster-places.ts). A place fails as a whole, so each
+ * fragment of a stripe belongs on another one.
+ */
+import type { ThemisError } from '../../runtime/base/index.js';
+import type { FragmentName } from '../device/index.js';
+import type { ZoneOf } from './fragment-placement.js';
+import type { Manifest } from './manifest.js';
+import type { PlaceFacts } from './shard-health-report.js';
+import type { SharedSlab } from './shared-slab.js';
+
+export interface FragmentCopy {
+  readonly place: number;
+  /**
+   * `sound`: not known to be damaged. `leaving`: sound, but to be moved to another place.
+   * `offline`: on a failed device, which may return.
+   */
+  readonly state: 'sound' | 'leaving' | 'damaged' | 'offline';
+}
+
+export interface CatalogValue {
+  readonly manifest: Manifest;
+  readonly encoded: Uint8Array;
+}
+
+export interface PlaceZones {
+  readonly zoneOf: ZoneOf;
+  /** Places that refused a fragment: a copy in a crowded zone is better than none. */
+  readonly refusing: ReadonlySet<number>;
+  /** Whether the fragments of a whole stripe may move to emptier zones now. */
+  readonly canMove: boolean;
+}
+
+/** The fragments of one value. Methods receive only copies that this object returned. */
+export interface LocatedValue<Copy extends FragmentCopy = FragmentCopy> {
+  readonly manifest: Manifest;
+  /** Absent for the devices of one machine. */
+  readonly zones?: PlaceZones;
+  /** In order of preference. */
+  copies(name: FragmentName): readonly Copy[];
+  /** Places that accept new copies, in order of preference. */
+  targets(): readonly number[];
+  /**
+   * Puts the wanted fragments, sealed, into the slot at `offset`. They are computed from verified
+   * fragments and match the manifest. Throws THEMIS_BLOB_LOST.
+   */
+  rebuild(stripe: number, wanted: readonly number[], offset: number): Promise<void>;
+  /** Writes a fragment from the slab; resolves when the new copy is durable. */
+  append(name: FragmentName, place: number, offset: number, bytes: number): Promise<Copy>;
+  /** Reads the copy from its disk. Resolves with its defect, or null when it is sound. */
+  verify(name: FragmentName, copy: Copy): Promise<string | null>;
+  drop(name: FragmentName, copy: Copy): Promise<void>;
+}
+
+export interface FragmentPlaces {
+  /** Memory for stripes that are being rebuilt. */
+  readonly slab: SharedSlab;
+  /** Bounds of concurrent repair: values, and stripes of each. */
+  readonly valuesAtOnce: number;
+  readonly stripesAtOnce: number;
+  /** Why no repair may start now, or null. */
+  readonly blocker: ThemisError | null;
+  /** A cluster of one node: a readable value has all the redundancy that it can have. */
+  readonly isAlone?: boolean;
+  /** Changes when a node comes, goes or may have lost fragments. Absent for devices. */
+  readonly lossMarks?: string;
+  /** `locate` presents a value with less parity as having this much, and repair adds the rest. */
+  readonly parityMin?: number;
+  /** Absent for nodes, whose states the cluster reports. */
+  readonly health?: PlaceFacts;
+  /** Reads indexes only. Results are in the order of the values. */
+  locate(values: readonly CatalogValue[]): Promise<readonly LocatedValue[]>;
+  /** The error for a stripe that has more fragments than there are places. */
+  tooFew(manifest: Manifest): ThemisError;
+}

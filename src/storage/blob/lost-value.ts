@@ -1,0 +1,34 @@
+/** Fragments carry only the number of their value. Users need its key. */
+import { bufferOf, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+
+export function quotedKey(key: Uint8Array): string {
+  const text = JSON.stringify(bufferOf(key).toString('utf8', 0, limits.lostKeyBytesMax));
+  return key.length > limits.lostKeyBytesMax ? `${text}...` : text;
+}
+
+/** Adds the key to a THEMIS_BLOB_LOST; returns other errors as they are. */
+export function namingKey(key: Uint8Array, error: unknown): unknown {
+  if (!isThemisError(error, 'THEMIS_BLOB_LOST')) return error;
+  const message = `The value of the key ${quotedKey(key)} cannot be read. ${error.message}`;
+  return new ThemisError(error.code, message, error);
+}
+
+/** `key` is undefined for an iterator over values alone. */
+export function valueOfKey<T>(key: Uint8Array | undefined, read: Promise<T>): Promise<T> {
+  if (key === undefined) return read;
+  return read.catch((error: unknown) => {
+    throw namingKey(key, error);
+  });
+}
+
+export async function* chunksOfKey<T>(
+  key: Uint8Array,
+  chunks: AsyncIterable<T>,
+): AsyncGenerator<T, void, undefined> {
+  try {
+    yield* chunks;
+  } catch (error) {
+    throw namingKey(key, error);
+  }
+}

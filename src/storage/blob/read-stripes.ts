@@ -1,0 +1,32 @@
+/** Reads several stripes of a value into one buffer, a few at a time. */
+import { inLanes, must } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { BlobReader } from './blob-reader.js';
+import type { Manifest } from './manifest.js';
+import type { StripeRange } from './stripe-layout.js';
+
+/**
+ * Concatenates adjacent ranges. Throws the first error of a read.
+ *
+ * The buffer is allocated when the first bytes arrive: a young buffer is freed by a minor
+ * collection, an old one needs a full collection.
+ */
+export async function readStripes(
+  manifest: Manifest,
+  ranges: readonly StripeRange[],
+  reader: Pick<BlobReader, 'read'>,
+): Promise<Buffer> {
+  const length = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
+  let target: Buffer | null = null;
+  // A pooled buffer would keep others alive.
+  const memory = (): Buffer => (target ??= Buffer.allocUnsafeSlow(length));
+  let at = 0;
+  // Waits for all reads even after a failure, since they write to the buffer.
+  await inLanes(ranges.length, limits.blobStreamStripes, (index) => {
+    const range = must(ranges[index], 'the range is one of them');
+    const place = at;
+    at += range.to - range.from;
+    return reader.read(manifest, range, (bytes) => memory().set(bytes, place));
+  });
+  return memory();
+}

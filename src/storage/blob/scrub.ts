@@ -1,0 +1,133 @@
+/**
+ * The background scrub: reads all fragments on local devices again and again, so that damage is
+ * found while there is redundancy to repair it.
+ *
+ * A pass runs at a bounded rate, and four times as fast once it has found damage: bad sectors come
+ * in clusters (Schroeder, Damouras, Gill: "Understanding latent sector errors and how to protect
+ * against them", FAST 2010).
+ */
+import type { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import { ByteRate } from './byte-rate.js';
+import type { ScrubNote } from './scrub-note.js';
+import { asThemisError } from './task-error.js';
+
+export interface ScrubStep {
+  /** The position from which an interrupted pass resumes. */
+  readonly after: number;
+  readonly bytes: number;
+  /** Fragments. */
+  readonly damaged: number;
+}
+
+export interface ScrubDeps {
+  /** Verifies the rest of a pass, a little in each step. A pass starts at position 0. */
+  readonly steps: (after: number) => AsyncIterable<ScrubStep>;
+  /** Stores the position across restarts; null if positions do not survive one. */
+  readonly notes: {
+    read(): Promise<ScrubNote | null>;
+    write(note: ScrubNote): Promise<unknown>;
+  } | null;
+  readonly devices: { readonly devices: readonly { readonly liveBytes: number }[] };
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly scrubBytesPerSecond: number;
+  /** A pass failed; it resumes after `repairRetryMs`. */
+  readonly failed: (error: ThemisError) => void;
+}
+
+const fresh: ScrubNote = { passMs: 0, after: 0, found: 0, completedMs: 0 };
+
+export class Scrub {
+  readonly #deps: ScrubDeps;
+  readonly #rate: ByteRate;
+  #note: ScrubNote = fresh;
+  #notedMs = 0;
+  #isStopped = true;
+  #background: Promise<void> = Promise.resolve();
+  #pause: { readonly timer: TimerHandle; readonly end: () => void } | null = null;
+
+  constructor(deps: ScrubDeps) {
+    this.#deps = deps;
+    this.#rate = new ByteRate(deps.clock, deps.timers);
+  }
+
+  /** Seconds since the last complete pass began. */
+  get ageSeconds(): number {
+    const { passMs, completedMs } = this.#note;
+    const since = completedMs > 0 ? completedMs : passMs;
+    return since === 0 ? 0 : Math.max(0, (this.#deps.clock.wallMs() - since) / 1000);
+  }
+
+  start(): void {
+    if (!this.#isStopped) return;
+    this.#isStopped = false;
+    this.#background = this.#run();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#rate.release();
+    this.#pause?.timer.cancel();
+    this.#pause?.end();
+    await this.#background;
+  }
+
+  async #run(): Promise<void> {
+    const { notes, clock, timers } = this.#deps;
+    await this.#attempt(async () => {
+      this.#note = (await notes?.read()) ?? fresh;
+    });
+    while (!this.#isStopped) {
+      if (this.#note.passMs === 0) this.#note = { ...this.#note, passMs: clock.wallMs() };
+      const isComplete = await this.#attempt(() => this.#pass());
+      if (this.#isStopped) return;
+      await new Promise<void>((end) => {
+        const timer = timers.after(isComplete ? limits.scrubPauseMs : limits.repairRetryMs, end);
+        this.#pause = { timer, end };
+      });
+    }
+  }
+
+  /** Reports an error instead of throwing it, and returns false then. */
+  async #attempt(work: () => Promise<unknown>): Promise<boolean> {
+    try {
+      await work();
+      return true;
+    } catch (error) {
+      this.#deps.failed(asThemisError(error, 'the scrub'));
+      return false;
+    }
+  }
+
+  async #pass(): Promise<void> {
+    const { steps, clock } = this.#deps;
+    for await (const { after, bytes, damaged } of steps(this.#note.after)) {
+      if (this.#isStopped) return;
+      const hasMoved = after !== this.#note.after;
+      this.#note = { ...this.#note, after, found: this.#note.found + damaged };
+      await this.#rate.take(bytes, this.#bytesPerSecond);
+      if (this.#isStopped) return;
+      if (hasMoved && clock.monotonicMs() - this.#notedMs >= limits.scrubSaveMs) await this.#save();
+    }
+    if (this.#isStopped) return;
+    const { after, passMs } = this.#note;
+    this.#note = { ...fresh, completedMs: passMs };
+    // An empty pass is not worth a write.
+    if (after > 0) await this.#save();
+  }
+
+  async #save(): Promise<void> {
+    this.#notedMs = this.#deps.clock.monotonicMs();
+    await this.#attempt(async () => this.#deps.notes?.write(this.#note));
+  }
+
+  /** The configured rate, or more if a pass would take longer than `scrubPassMs`. */
+  get #bytesPerSecond(): number {
+    const { devices, scrubBytesPerSecond } = this.#deps;
+    const live = devices.devices.reduce((sum, { liveBytes }) => sum + liveBytes, 0);
+    const speedup = this.#note.found > 0 ? limits.scrubSpeedup : 1;
+    return speedup * Math.max(scrubBytesPerSecond, (live * 1000) / limits.scrubPassMs);
+  }
+}

@@ -1,0 +1,470 @@
+/**
+ * Keeps the large values of one shard whole, on devices or on nodes.
+ *
+ *   survey --+
+ *   scrub  --+--> queue (least redundancy first) --> repairs, a few at a time --> survey again
+ *   reads  --+
+ *
+ * A survey compares the catalog with the indexes of the places and reads no fragment. Repair keeps
+ * no durable state: after a restart or a change of leader, the first survey finds what is left.
+ */
+
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { EventRecorder } from '../../runtime/events/index.js';
+import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import type { BlobEntry } from '../state/index.js';
+import { repairStripes } from './blob-repair.js';
+import { CatalogLookup, catalogPages } from './catalog-lookup.js';
+import type { CatalogValue, FragmentPlaces } from './fragment-places.js';
+import { namingKey } from './lost-value.js';
+import { decodeManifest, type Manifest } from './manifest.js';
+import { RepairEvents } from './repair-events.js';
+import type { RepairMetrics } from './repair-metrics.js';
+import { RepairPace, stoppedError } from './repair-pace.js';
+import type { BlobListing, RepairBlobs } from './repair-ports.js';
+import { RepairQueue } from './repair-queue.js';
+import { RepairTally } from './repair-tally.js';
+import { type BlobRange, isInRange, type RepairOutcomes, RepairWatch } from './repair-watch.js';
+import { healthReport, type ShardHealthReport } from './shard-health-report.js';
+import { deviceBytes } from './stripe-layout.js';
+import { planValue } from './stripe-plan.js';
+import { asThemisError } from './task-error.js';
+
+export interface ShardRepairDeps {
+  readonly shardId: string;
+  readonly catalog: BlobListing;
+  readonly places: FragmentPlaces;
+  readonly blobs: RepairBlobs;
+  readonly kernel: Kernel;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly metrics: RepairMetrics;
+  readonly events?: EventRecorder;
+  /** Errors of repairs name keys. Not at nodes, whose health is shown to callers without a role. */
+  readonly namesKeys?: boolean;
+  /** True while the foreground has work that repair should not compete with. */
+  readonly isBusy: () => boolean;
+  readonly listener: RepairListener;
+}
+
+export interface RepairListener {
+  /** A survey starts. The result is called at its end; `isWhole` proves that nothing is missing. */
+  surveying?(): (isWhole: boolean) => void;
+  /** A survey or a repair failed. */
+  failed?(error: ThemisError): void;
+  /** The catalog no longer names a queued value. */
+  deleted?(blob: number): void;
+}
+
+export interface SurveyCounts {
+  scanned: number;
+  /** Values with a damaged manifest. */
+  unreadable: number;
+  /** Size of all fragments, headers included. */
+  bytes: number;
+  /** Fragments of the widest stripe, and so the number of places needed. */
+  widthMax: number;
+  /** The least parity of a value; Infinity without values. */
+  parityMin: number;
+}
+
+export class ShardRepair {
+  readonly pace: RepairPace;
+  readonly #deps: ShardRepairDeps;
+  readonly #queue = new RepairQueue();
+  readonly #tally: RepairTally;
+  readonly #events: RepairEvents;
+  readonly #lookup: CatalogLookup;
+  readonly #running = new Map<number, Promise<void>>();
+  /** Values that were reported again during their repair, which may have missed the cause. */
+  readonly #reportedAgain = new Set<number>();
+  /** Values that lack fragments, and how many more each can lose. */
+  readonly #incomplete = new Map<number, number>();
+  readonly #watches = new Set<RepairWatch>();
+  readonly #timers: TimerHandle[] = [];
+  #surveying: Promise<SurveyCounts> | null = null;
+  #isSurveyWanted = false;
+  #counts: SurveyCounts | null = null;
+  /**
+   * The least parity that was written since the last survey, and before it: that survey may have
+   * passed the place of such a value, or have ended before its commit.
+   */
+  #writtenParity: [recent: number, earlier: number] = [Infinity, Infinity];
+  #placeChanges = 0;
+  /** Those of the places when the last complete survey began. */
+  #surveyedMarks: string | undefined;
+  /** The last survey knew one node only, and so accepted values without a spare fragment. */
+  #wasAlone = false;
+  #isRunning = false;
+
+  constructor(deps: ShardRepairDeps) {
+    this.#deps = deps;
+    this.#tally = new RepairTally(deps.clock, deps.metrics);
+    this.pace = new RepairPace(deps);
+    this.#events = new RepairEvents(deps.events, deps.shardId);
+    this.#lookup = new CatalogLookup(deps.catalog);
+  }
+
+  /** Surveys now, and then periodically. */
+  start(): void {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    this.pace.start();
+    const { timers } = this.#deps;
+    this.#timers.push(timers.every(limits.surveyIntervalMs, () => this.#wantSurvey()));
+    this.#timers.push(timers.every(limits.repairPollMs, () => this.#work()));
+    this.#wantSurvey();
+  }
+
+  /** Ends running repairs at their next stripe. Never rejects. */
+  async stop(): Promise<void> {
+    this.#isRunning = false;
+    for (const timer of this.#timers.splice(0)) timer.cancel();
+    this.pace.stop();
+    for (const watch of this.#watches) watch.abort();
+    await Promise.allSettled([...this.#running.values(), this.#surveying]);
+  }
+
+  /** Counts of the last survey; null before the first one, and after one that failed. */
+  get counts(): Readonly<SurveyCounts> | null {
+    return this.#counts;
+  }
+
+  /** A place may have lost fragments since the last survey began. */
+  get isOutdated(): boolean {
+    return this.#surveyedMarks !== this.#deps.places.lossMarks;
+  }
+
+  /** For each value that lacks fragments, how many more it can lose. */
+  get spares(): number[] {
+    return [...this.#incomplete.values()];
+  }
+
+  /** Fragments that every whole value can lose; Infinity without values. */
+  get parityMin(): number {
+    const stored = Math.min(this.#counts?.parityMin ?? Infinity, ...this.#writtenParity);
+    if (this.#wasAlone && stored < Infinity) return 0;
+    return Math.max(stored, this.#deps.places.parityMin ?? 0);
+  }
+
+  /** A write names a value with this much parity. */
+  writes(parity: number): void {
+    this.#writtenParity[0] = Math.min(this.#writtenParity[0], parity);
+  }
+
+  get report(): ShardHealthReport {
+    const { lastRepair, lastError } = this.#tally;
+    const lastScan = this.isOutdated ? null : this.#tally.lastScan;
+    const hasWork = this.#running.size > 0 || this.#queue.hasReady(this.#now);
+    const report = healthReport({
+      ...this.#deps.places.health,
+      scanned: this.#counts?.scanned ?? 0,
+      isSurveyed: this.#counts?.unreadable === 0,
+      spares: this.spares,
+      isRepairing: hasWork && this.#incomplete.size > 0,
+    });
+    return { shardId: this.#deps.shardId, ...report, lastScan, lastRepair, lastError };
+  }
+
+  /** Records an error for the report. */
+  note(error: ThemisError): void {
+    this.#tally.note(error);
+  }
+
+  /** Queues a value that a read or a write found incomplete. */
+  suspect(blob: number): void {
+    this.#enqueue(blob, 0);
+    this.#work();
+  }
+
+  /** No version of any key has these values any more, so they need no repair and are not lost. */
+  unreferenced(blobs: readonly { readonly blob: number }[]): void {
+    const known = blobs.filter(({ blob }) => this.#incomplete.has(blob) || this.#queue.has(blob));
+    for (const { blob } of known) this.#forget(blob);
+    if (known.length > 0 && this.#queue.size === 0) this.#wantSurvey();
+  }
+
+  /** A place came, went or changed its state: failed repairs may succeed now. */
+  placesChanged(): void {
+    this.#placeChanges += 1;
+    this.#queue.unpark(this.#now);
+    this.#wantSurvey();
+  }
+
+  /**
+   * Retries failed repairs in the range, runs `find` (a survey or a scrub) and waits until every
+   * incomplete value in the range is repaired or has failed. Throws THEMIS_CLOSED, and as `find`.
+   */
+  async repair(
+    range: BlobRange,
+    find: () => Promise<unknown>,
+    changed: (outcomes: RepairOutcomes) => void = () => undefined,
+  ): Promise<RepairOutcomes> {
+    const watch = new RepairWatch(range, changed);
+    this.#watches.add(watch);
+    try {
+      this.#requireRunning();
+      this.#queue.unpark(this.#now, (blob) => isInRange(range, blob));
+      this.#work();
+      await find();
+      this.#requireRunning();
+      const lacking = [...this.#incomplete].filter(([blob]) => isInRange(range, blob));
+      for (const [blob, spare] of lacking) {
+        // A job that goes page by page must get past a full queue.
+        const isForced = lacking.length <= limits.surveyBatch;
+        if (!this.#queue.add(blob, spare, this.#now, isForced)) watch.settled(blob, queueFull);
+      }
+      const settled = watch.waitFor(lacking.map(([blob]) => blob));
+      this.#queue.unpark(this.#now, (blob) => watch.isPending(blob));
+      this.#work();
+      await settled;
+      this.#requireRunning();
+      return watch.outcomes;
+    } finally {
+      this.#watches.delete(watch);
+    }
+  }
+
+  /** Surveys the whole catalog, after a running survey: that one may have missed a change. */
+  async survey(): Promise<SurveyCounts> {
+    await this.#surveying?.catch(() => undefined); // Its own caller receives the error.
+    if (this.#surveying !== null) return this.#surveying;
+    this.#isSurveyWanted = false;
+    this.#surveying = this.#runSurvey();
+    try {
+      return await this.#surveying;
+    } finally {
+      this.#surveying = null;
+      if (this.#isSurveyWanted) this.#wantSurvey();
+      this.#work();
+    }
+  }
+
+  /** Surveys consecutive entries of the catalog, and queues those that need work. */
+  async inspect(entries: readonly BlobEntry[]): Promise<void> {
+    await this.#inspect(this.decode(entries));
+    this.#work();
+  }
+
+  /** Skips damaged manifests, and records their error. */
+  decode(entries: readonly BlobEntry[]): CatalogValue[] {
+    return entries.flatMap(({ manifest: encoded }) => {
+      try {
+        return { manifest: decodeManifest(this.#deps.kernel, encoded), encoded };
+      } catch (error) {
+        this.note(asThemisError(error, 'reading a manifest'));
+        return [];
+      }
+    });
+  }
+
+  get #now(): number {
+    return this.#deps.clock.monotonicMs();
+  }
+
+  #requireRunning(): void {
+    if (!this.#isRunning) throw stoppedError();
+  }
+
+  #wantSurvey(): void {
+    if (!this.#isRunning) return;
+    this.#isSurveyWanted = true;
+    if (this.#surveying !== null) return;
+    this.survey().catch(() => undefined); // #runSurvey has recorded the error.
+  }
+
+  async #runSurvey(): Promise<SurveyCounts> {
+    const { catalog, listener } = this.#deps;
+    const changes = this.#placeChanges;
+    const { lossMarks, isAlone = false } = this.#deps.places;
+    const ended = listener.surveying?.();
+    const unseen = new Set(this.#incomplete.keys());
+    const counts = { scanned: 0, unreadable: 0, bytes: 0, widthMax: 0, parityMin: Infinity };
+    let isWhole = true;
+    try {
+      for await (const entries of catalogPages(catalog, 0)) {
+        this.#requireRunning();
+        const values = this.decode(entries);
+        counts.scanned += entries.length;
+        counts.unreadable += entries.length - values.length;
+        for (const { manifest } of values) {
+          unseen.delete(manifest.blob);
+          counts.bytes += deviceBytes(manifest);
+          counts.widthMax = Math.max(counts.widthMax, manifest.data + manifest.parity);
+          counts.parityMin = Math.min(counts.parityMin, manifest.parity);
+        }
+        if (!(await this.#inspect(values))) isWhole = false;
+      }
+    } catch (error) {
+      this.#counts = null;
+      const failure = asThemisError(error, 'the survey');
+      this.note(failure);
+      listener.failed?.(failure);
+      ended?.(false);
+      throw error;
+    }
+    for (const blob of unseen) this.#forget(blob);
+    this.#tally.surveyed(counts.scanned);
+    this.#counts = counts;
+    this.#surveyedMarks = lossMarks;
+    this.#wasAlone = isAlone;
+    this.#writtenParity = [Infinity, this.#writtenParity[0]];
+    isWhole &&= changes === this.#placeChanges && counts.unreadable === 0;
+    if (isWhole) this.#tally.allIsWhole();
+    if (isWhole) this.#events.whole();
+    ended?.(isWhole);
+    return counts;
+  }
+
+  /** Resolves with true if none of the values lacks a fragment. */
+  async #inspect(values: readonly CatalogValue[]): Promise<boolean> {
+    if (values.length === 0) return true;
+    const needy: { readonly manifest: Manifest; readonly spare: number }[] = [];
+    for (const value of await this.#deps.places.locate(values)) {
+      const { manifest } = value;
+      const [worst] = planValue(value);
+      const isEnough = this.#deps.places.isAlone === true && worst?.spare === 0;
+      if (worst !== undefined && !isEnough) needy.push({ manifest, spare: worst.spare });
+      else if (!this.#queue.isTaken(manifest.blob)) this.#done(manifest.blob);
+    }
+    // A value that was deleted since it was listed has no fragments, and is not lost.
+    const entries = await Promise.all(
+      needy.map(({ manifest }) => this.#lookup.find(manifest.blob)),
+    );
+    let isWhole = true;
+    for (const [at, { manifest, spare }] of needy.entries()) {
+      const entry = entries[at];
+      if (!entry) continue;
+      const isIncomplete = this.#record(entry, manifest, spare);
+      if (isIncomplete) isWhole = false;
+      if (isIncomplete || this.#queue.admitsWhole(manifest.blob))
+        this.#enqueue(manifest.blob, spare);
+    }
+    return isWhole;
+  }
+
+  /** True if the value lacks fragments; others only have copies to move or to delete. */
+  #record({ blob, key }: BlobEntry, { parity }: Manifest, spare: number): boolean {
+    if (spare >= 0) this.#tally.withdraw(blob, 'THEMIS_BLOB_LOST');
+    if (spare < parity) this.#incomplete.set(blob, spare);
+    else this.#incomplete.delete(blob);
+    if (spare < parity) this.#events.incomplete();
+    if (spare < 0) this.#events.unreadable(blob, key);
+    return spare < parity;
+  }
+
+  #enqueue(blob: number, spare: number): void {
+    if (this.#queue.isTaken(blob)) this.#reportedAgain.add(blob);
+    this.#queue.add(blob, spare, this.#now);
+  }
+
+  /** If the value is being repaired, the catalog is read again after that. */
+  #forget(blob: number): void {
+    if (this.#queue.isTaken(blob)) {
+      this.#reportedAgain.add(blob);
+      return;
+    }
+    this.#deps.listener.deleted?.(blob);
+    this.#done(blob);
+  }
+
+  /** The value needs no work, or is deleted. */
+  #done(blob: number): void {
+    if (!this.#incomplete.delete(blob) && !this.#queue.has(blob)) return;
+    this.#queue.done(blob);
+    this.#tally.withdraw(blob);
+    for (const watch of this.#watches) watch.settled(blob, null);
+  }
+
+  /** Starts as many repairs as may run. */
+  #work(): void {
+    if (!this.#isRunning) return;
+    const most = this.pace.concurrency(this.#deps.places.valuesAtOnce);
+    for (const blob of this.#queue.take(this.#now, most - this.#running.size)) {
+      const ended = this.#attempt(blob).finally(() => {
+        this.#work();
+        // Only a survey after the last repair proves that nothing is missing.
+        if (this.#running.size === 0 && !this.#queue.hasReady(this.#now)) this.#wantSurvey();
+      });
+      this.#running.set(blob, ended);
+    }
+  }
+
+  async #attempt(blob: number): Promise<void> {
+    const { blobs } = this.#deps;
+    const changes = this.#placeChanges;
+    this.#reportedAgain.delete(blob);
+    blobs.pin(blob);
+    try {
+      await this.#repairValue(blob);
+      if (this.#reportedAgain.has(blob)) this.#queue.giveBack(blob);
+      else this.#done(blob);
+    } catch (error) {
+      this.#failed(blob, asThemisError(error, 'the repair of a value'), changes);
+    } finally {
+      this.#reportedAgain.delete(blob);
+      this.#running.delete(blob);
+      blobs.unpin(blob);
+    }
+  }
+
+  async #repairValue(blob: number): Promise<void> {
+    const { places, kernel, metrics, listener } = this.#deps;
+    const beganMs = this.#now;
+    const entry = await this.#lookup.find(blob);
+    // Deleted, or not applied yet; a later survey finds the latter.
+    if (entry === null) return listener.deleted?.(blob);
+    if (places.blocker !== null) throw places.blocker;
+    const manifest = decodeManifest(kernel, entry.manifest);
+    const [value] = await places.locate([{ manifest, encoded: entry.manifest }]);
+    const plans = value === undefined ? [] : planValue(value);
+    if (value === undefined || plans[0] === undefined) return;
+    const isIncomplete = this.#record(entry, value.manifest, plans[0].spare);
+    const rebuilt = (): void => {
+      metrics.fragmentsRebuilt.inc();
+      for (const watch of this.#watches) watch.rebuilt(blob);
+    };
+    const stripes = plans.map(({ stripe }) => stripe);
+    try {
+      await repairStripes({ places, pace: () => this.pace.admit(), rebuilt }, value, stripes);
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_BLOB_LOST')) this.#events.unreadable(blob, entry.key);
+      throw this.#deps.namesKeys === true ? namingKey(entry.key, error) : error;
+    }
+    if (!isIncomplete) return;
+    this.#tally.succeeded(this.#now - beganMs);
+    this.#events.repaired();
+  }
+
+  #forgetIfDeleted(blob: number): void {
+    this.#lookup.find(blob).then(
+      (entry) => entry === null && this.#forget(blob),
+      (error: unknown) => this.note(asThemisError(error, 'reading the catalog')),
+    );
+  }
+
+  /** `changes`: the count of changes of places when the attempt began. */
+  #failed(blob: number, error: ThemisError, changes: number): void {
+    const isIncomplete = this.#incomplete.has(blob);
+    if (isIncomplete) this.#tally.failed(error, blob);
+    else this.#tally.note(error, blob);
+    if (isIncomplete && this.#isRunning) this.#events.failed(error);
+    this.#deps.listener.failed?.(error);
+    // No busy loop: each immediate retry needs another change.
+    if (!this.#isRunning || changes !== this.#placeChanges) {
+      this.#queue.giveBack(blob);
+      return;
+    }
+    if (error.code === 'THEMIS_BLOB_LOST') this.#incomplete.set(blob, -1);
+    this.#queue.park(blob, this.#now);
+    if (this.#reportedAgain.has(blob)) this.#forgetIfDeleted(blob);
+    for (const watch of this.#watches) watch.settled(blob, isIncomplete ? error : null);
+  }
+}
+
+const queueFull = new ThemisError(
+  'THEMIS_OVERLOADED',
+  'More values lack fragments than the repair queue holds. Repair continues; run it again later.',
+);

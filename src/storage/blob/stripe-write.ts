@@ -1,0 +1,182 @@
+/**
+ * Writes the fragments of one stripe from its slot to distinct devices. A refused fragment is
+ * retried on a device that has none of this stripe.
+ *
+ *   encoded -> placed -> sufficient (data + spare durable) -> answered (no device reads the slot)
+ *                    \-> insufficient: too many devices refused
+ */
+
+import { assert, must, ThemisError } from '../../runtime/base/index.js';
+import type { FragmentMemory, FragmentName } from '../device/index.js';
+import type { BlobDevices } from './blob-ports.js';
+import type { DeviceChoice } from './device-choice.js';
+import { leastCrowded, nowhere, placeFragments } from './fragment-placement.js';
+import type { DurableCode } from './redundancy.js';
+import { fragmentLength, strideOf } from './stripe-layout.js';
+
+export interface StripeDeps {
+  readonly devices: Pick<BlobDevices, 'append'>;
+  readonly choice: DeviceChoice;
+  readonly slab: FragmentMemory;
+}
+
+export interface StripeListener {
+  /** Enough fragments are durable. Called once, before `answered`. */
+  sufficient(stripe: StripeWrite): void;
+  /** It will never be sufficient. Called at most once; devices may still read the slot. */
+  insufficient(stripe: StripeWrite, error: ThemisError): void;
+  /** Every device has answered: the slot may be used again. Called once. */
+  answered(stripe: StripeWrite): void;
+}
+
+export interface StripeShape {
+  readonly code: DurableCode;
+  readonly blob: number;
+  readonly stripe: number;
+  /** Bytes of the value in it. */
+  readonly length: number;
+  /** Of its slot in the slab. */
+  readonly offset: number;
+}
+
+export class StripeWrite {
+  readonly shape: StripeShape;
+  readonly #deps: StripeDeps;
+  readonly #listener: StripeListener;
+  readonly #stride: number;
+  /** The device of each fragment, or `nowhere`. */
+  #devices: Int32Array = new Int32Array(0);
+  readonly #isPending: boolean[] = [];
+  /** Devices that were sent a fragment of this stripe, including those that refused it. */
+  readonly #tried = new Set<number>();
+  #pending = 0;
+  #durable = 0;
+  #verdict: 'open' | 'sufficient' | 'insufficient' = 'open';
+  #lastError: ThemisError | null = null;
+
+  constructor(shape: StripeShape, deps: StripeDeps, listener: StripeListener) {
+    this.shape = shape;
+    this.#deps = deps;
+    this.#listener = listener;
+    this.#stride = strideOf(fragmentLength(shape.code, shape.length));
+  }
+
+  place(): void {
+    const { code, blob, stripe } = this.shape;
+    const usable = this.#deps.choice.usable(code.data + code.spare);
+    const devices = placeFragments(code, usable, blob, stripe, this.#deps.choice.zones());
+    if (devices === null) {
+      this.#decide(tooFewDevices(code, usable.length, this.#deps.choice));
+      this.#listener.answered(this);
+      return;
+    }
+    this.#devices = devices;
+    // Counted before any is sent: a device may refuse at once.
+    const placed = [...devices.keys()].filter((number) => devices[number] !== nowhere);
+    this.#pending = placed.length;
+    for (const number of placed) this.#tried.add(must(devices[number], 'a device each'));
+    for (const number of placed) this.#append(number, must(devices[number], 'a device each'));
+  }
+
+  *pendingDevices(): Iterable<number> {
+    for (const [number, device] of this.#devices.entries()) {
+      if (this.#isPending[number] === true) yield device;
+    }
+  }
+
+  /** Fragments that are not durable yet. */
+  *missing(): Iterable<FragmentName> {
+    const { blob, stripe } = this.shape;
+    for (const [number, device] of this.#devices.entries()) {
+      const isDurable = device !== nowhere && this.#isPending[number] !== true;
+      if (!isDurable) yield { blob, stripe, number };
+    }
+  }
+
+  #append(number: number, device: number): void {
+    const { blob, stripe, offset } = this.shape;
+    this.#isPending[number] = true;
+    this.#tried.add(device);
+    const start = offset + number * this.#stride;
+    const name = { blob, stripe, number };
+    const { devices, slab } = this.#deps;
+    devices.append(device, name, slab, start, this.#stride, (error) => {
+      this.#answer(number, device, error);
+    });
+  }
+
+  #answer(number: number, device: number, error: ThemisError | null): void {
+    assert(this.#isPending[number] === true, 'a device answers once');
+    this.#isPending[number] = false;
+    this.#deps.choice.answered(device);
+    if (error === null) {
+      this.#durable += 1;
+    } else {
+      this.#lastError = error;
+      this.#devices[number] = nowhere;
+      const other = this.#verdict === 'insufficient' ? undefined : this.#anotherDevice();
+      if (other !== undefined) {
+        this.#devices[number] = other;
+        this.#append(number, other);
+        return;
+      }
+    }
+    this.#pending -= 1;
+    this.#decide(null);
+    if (this.#pending === 0) this.#listener.answered(this);
+  }
+
+  /** A usable device that was not sent a fragment of this stripe, in the emptiest zone. */
+  #anotherDevice(): number | undefined {
+    const { choice } = this.#deps;
+    const { code } = this.shape;
+    const held = this.#devices.filter((device) => device !== nowhere);
+    const best = (least: number): number | undefined => {
+      const free = choice.usable(least).filter((device) => !this.#tried.has(device));
+      return leastCrowded(free, held, choice.zones());
+    };
+    // Falls back to slow devices.
+    return best(code.data + code.spare) ?? best(Number.POSITIVE_INFINITY);
+  }
+
+  #decide(refusal: ThemisError | null): void {
+    if (this.#verdict !== 'open') return;
+    const { code } = this.shape;
+    const least = code.data + code.spare;
+    if (this.#durable >= least) {
+      this.#verdict = 'sufficient';
+      this.#listener.sufficient(this);
+    } else if (this.#durable + this.#pending < least) {
+      this.#verdict = 'insufficient';
+      this.#listener.insufficient(this, refusal ?? this.#tooFewDurable());
+    }
+  }
+
+  #tooFewDurable(): ThemisError {
+    const cause = this.#lastError;
+    if (cause?.code === 'THEMIS_DEVICE_FULL') {
+      return new ThemisError('THEMIS_DISK_FULL', cause.message, cause);
+    }
+    const { code, blob, stripe } = this.shape;
+    const message =
+      `Only ${this.#durable} of the ${code.data + code.spare} fragments that stripe ${stripe} of ` +
+      `blob ${blob} needs became durable: ${cause?.message ?? 'devices refused'}`;
+    return new ThemisError('THEMIS_DEVICES_TOO_FEW', message, cause);
+  }
+}
+
+export function tooFewDevices(
+  code: DurableCode,
+  usable: number,
+  choice: DeviceChoice,
+): ThemisError {
+  const why = choice.describe();
+  if (usable + choice.full >= code.data + code.spare) {
+    const advice = 'Delete values, or add a device.';
+    return new ThemisError('THEMIS_DISK_FULL', `There is no room for the value: ${why}. ${advice}`);
+  }
+  const message =
+    `A write with redundancy ${code.data}+${code.parity} needs ${code.data + code.spare} usable ` +
+    `devices; there are ${usable}${why === '' ? '' : ` (${why})`}. Repair or replace devices.`;
+  return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
+}

@@ -1,0 +1,91 @@
+/** Synchronous reads: runs the reading task in the calling thread. */
+import { assert, must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { BlobDevices } from './blob-ports.js';
+import type { Manifest } from './manifest.js';
+import { PathTable, planPiece } from './piece-plan.js';
+import { pieceLayout, readPieces } from './read-pieces.js';
+import { ReadTriage, type TriageDeps } from './read-triage.js';
+import type { SharedSlab } from './shared-slab.js';
+import { type StripeRange, stripeLength, stripeRanges } from './stripe-layout.js';
+import { TaskContext, type TaskDeps } from './task-context.js';
+
+export interface SyncReaderDeps extends TaskDeps, TriageDeps {
+  readonly devices: Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'>;
+  readonly clusterId: Uint8Array;
+  readonly slab: SharedSlab;
+}
+
+export class SyncReader {
+  readonly #deps: SyncReaderDeps;
+  readonly #triage: ReadTriage;
+  /** Created by the first read. */
+  #context: TaskContext | null = null;
+  readonly #progress = new Int32Array(1);
+
+  constructor(deps: SyncReaderDeps) {
+    this.#deps = deps;
+    this.#triage = new ReadTriage(deps);
+  }
+
+  /**
+   * Bytes [start, end) of the value. Throws THEMIS_BLOB_LOST, and THEMIS_OVERLOADED while other
+   * reads use all memory.
+   */
+  read(manifest: Manifest, start: number, end: number): Buffer {
+    const target = Buffer.allocUnsafeSlow(end - start);
+    let at = 0;
+    for (const range of stripeRanges(manifest, start, end)) {
+      this.#readStripe(manifest, range, target, at);
+      at += range.to - range.from;
+    }
+    return target;
+  }
+
+  close(): void {
+    this.#context?.close();
+    this.#context = null;
+  }
+
+  #readStripe(manifest: Manifest, range: StripeRange, target: Uint8Array, at: number): void {
+    const { slab } = this.#deps;
+    const layout = pieceLayout({
+      ...manifest,
+      ...range,
+      length: stripeLength(manifest, range.stripe),
+    });
+    const offset = slab.take((manifest.data + manifest.parity) * layout.stride);
+    if (offset < 0) {
+      const message =
+        'Reads of large values use all memory for reads. Retry, or read asynchronously.';
+      throw new ThemisError('THEMIS_OVERLOADED', message);
+    }
+    try {
+      this.#readInto(manifest, range, offset);
+      const begin = offset + layout.start;
+      target.set(slab.bytes.subarray(begin, begin + range.to - range.from), at);
+    } finally {
+      slab.free(offset);
+    }
+  }
+
+  #readInto(manifest: Manifest, range: StripeRange, offset: number): void {
+    const { devices, clusterId, slab } = this.#deps;
+    this.#context ??= new TaskContext(this.#deps);
+    for (let attempt = 1; attempt <= limits.blobReadAttempts; attempt++) {
+      const table = new PathTable();
+      const plan = planPiece(manifest, range, offset, devices, table, () => false);
+      const { paths } = table;
+      const pieces = [plan.piece];
+      const progress = this.#progress;
+      const argument = { slab: slab.posted, clusterId, paths, pieces, progress };
+      const { kind, findings } = must(readPieces(argument, this.#context)[0], 'a result');
+      this.#triage.note(plan, findings);
+      if (kind === 'ok') return;
+      if (attempt === limits.blobReadAttempts || !this.#triage.mayChange(plan)) {
+        throw this.#triage.lost(plan, findings);
+      }
+    }
+    assert(false, 'the last attempt returns or throws');
+  }
+}

@@ -1,0 +1,91 @@
+/** The dependencies and caches of blob tasks, in a thread or inline. */
+import { bufferOf } from '../../runtime/base/index.js';
+import type { FileSystem } from '../../runtime/io/index.js';
+import {
+  Coder,
+  type CodingKernel,
+  type Kernel,
+  Slab,
+  type SlabMemory,
+} from '../../runtime/kernel/index.js';
+import { FragmentReader } from '../device/index.js';
+import type { Code } from './redundancy.js';
+
+export interface TaskDeps {
+  readonly fileSystem: FileSystem;
+  readonly kernel: Kernel;
+  readonly coding: CodingKernel;
+}
+
+/** A slab as it is sent to a thread. */
+export interface PostedSlab extends SlabMemory {
+  readonly id: number;
+}
+
+/** The slabs for reads and writes of two stores. */
+const slabsMax = 4;
+
+/** Keeps slabs, coders and open files between tasks. */
+export class TaskContext {
+  readonly kernel: Kernel;
+  readonly fileSystem: FileSystem;
+  readonly #coding: CodingKernel;
+  readonly #coders = new Map<string, Coder>();
+  /** Oldest first. */
+  readonly #slabs = new Map<number, Slab>();
+  #reader: { readonly clusterId: string; readonly reader: FragmentReader } | null = null;
+
+  constructor({ fileSystem, kernel, coding }: TaskDeps) {
+    this.fileSystem = fileSystem;
+    this.kernel = kernel;
+    this.#coding = coding;
+  }
+
+  /** This thread's view of a store's slab. */
+  slabOf(posted: PostedSlab): Slab {
+    const known = this.#slabs.get(posted.id);
+    if (known !== undefined) return known;
+    if (this.#slabs.size === slabsMax) this.#dropOldest();
+    const slab = Slab.over(posted);
+    this.#slabs.set(posted.id, slab);
+    return slab;
+  }
+
+  /** The code must have parity. */
+  coderOf({ data, parity }: Code): Coder {
+    const name = `${data}+${parity}`;
+    let coder = this.#coders.get(name);
+    if (coder === undefined) {
+      coder = new Coder({ data, parity }, this.#coding);
+      this.#coders.set(name, coder);
+    }
+    return coder;
+  }
+
+  /** Cached with its open files, for one cluster at a time. */
+  readerOf(clusterId: Uint8Array): FragmentReader {
+    const name = bufferOf(clusterId).toString('hex');
+    if (this.#reader?.clusterId === name) return this.#reader.reader;
+    this.#reader?.reader.close();
+    const deps = { fileSystem: this.fileSystem, kernel: this.kernel, clusterId };
+    this.#reader = { clusterId: name, reader: new FragmentReader(deps) };
+    return this.#reader.reader;
+  }
+
+  close(): void {
+    for (const slab of this.#slabs.values()) slab.close();
+    this.#slabs.clear();
+    this.#reader?.reader.close();
+    for (const coder of this.#coders.values()) coder.close();
+    this.#coders.clear();
+    this.#reader = null;
+  }
+
+  #dropOldest(): void {
+    for (const [id, slab] of this.#slabs) {
+      slab.close();
+      this.#slabs.delete(id);
+      return;
+    }
+  }
+}

@@ -1,0 +1,326 @@
+/**
+ * The devices of a store by number, and the table in which the store persists them.
+ *
+ * Invariants:
+ * - A number stands for one device forever; a device that replaces another has a new one.
+ * - The last table written records for every device whether it holds all of its fragments.
+ */
+import { bufferOf, must, SerialQueue, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { RandomStream } from '../../runtime/io/index.js';
+import { Device, type DeviceListener } from './device.js';
+import { faultOf } from './device-fault.js';
+import { type DeviceIdentity, idBytes } from './device-identity.js';
+import type { DeviceLocks } from './device-locks.js';
+import {
+  type FolderAtPath,
+  type RecognizedDevice,
+  recognizeDevices,
+} from './device-recognition.js';
+import type { DeviceSetDeps } from './device-set-deps.js';
+import { healthy, isFull } from './device-state.js';
+import type { DeviceRole, DeviceRow, DeviceTable } from './device-table.js';
+import type { ProbeResult } from './device-tasks.js';
+import { DeviceView } from './device-view.js';
+import type { FragmentIndex } from './fragment-index.js';
+import { whyNotOwn } from './recognition.js';
+
+export class DeviceRegister {
+  readonly #deps: DeviceSetDeps;
+  readonly #index: FragmentIndex;
+  readonly #random: RandomStream;
+  readonly #listener: DeviceListener;
+  readonly #locks: DeviceLocks;
+  readonly #devices = new Map<number, Device>();
+  readonly #viewOf = new Map<Device, DeviceView>();
+  #views: readonly DeviceView[] = [];
+  #table: DeviceTable;
+  /** Rows of replaced devices that no longer belong to the store. */
+  #replaced: readonly DeviceRow[];
+  readonly #initializing = new SerialQueue();
+  /** Serializes writes of the table. */
+  #tableWrite: Promise<void> = Promise.resolve();
+
+  /** `table`: the stored table, or an empty one. */
+  constructor(
+    deps: DeviceSetDeps,
+    index: FragmentIndex,
+    table: DeviceTable,
+    listener: DeviceListener,
+    locks: DeviceLocks,
+  ) {
+    this.#deps = deps;
+    this.#index = index;
+    this.#table = table;
+    this.#replaced = table.rows.filter(({ role }) => role === 'replaced');
+    this.#listener = listener;
+    this.#locks = locks;
+    this.#random = deps.random.stream('devices');
+  }
+
+  get devices(): Iterable<Device> {
+    return this.#devices.values();
+  }
+
+  /** In the order of the paths. Replaced when a device comes or goes, never changed. */
+  get views(): readonly DeviceView[] {
+    return this.#views;
+  }
+
+  get size(): number {
+    return this.#devices.size;
+  }
+
+  /** The highest session that is known. */
+  get session(): number {
+    return this.#table.session;
+  }
+
+  set session(session: number) {
+    this.#table = { ...this.#table, session };
+  }
+
+  get(number: number): Device | undefined {
+    return this.#devices.get(number);
+  }
+
+  /** Undefined for a device that was removed. */
+  view(device: Device): DeviceView | undefined {
+    return this.#viewOf.get(device);
+  }
+
+  /**
+   * Registers the folders found at an open. True when the store has devices already, so that new
+   * ones must be initialized now. Throws the errors of recognizeDevices.
+   */
+  recognize(folders: readonly FolderAtPath[], table: DeviceTable | null): boolean {
+    const recognized = recognizeDevices(folders, table, this.#deps);
+    const identities = recognized.flatMap(({ identity }) => identity ?? []);
+    const session = Math.max(this.#table.session, ...identities.map((one) => one.session));
+    const numbers = identities.map(({ number }) => number + 1);
+    const nextNumber = Math.max(this.#table.nextNumber, ...numbers);
+    this.#table = { ...this.#table, session, nextNumber };
+    for (const one of recognized) {
+      const device = this.#create(one);
+      this.#locks.adopt(device.number, device.path);
+      this.#add(device, null);
+    }
+    return this.#table.rows.length > 0 || identities.length > 0;
+  }
+
+  /** Initializes the folders that are not devices yet. */
+  initialize(): Promise<void> {
+    return this.#initializing.take(async () => {
+      const fresh = [...this.#devices.values()].filter(
+        ({ identity, state }) => identity === null && state.kind !== 'failed',
+      );
+      // One after the other, so that two paths to one folder are noticed.
+      for (const device of fresh) await this.#make(device);
+    });
+  }
+
+  randomBytes(length: number): Uint8Array {
+    const bytes = new Uint8Array(length);
+    this.#random.fill(bytes);
+    return bytes;
+  }
+
+  /** Makes an empty folder a device, in the place of another where one is given. */
+  async addEmpty(path: string, role: DeviceRole, replaced: Device | null): Promise<DeviceView> {
+    this.#refuseTaken(path, replaced);
+    const why = replaced === null ? null : `it replaces device ${replaced.number}`;
+    const state = why === null ? healthy : ({ kind: 'rebuilding', isFull: false, why } as const);
+    const fresh = { number: null, identity: null, knownId: null };
+    const device = this.#create({ path, role, state, ...fresh });
+    const probe = await device.call.run('probe', {});
+    if (probe.kind === 'fault') throw device.faulted(probe.fault);
+    if (replaced?.path !== path) await this.#refuseUsed(path, probe.value);
+    refuseUnlessEmpty(path, probe.value);
+    // No write of the old device may reach the new one's folder.
+    if (replaced?.path === path) {
+      replaced.apply({ kind: 'vanished', why: 'another takes its place' });
+      await replaced.idle();
+      await this.#locks.release(replaced.number);
+    }
+    const failure = await this.#make(device);
+    if (failure !== null) throw failure;
+    // The table is about to be written, so devices that no blob has needed yet must exist too.
+    await this.initialize();
+    this.#add(device, replaced);
+    if (replaced !== null) await this.#retire(replaced);
+    await this.writeTable();
+    return must(this.view(device), 'the view of a new device');
+  }
+
+  /** Removes a device and its fragments; the table keeps the row of a replaced one. */
+  async remove(device: Device): Promise<void> {
+    const { id: deviceId, role, number, path, identity } = device;
+    if (deviceId !== null && role === 'replaced') {
+      const before = this.#table.rows.find((row) => row.number === number);
+      const session = identity?.session ?? before?.session ?? 0;
+      const row = { number, role, isRebuilding: true, session, deviceId, path };
+      this.#replaced = [...this.#replaced, row].slice(-limits.devicesMax);
+    }
+    const view = this.view(device);
+    this.#views = this.#views.filter((one) => one !== view);
+    await this.#retire(device);
+    await this.writeTable();
+  }
+
+  /** Locks a device whose folder returned; null, or the error when another engine holds it. */
+  async relock({ number, path }: Device): Promise<ThemisError | null> {
+    await this.#locks.release(number);
+    return this.#locks.take(number, path);
+  }
+
+  /** Makes the table durable; null, or the error. */
+  writeTable(): Promise<ThemisError | null> {
+    const written = this.#tableWrite.then(() => this.#writeTableNow());
+    this.#tableWrite = written.then(() => undefined);
+    return written;
+  }
+
+  /** Resolves when no write of the table is under way. */
+  async idle(): Promise<void> {
+    await this.#tableWrite;
+  }
+
+  #create(one: RecognizedDevice): Device {
+    const { clusterId, kernelName: kernel, threads } = this.#deps;
+    const number = one.number ?? this.#takeNumber();
+    return new Device({
+      number,
+      path: one.path,
+      role: one.role,
+      state: one.state,
+      identity: one.identity,
+      knownId: one.knownId,
+      clusterId,
+      kernel,
+      threads,
+      volumeBytes: this.#deps.volumeBytes ?? limits.volumeBytes,
+      isReadOnly: this.#deps.isReadOnly === true,
+      index: this.#index,
+      listener: this.#listener,
+    });
+  }
+
+  /** Initializes the folder under its lock; null, or the error that failed the device. */
+  async #make(device: Device): Promise<ThemisError | null> {
+    const { number, path } = device;
+    const folder = await device.call.run('make-folder', {});
+    if (folder.kind === 'fault') return device.faulted(folder.fault);
+    const refusal = await this.#locks.take(number, path);
+    if (refusal !== null) {
+      device.faulted(faultOf(refusal));
+      return refusal;
+    }
+    if (await device.initialize(this.#newIdentity(number))) return null;
+    await this.#locks.release(number);
+    if (isFull(device.state)) {
+      const message = `${path} was not made a device: its drive is full. Free some space.`;
+      return new ThemisError('THEMIS_DEVICE_FULL', message);
+    }
+    const problem = device.state.kind === 'failed' ? device.state.why : 'it takes no writes';
+    return new ThemisError('THEMIS_DEVICE_FAILED', `${path} was not made a device: ${problem}.`);
+  }
+
+  /** Reports a device in use first, so that no error advises emptying its folder. */
+  async #refuseUsed(path: string, { found }: ProbeResult): Promise<void> {
+    const refusal = found.kind === 'device' ? await this.#locks.probe(path) : null;
+    if (refusal !== null) throw refusal;
+  }
+
+  #takeNumber(): number {
+    const number = this.#table.nextNumber;
+    this.#table = { ...this.#table, nextNumber: number + 1 };
+    return number;
+  }
+
+  #add(device: Device, replaced: Device | null): void {
+    const view = new DeviceView(device);
+    const before = replaced === null ? undefined : this.view(replaced);
+    this.#devices.set(device.number, device);
+    this.#viewOf.set(device, view);
+    this.#views =
+      before === undefined
+        ? [...this.#views, view]
+        : this.#views.map((one) => (one === before ? view : one));
+  }
+
+  async #retire(device: Device): Promise<void> {
+    this.#devices.delete(device.number);
+    this.#viewOf.delete(device);
+    this.#index.removeDevice(device.number);
+    await device.close();
+    // Writes in flight during the removal may have reached the index.
+    this.#index.removeDevice(device.number);
+    await this.#locks.release(device.number);
+  }
+
+  #newIdentity(number: number): DeviceIdentity {
+    const { clusterId, nodeId, clock } = this.#deps;
+    const deviceId = new Uint8Array(idBytes);
+    this.#random.fill(deviceId);
+    const createdMs = Math.floor(clock.wallMs());
+    return { clusterId, nodeId, deviceId, session: this.#table.session, createdMs, number };
+  }
+
+  async #writeTableNow(): Promise<ThemisError | null> {
+    const { threads, directory: path, clusterId, kernelName: kernel } = this.#deps;
+    const setting = { path, clusterId, deviceId: new Uint8Array(idBytes), kernel };
+    const rows = [...this.#devices.values()].flatMap((device) => {
+      const { number, role, identity, state, id: deviceId, path: at } = device;
+      if (deviceId === null) return [];
+      const before = this.#table.rows.find((row) => row.number === number);
+      const isRebuilding = state.kind === 'rebuilding' || state.kind === 'failed';
+      const session = identity?.session ?? before?.session ?? 0;
+      return [{ number, role, isRebuilding, session, deviceId, path: at }];
+    });
+    // A device that came back, or another one in its folder, has a row of its own.
+    const kept = this.#replaced.filter((old) =>
+      rows.every(({ path: at, deviceId }) => at !== old.path && !isSameId(deviceId, old.deviceId)),
+    );
+    this.#table = { ...this.#table, rows: [...rows, ...kept] };
+    try {
+      await threads.run('write-table', { setting, table: this.#table });
+      return null;
+    } catch (error) {
+      const { kind, why } = faultOf(error);
+      const message = `The table of devices in ${path} cannot be written: ${why}`;
+      return kind === 'full'
+        ? new ThemisError('THEMIS_DISK_FULL', `${message}; free space, then try again.`, error)
+        : new ThemisError('THEMIS_DEVICE_FAILED', `${message}; check the disk.`, error);
+    }
+  }
+
+  #refuseTaken(path: string, replaced: Device | null): void {
+    const taken = [...this.#devices.values()].find((other) => other.path === path);
+    if (taken !== undefined && taken !== replaced) {
+      throw new ThemisError(
+        'THEMIS_DEVICE_DUPLICATE',
+        `${path} is a device of this store already.`,
+      );
+    }
+    if (replaced === null && this.size >= limits.devicesMax) {
+      const message = `A store has at most ${limits.devicesMax} devices; remove one first.`;
+      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    }
+  }
+}
+
+function refuseUnlessEmpty(path: string, { found }: ProbeResult): void {
+  if (found.kind === 'empty' || found.kind === 'missing') return;
+  if (found.kind === 'device') {
+    throw new ThemisError(
+      'THEMIS_DEVICE_DUPLICATE',
+      `${path} is a device already, and may hold the only copy of values. Give an empty folder.`,
+    );
+  }
+  const message = `${path} cannot become a device: ${whyNotOwn(found)}. Give an empty folder.`;
+  throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+}
+
+function isSameId(a: Uint8Array, b: Uint8Array): boolean {
+  return bufferOf(a).equals(b);
+}

@@ -1,0 +1,33 @@
+/** The dependencies and settings of a DeviceSet. */
+import type { Clock, FileSystem, Random, Timers } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import type { Owner } from './device-identity.js';
+import type { LockFolder } from './device-locks.js';
+import type { DeviceThreads } from './device-tasks.js';
+
+export interface DeviceSetDeps extends Owner {
+  /** For the small files that are read at an open. */
+  readonly fileSystem: FileSystem;
+  /** The data folder; it exists. Holds the table of devices. */
+  readonly directory: string;
+  /** Folders of the active devices; each may be missing if its parent exists. */
+  readonly paths: readonly string[] | null;
+  /** Folders of a store whose `paths` are null and that has no devices yet. */
+  readonly defaultPaths: readonly string[];
+  readonly spares: readonly string[];
+  /** See DeviceTable. */
+  readonly redundancy: string;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly kernel: Kernel;
+  /** The kernel that device threads load; undefined for the best. */
+  readonly kernelName: string | undefined;
+  readonly threads: DeviceThreads;
+  /** For devices outside the data folder, which is locked as a whole. */
+  readonly lockFolder: LockFolder;
+  /** Size of a volume file; a multiple of 4 KiB. Default limits.volumeBytes. */
+  readonly volumeBytes?: number;
+  /** Nothing is written: no compaction runs and no volume is freed. Default false. */
+  readonly isReadOnly?: boolean;
+}

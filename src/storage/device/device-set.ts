@@ -1,0 +1,407 @@
+/**
+ * The devices of a store, and the location of every fragment. The main loop holds only decisions
+ * and state; device threads make all file calls except those of an open.
+ *
+ * Invariants:
+ * - A fragment is reported durable after its write was synced, and is in the index by then.
+ * - A session is durable in the table before it names the first blob, and is never reused.
+ * - Removals happen in memory: after a crash a removed fragment may reappear, and the owner of the
+ *   references (the state) removes it again.
+ * - A device is changed only under its lock (device-locks.ts).
+ */
+import { must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { queueMicrotask, type TimerHandle } from '../../runtime/io/index.js';
+import type { Device, DeviceListener } from './device.js';
+import { faultOf } from './device-fault.js';
+import { DeviceLocks } from './device-locks.js';
+import { checkFolders, checkOwner, type FolderAtPath, unnamedRows } from './device-recognition.js';
+import { DeviceRegister } from './device-register.js';
+import type { DeviceSetDeps } from './device-set-deps.js';
+import { readRank } from './device-state.js';
+import { type DeviceRole, type DeviceTable, readTable, tableName } from './device-table.js';
+import type { DeviceView } from './device-view.js';
+import { DeviceWatch } from './device-watch.js';
+import { type FragmentName, fragmentFootprint } from './fragment.js';
+import { FragmentIndex, type FragmentSpot, type IndexedFragment } from './fragment-index.js';
+import type { ReadPlace } from './fragment-reader.js';
+import { recognizeFolder } from './recognition.js';
+import { volumePath } from './volume.js';
+
+/** Where a fragment lies. */
+export interface FragmentPlace extends FragmentSpot {
+  /** Size on the device: header, data, zeros. */
+  readonly bytes: number;
+  readonly digest: number;
+}
+
+export interface DeviceSetListener {
+  /** Its state, role or place in the set changed; a removed one is no longer in `devices`. */
+  readonly deviceChanged?: (device: DeviceView) => void;
+  /** A fragment is corrupt; it stays in the index until it is removed. */
+  readonly fragmentDamaged?: (device: DeviceView, name: FragmentName, why: string) => void;
+}
+
+export interface DeviceSession {
+  readonly session: number;
+  /** 8 random bytes, so that two sessions with the same number would not mix their data. */
+  readonly nonce: Uint8Array;
+}
+
+/** Upper bound of fragments in flight; the index keeps room for them. */
+const fragmentsInFlight = 65_536;
+
+/** Memory that holds sealed fragments: a slab of the kernel. */
+export interface FragmentMemory {
+  readonly bytes: Uint8Array;
+}
+
+export class DeviceSet {
+  readonly #deps: DeviceSetDeps;
+  readonly #index = new FragmentIndex();
+  readonly #register: DeviceRegister;
+  readonly #watch: DeviceWatch;
+  readonly #locks: DeviceLocks;
+  /** Pending changes: devices being created, replaced or removed, and the start of a session. */
+  readonly #changes = new Set<Promise<unknown>>();
+  #listener: DeviceSetListener = {};
+  #session: Promise<DeviceSession> | null = null;
+  #timer: TimerHandle | null = null;
+  #isClosed = false;
+
+  private constructor(deps: DeviceSetDeps, table: DeviceTable, locks: DeviceLocks) {
+    this.#deps = deps;
+    this.#locks = locks;
+    const listener: DeviceListener = {
+      changed: (device) => this.#changed(device),
+      damaged: (device, name, why) => this.#damaged(device, name, why),
+    };
+    this.#register = new DeviceRegister(deps, this.#index, table, listener, locks);
+    this.#watch = new DeviceWatch(this.#register);
+  }
+
+  /**
+   * Recognizes the devices and indexes their fragments. A device that cannot be used is `failed`,
+   * and the open continues. A store that never wrote a blob starts no thread and changes no folder.
+   *
+   * Throws THEMIS_FOLDER_FOREIGN, THEMIS_DEVICE_DUPLICATE, THEMIS_FOLDER_INVALID (a new path that
+   * is no empty folder), THEMIS_FORMAT_NEWER, and LEVEL_LOCKED when another engine has a device:
+   * then all locks are released.
+   */
+  static async open(deps: DeviceSetDeps): Promise<DeviceSet> {
+    const { fileSystem, directory, kernel, clusterId, nodeId } = deps;
+    const read = readTable(fileSystem, directory, kernel);
+    const found = read.kind === 'valid' ? read.value : null;
+    if (found !== null) checkOwner(`${directory}/${tableName}`, found, deps);
+    const { redundancy } = deps;
+    const empty = { clusterId, nodeId, session: 0, nextNumber: 0, redundancy, rows: [] };
+    const table = found === null ? empty : { ...found, redundancy };
+    const folders = foldersOf(deps, found);
+    checkFolders(folders, deps);
+    const locks = new DeviceLocks(deps);
+    try {
+      const used = folders.filter((folder) => folder.found.kind === 'device');
+      await locks.takeEarly(used.map(({ path }) => path));
+      const set = new DeviceSet(deps, table, locks);
+      // Read again under the locks: another engine may have changed them before it unlocked.
+      await set.#open(foldersOf(deps, found), found);
+      return set;
+    } catch (error) {
+      await locks.close();
+      throw error;
+    }
+  }
+
+  /**
+   * In the order of the paths, active ones first. The array is replaced when a device comes or
+   * goes.
+   */
+  get devices(): readonly DeviceView[] {
+    return this.#register.views;
+  }
+
+  set listener(listener: DeviceSetListener) {
+    this.#listener = listener;
+  }
+
+  /**
+   * Begins to write blobs: their ids are session x 2^32 + counter. Initializes folders that are not
+   * devices yet. `knownBlobMax` is the highest blob that the state names, 0 for none. The same
+   * session is returned at every call. Throws THEMIS_DISK_FULL or THEMIS_DEVICE_FAILED when the
+   * table cannot be written.
+   */
+  startSession(knownBlobMax: number): Promise<DeviceSession> {
+    this.#session ??= this.#awaited(this.#startSession(knownBlobMax));
+    return this.#session;
+  }
+
+  /**
+   * Appends a sealed fragment that lies in the memory at `offset`, page-aligned. `done` is called
+   * later, once: with null when it is durable and indexed, else with THEMIS_DEVICE_FAILED,
+   * THEMIS_DEVICE_FULL, THEMIS_TASK_FAILED, THEMIS_OVERLOADED or THEMIS_CLOSED. The memory must
+   * stay as it is until then.
+   */
+  append(
+    device: number,
+    name: FragmentName,
+    memory: FragmentMemory,
+    offset: number,
+    bytes: number,
+    done: (error: ThemisError | null) => void,
+  ): void {
+    const target = this.#register.get(device);
+    if (target === undefined) {
+      const message = `There is no device ${device} any more; choose another.`;
+      queueMicrotask(() => done(new ThemisError('THEMIS_DEVICE_FAILED', message)));
+      return;
+    }
+    if (this.#index.size > limits.fragmentsMax - fragmentsInFlight) {
+      const message = 'There are too many fragments; delete values before new ones are written.';
+      queueMicrotask(() => done(new ThemisError('THEMIS_OVERLOADED', message)));
+      return;
+    }
+    target.append({ kind: 'append', name, memory: memory.bytes, offset, bytes, done });
+  }
+
+  /** The location of a fragment, preferring a working device; null when there is none. */
+  locate(blob: number, stripe: number, number: number): FragmentPlace | null {
+    const found = this.#index.find({ blob, stripe, number }, this.#preference);
+    return found === null ? null : placeOf(found);
+  }
+
+  /** All places of a fragment: more than one after a repair whose old copy came back. */
+  places(name: FragmentName): FragmentPlace[] {
+    return this.#index.places(name).map(placeOf);
+  }
+
+  /** The location as a reading thread needs it. */
+  readPlace({ device, volume, offset, bytes }: FragmentPlace): ReadPlace {
+    const { path } = must(this.#register.get(device), 'the device of a place');
+    return { path: volumePath(path, volume), offset, bytes };
+  }
+
+  /** Removes all fragments of a blob, on every device. */
+  forgetBlob(blob: number, stripes: number, width: number): void {
+    for (let stripe = 0; stripe < stripes; stripe++) {
+      for (let number = 0; number < width; number++) {
+        const name = { blob, stripe, number };
+        for (const place of this.#index.places(name)) this.#forget(name, place);
+      }
+    }
+  }
+
+  /** Removes one copy of a fragment that is unneeded or damaged; false when it is not there. */
+  forgetFragment(name: FragmentName, place: FragmentSpot): boolean {
+    return this.#forget(name, place);
+  }
+
+  /**
+   * Visits the places in some entries of the index, starting from cursor 0. Returns the next
+   * cursor, null at the end, so that a pass over millions of fragments can yield. The callback may
+   * remove the place that it receives.
+   */
+  visit(
+    cursor: number,
+    entries: number,
+    visit: (name: FragmentName, place: FragmentPlace) => void,
+  ): number | null {
+    return this.#index.visit(cursor, entries, (name, found) => visit(name, placeOf(found)));
+  }
+
+  /**
+   * Reports a failed read (`code` and `why` of FragmentFailure). The device is degraded, probed if
+   * its folder may be gone, and failed after deviceReadErrorsMax failures.
+   */
+  reportReadFailure(device: number, code: string, why: string): void {
+    const target = this.#register.get(device);
+    if (target?.readFailed(code, why) === true) void this.#watch.probeOne(target);
+  }
+
+  /** Reports a device that fails or does not answer; the kind of error determines its new state. */
+  reportFault(device: number, error: unknown): void {
+    this.#register.get(device)?.faulted(faultOf(error));
+  }
+
+  /** A read found damage: the device is degraded until `reportHealed`. */
+  reportDamage(device: number, why: string): void {
+    this.#register.get(device)?.apply({ kind: 'damage', why });
+  }
+
+  /** Everything on the device was verified. */
+  reportHealed(device: number): void {
+    this.#register.get(device)?.apply({ kind: 'healed' });
+  }
+
+  beginRebuild(device: number, why: string): void {
+    this.#register.get(device)?.apply({ kind: 'begin-rebuild', why });
+  }
+
+  /** The device holds all of its fragments again. */
+  endRebuild(device: number): void {
+    this.#register.get(device)?.apply({ kind: 'end-rebuild' });
+  }
+
+  /**
+   * For instance when a spare becomes active and the device that it replaces becomes `replaced`.
+   */
+  setRole(device: number, role: DeviceRole): void {
+    must(this.#register.get(device), 'the device whose role changes').role = role;
+  }
+
+  /**
+   * Makes an empty folder a device of this store while it is open. Throws THEMIS_FOLDER_INVALID
+   * when it is not empty, THEMIS_DEVICE_DUPLICATE when it is a device already, LEVEL_LOCKED when
+   * another engine has it, THEMIS_DEVICE_FULL, THEMIS_DEVICE_FAILED.
+   */
+  async addDevice(path: string, role: DeviceRole): Promise<DeviceView> {
+    return this.#notifyChanged(await this.#awaited(this.#register.addEmpty(path, role, null)));
+  }
+
+  /**
+   * Replaces a device with an empty folder, at the same path or another. The old one's fragments
+   * leave the index; the new one is `rebuilding`. Throws like addDevice.
+   */
+  async replaceDevice(device: number, path: string): Promise<DeviceView> {
+    const old = must(this.#register.get(device), 'the device that is replaced');
+    return this.#notifyChanged(await this.#awaited(this.#register.addEmpty(path, old.role, old)));
+  }
+
+  /**
+   * Recreates the folder of a device. Null when something is at its path, an empty folder included:
+   * the drive of the device may belong there.
+   */
+  async remakeDevice(device: number): Promise<DeviceView | null> {
+    const old = must(this.#register.get(device), 'the device that is recreated');
+    const probe = await old.call.run('probe', {});
+    if (probe.kind === 'fault' || probe.value.found.kind !== 'missing') return null;
+    return this.replaceDevice(device, old.path);
+  }
+
+  /**
+   * Removes a device and its fragments from the set; its folder is left untouched. The folder of a
+   * replaced device is ignored from then on.
+   */
+  async removeDevice(device: number): Promise<void> {
+    const old = this.#register.get(device);
+    if (old === undefined) return;
+    const view = must(this.#register.view(old), 'the view of a device');
+    await this.#awaited(this.#register.remove(old));
+    this.#notifyChanged(view);
+  }
+
+  /** Waits until no write, compaction or probe is running. */
+  async idle(): Promise<void> {
+    await this.#watch.idle();
+    for (const device of this.#register.devices) await device.idle();
+    await this.#register.idle();
+  }
+
+  /** Probes every device now, as the timer does. */
+  probe(): Promise<void> {
+    return this.#watch.probe();
+  }
+
+  /**
+   * Finishes writes in flight and refuses queued ones with THEMIS_CLOSED. The caller closes the
+   * threads.
+   */
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    await this.#watch.close();
+    await Promise.allSettled(this.#changes);
+    await Promise.all([...this.#register.devices].map((device) => device.close()));
+    await this.#register.idle();
+    await this.#locks.close();
+  }
+
+  async #open(folders: readonly FolderAtPath[], table: DeviceTable | null): Promise<void> {
+    const register = this.#register;
+    const hasDevices = register.recognize(folders, table);
+    const known = [...register.devices].filter(({ identity }) => identity !== null);
+    await Promise.all(known.map((device) => device.load()));
+    if (!hasDevices) return;
+    await register.initialize();
+    await register.writeTable();
+    this.#startWatch();
+  }
+
+  async #startSession(knownBlobMax: number): Promise<DeviceSession> {
+    const register = this.#register;
+    const known = Math.max(knownBlobMax, this.#index.blobMax());
+    const session = 1 + Math.max(register.session, Math.floor(known / 2 ** 32));
+    register.session = session;
+    await register.initialize();
+    const usable = [...register.devices].filter(({ isWritable }) => isWritable);
+    await Promise.all(usable.map((device) => device.writeSession(session)));
+    const fault = await register.writeTable();
+    if (fault !== null) {
+      this.#session = null;
+      throw fault;
+    }
+    this.#startWatch();
+    return { session, nonce: register.randomBytes(8) };
+  }
+
+  /** Tracks a change, so that `close` waits for it. */
+  async #awaited<T>(change: Promise<T>): Promise<T> {
+    this.#changes.add(change);
+    try {
+      return await change;
+    } finally {
+      this.#changes.delete(change);
+    }
+  }
+
+  #notifyChanged(view: DeviceView): DeviceView {
+    this.#listener.deviceChanged?.(view);
+    return view;
+  }
+
+  #startWatch(): void {
+    if (this.#isClosed) return;
+    this.#timer ??= this.#deps.timers.every(limits.deviceWatchMs, () => void this.probe());
+  }
+
+  #changed(device: Device): void {
+    const view = this.#register.view(device);
+    if (view === undefined) return;
+    const isRemembered = device.state.kind !== 'degraded';
+    if (isRemembered && !this.#isClosed) void this.#register.writeTable();
+    this.#listener.deviceChanged?.(view);
+  }
+
+  #damaged(device: Device, name: FragmentName, why: string): void {
+    device.apply({ kind: 'damage', why });
+    const view = this.#register.view(device);
+    if (view !== undefined) this.#listener.fragmentDamaged?.(view, name, why);
+  }
+
+  readonly #preference = (number: number): number | null => {
+    const device = this.#register.get(number);
+    return device === undefined ? null : readRank(device.state);
+  };
+
+  #forget(name: FragmentName, spot: FragmentSpot): boolean {
+    return this.#register.get(spot.device)?.forget(name, spot) ?? false;
+  }
+}
+
+/** The current state of the configured folders and of those added at run time. */
+function foldersOf(deps: DeviceSetDeps, table: DeviceTable | null): FolderAtPath[] {
+  const { fileSystem, kernel, spares, defaultPaths } = deps;
+  const folderAt = (role: DeviceRole) => (path: string) => {
+    return { path, role, found: recognizeFolder(fileSystem, path, kernel) };
+  };
+  const rows = table?.rows ?? [];
+  const paths = deps.paths ?? (rows.length > 0 ? [] : defaultPaths);
+  const named = [...paths.map(folderAt('active')), ...spares.map(folderAt('spare'))];
+  // Configuring other paths does not drop the devices that were added.
+  const unnamed = unnamedRows(rows, named).map(({ role, path }) => folderAt(role)(path));
+  return [...named, ...unnamed];
+}
+
+function placeOf({ device, volume, offset, bytes, digest }: IndexedFragment): FragmentPlace {
+  return { device, volume, offset, bytes: fragmentFootprint(bytes), digest };
+}

@@ -1,0 +1,209 @@
+/**
+ * Runs the tasks of devices in threads that all stores of a process share. A device has one task at
+ * a time, in the order of the calls; a thread works for any device.
+ *
+ * A thread takes about 100 ms of processor time to start. So there is one, and another is started
+ * only when tasks have waited `waitedMaxMs` together: in a long run of writes, or behind a hung
+ * drive. Underused threads exit.
+ */
+import { must } from '../../runtime/base/index.js';
+import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import { type ThreadPool, UserTasks } from '../../runtime/pool/index.js';
+import type { DeviceTasks, DeviceThreads } from './device-tasks.js';
+import type { DeviceLocation } from './volume-files.js';
+
+/** About the time of a few multi-megabyte values on drives that take 5 ms to sync. */
+const waitedMaxMs = 500;
+/** After this long without tasks, a run of writes is over. */
+const pauseMs = 100;
+/** Interval of the check whether waiting tasks need another thread. */
+const checkMs = 20;
+/** A thread is kept if all threads were busy for `busyPart` of this window. */
+const windowMs = 10_000;
+const busyPart = 0.05;
+
+interface Thread {
+  readonly pool: ThreadPool;
+  isBusy: boolean;
+  /** True until it has answered for the first time. */
+  isStarting: boolean;
+}
+
+interface Task {
+  readonly run: (thread: Thread, isMoved: boolean) => Promise<void>;
+}
+
+/** The tasks of a device that wait. */
+interface Lane {
+  readonly setting: DeviceLocation;
+  readonly tasks: Task[];
+  isRunning: boolean;
+  /** Has the files of the device open. */
+  thread: Thread | null;
+}
+
+export interface SharedThreadsDeps {
+  /** Makes a pool of one thread, which starts with its first task. */
+  readonly start: () => ThreadPool;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+export class SharedDeviceThreads {
+  readonly #deps: SharedThreadsDeps;
+  readonly #threads: Thread[] = [];
+  /** Devices with a runnable task, in order of arrival. */
+  readonly #ready = new Set<Lane>();
+  /** Limit for all stores together. */
+  #threadsMax = 0;
+  /** Total wait of all tasks in this run of writes, since the last thread started. */
+  #waitedMs = 0;
+  #busyMs = 0;
+  #lastMs = 0;
+  #windowEndMs = 0;
+  #timer: TimerHandle | null = null;
+
+  constructor(deps: SharedThreadsDeps) {
+    this.#deps = deps;
+  }
+
+  /** One store's share of the threads; raises the limit by `threadsMax`. */
+  use(threadsMax: number): StoreDeviceThreads {
+    this.#threadsMax += threadsMax;
+    return new StoreDeviceThreads(this, () => {
+      this.#threadsMax -= threadsMax;
+    });
+  }
+
+  push(lane: Lane, task: Task): void {
+    this.#measure();
+    lane.tasks.push(task);
+    if (!lane.isRunning) this.#ready.add(lane);
+    this.#dispatch();
+  }
+
+  /** Closes the files of unused devices, so that their drives can be unmounted. */
+  async closeFiles(lanes: Iterable<Lane>): Promise<void> {
+    const settings = new Map<Thread, DeviceLocation>();
+    for (const { thread, setting } of lanes) {
+      if (thread !== null && this.#threads.includes(thread)) settings.set(thread, setting);
+    }
+    const closing = Array.from(settings, ([{ pool }, setting]) =>
+      pool.run('close-files', { setting }),
+    );
+    // A thread that ended has none open.
+    await Promise.allSettled(closing);
+  }
+
+  #dispatch(): void {
+    this.#measure();
+    for (const lane of this.#ready) {
+      const thread = this.#idleFor(lane);
+      if (thread === undefined) break;
+      this.#ready.delete(lane);
+      void this.#run(lane, thread);
+    }
+    if (this.#ready.size === 0) return;
+    this.#timer ??= this.#deps.timers.after(checkMs, () => {
+      this.#timer = null;
+      this.#dispatch();
+    });
+  }
+
+  async #run(lane: Lane, thread: Thread): Promise<void> {
+    const task = must(lane.tasks.shift(), 'a task of a device that is ready');
+    const isMoved = lane.thread !== thread;
+    lane.thread = thread;
+    lane.isRunning = true;
+    thread.isBusy = true;
+    await task.run(thread, isMoved);
+    this.#measure();
+    lane.isRunning = false;
+    thread.isBusy = false;
+    thread.isStarting = false;
+    if (lane.tasks.length > 0) this.#ready.add(lane);
+    this.#dispatch();
+  }
+
+  /** The thread that served the device last, another one, or a new one if it is worth it. */
+  #idleFor({ thread }: Lane): Thread | undefined {
+    if (thread !== null && !thread.isBusy && this.#threads.includes(thread)) return thread;
+    const idle = this.#threads.find(({ isBusy }) => !isBusy);
+    const isWorthIt = this.#threads.length === 0 || this.#waitedMs >= waitedMaxMs;
+    if (idle !== undefined || !isWorthIt || this.#threads.length >= this.#threadsMax) return idle;
+    this.#waitedMs = 0;
+    const started = { pool: this.#deps.start(), isBusy: false, isStarting: true };
+    this.#threads.push(started);
+    return started;
+  }
+
+  /** Adds the time since the last call to the wait and busy totals. */
+  #measure(): void {
+    const now = this.#deps.clock.monotonicMs();
+    const passed = now - this.#lastMs;
+    this.#lastMs = now;
+    const busy = this.#threads.filter(({ isBusy }) => isBusy).length;
+    this.#busyMs += busy * passed;
+    // Waiting for a thread to start is no reason to start another.
+    const isStarting = this.#threads.some((thread) => thread.isStarting);
+    if (!isStarting) this.#waitedMs += this.#ready.size * passed;
+    if (busy === 0 && passed > pauseMs) this.#waitedMs = 0;
+    if (now < this.#windowEndMs) return;
+    if (this.#busyMs < busyPart * windowMs * this.#threads.length) this.#endOne();
+    this.#windowEndMs = now + windowMs;
+    this.#busyMs = 0;
+    this.#waitedMs = 0;
+  }
+
+  /** The last one exits when no store has a device. */
+  #endOne(): void {
+    const last = this.#threads.at(-1);
+    if (last === undefined || last.isBusy || this.#threads.length === 1) return;
+    this.#threads.pop();
+    void last.pool.close();
+  }
+}
+
+/** One store's share of the threads. */
+export class StoreDeviceThreads implements DeviceThreads {
+  readonly #shared: SharedDeviceThreads;
+  readonly #left: () => void;
+  /** By the paths of the devices. */
+  readonly #lanes = new Map<string, Lane>();
+  readonly #tasks = new UserTasks();
+
+  constructor(shared: SharedDeviceThreads, left: () => void) {
+    this.#shared = shared;
+    this.#left = left;
+  }
+
+  run<T extends keyof DeviceTasks>(
+    task: T,
+    argument: DeviceTasks[T]['argument'],
+  ): Promise<DeviceTasks[T]['result']> {
+    return this.#tasks.run(task, () => this.#push(task, argument));
+  }
+
+  /** Waits for the tasks of this store, and leaves none of its files open. */
+  async close(): Promise<void> {
+    if (this.#tasks.isClosed) return;
+    await this.#tasks.close();
+    await this.#shared.closeFiles(this.#lanes.values());
+    this.#left();
+  }
+
+  #push<T extends keyof DeviceTasks>(
+    task: T,
+    argument: DeviceTasks[T]['argument'],
+  ): Promise<DeviceTasks[T]['result']> {
+    const { setting } = argument;
+    const fresh = { setting, tasks: [], isRunning: false, thread: null };
+    const lane = this.#lanes.get(setting.path) ?? fresh;
+    this.#lanes.set(setting.path, lane);
+    return new Promise<DeviceTasks[T]['result']>((resolve, reject) => {
+      const run: Task['run'] = ({ pool }, isMoved) =>
+        pool.run<DeviceTasks[T]['result']>(task, { ...argument, isMoved }).then(resolve, reject);
+      this.#shared.push(lane, { run });
+    });
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Probes the device folders while the store is open, to detect freed space and folders that
+ * vanished, returned, or were swapped or emptied.
+ *
+ *   folder                its own device           anything else
+ *   state was working     room is noted            vanished
+ *   state was vanished    loaded, rebuilding       stays; also when another engine has it
+ *
+ * A folder whose drive was too full to make it a device is tried again at each probe.
+ */
+import { must } from '../../runtime/base/index.js';
+import type { Device } from './device.js';
+import { faultOf } from './device-fault.js';
+import type { DeviceIdentity } from './device-identity.js';
+import type { DeviceRegister } from './device-register.js';
+import { isFull } from './device-state.js';
+import type { ProbeResult } from './device-tasks.js';
+import { whyNotOwn } from './recognition.js';
+
+export class DeviceWatch {
+  readonly #register: DeviceRegister;
+  readonly #probes = new Map<Device, Promise<void>>();
+  #isClosed = false;
+
+  constructor(register: DeviceRegister) {
+    this.#register = register;
+  }
+
+  async probe(): Promise<void> {
+    await Promise.all([...this.#register.devices].map((device) => this.probeOne(device)));
+  }
+
+  /** Resolves when no probe is running. */
+  async idle(): Promise<void> {
+    await Promise.all(this.#probes.values());
+  }
+
+  /** Running probes have no effect after this. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.idle();
+  }
+
+  /** One probe per device at a time, so that probes of a hung device do not pile up. */
+  probeOne(device: Device): Promise<void> {
+    const running = this.#probes.get(device);
+    if (running !== undefined) return running;
+    const probe = this.#probe(device).finally(() => this.#probes.delete(device));
+    this.#probes.set(device, probe);
+    return probe;
+  }
+
+  async #probe(device: Device): Promise<void> {
+    if (device.id === null && !isFull(device.state)) return;
+    const probe = await device.call.run('probe', {});
+    if (this.#isClosed || this.#register.view(device) === undefined) return;
+    try {
+      if (probe.kind === 'fault') device.faulted(probe.fault);
+      else if (device.id === null) await this.#register.initialize();
+      else await this.#judge(device, probe.value);
+    } catch (error) {
+      // No caller awaits the timer's probes, so their errors become faults of the device.
+      device.faulted(faultOf(error));
+    }
+  }
+
+  async #judge(device: Device, { found, room }: ProbeResult): Promise<void> {
+    const id = must(device.id, 'the id of a device that was one before');
+    if (found.kind === 'device' && Buffer.compare(found.identity.deviceId, id) === 0) {
+      const isBack = device.state.kind === 'failed' && device.state.cause === 'vanished';
+      if (isBack) await this.#takeBack(device, found.identity);
+      if (room !== null) device.noteRoom(room);
+      return;
+    }
+    const isBroken = device.state.kind === 'failed' && device.state.cause === 'broken';
+    if (!isBroken) device.apply({ kind: 'vanished', why: whyNotOwn(found) });
+  }
+
+  async #takeBack(device: Device, identity: DeviceIdentity): Promise<void> {
+    const refusal = await this.#register.relock(device);
+    if (refusal === null) await device.reload(identity);
+    else device.faulted(faultOf(refusal));
+  }
+}

@@ -1,0 +1,262 @@
+/**
+ * Reads and verifies fragments in a thread. The header must be valid, name the requested fragment
+ * and carry the expected digest (from the manifest or the index), and every block read must match
+ * its checksum in the header's table.
+ *
+ * Any result but `ok` may also mean that the fragment was moved or deleted after it was located:
+ * locate it again, and trust the result only if the place is unchanged.
+ */
+import { alignUp, codeOf, messageOf } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  type FileSystem,
+  readDamaged,
+  readVectorWhole,
+  readWhole,
+} from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { damagedBlock, fragmentHeaderBytes } from './fragment.js';
+import {
+  damaged,
+  type ExpectedFragment,
+  expectedHeader,
+  type FragmentCheck,
+  type FragmentFailure,
+  judgeFragment,
+} from './judge-fragment.js';
+import { OpenVolumes } from './open-volumes.js';
+import { Scratch } from './scratch.js';
+
+/** Where a thread finds a fragment. */
+export interface ReadPlace {
+  /** Of the volume file. */
+  readonly path: string;
+  /** Of the fragment's header in it. */
+  readonly offset: number;
+  /** Size on the device: header, data, zeros. */
+  readonly bytes: number;
+}
+
+export type FragmentRead = { readonly kind: 'ok' } | FragmentFailure;
+
+/** A fragment that must be at a place. */
+export interface WrittenFragment {
+  readonly place: ReadPlace;
+  readonly expected: ExpectedFragment;
+}
+
+/** The same, and where in memory it is to go: page-aligned. */
+export interface PlacedFragment extends WrittenFragment {
+  readonly at: number;
+}
+
+export interface FragmentReaderDeps {
+  readonly fileSystem: FileSystem;
+  readonly kernel: Kernel;
+  readonly clusterId: Uint8Array;
+  /** Memory for checks; the reader's own when absent. */
+  readonly scratch?: Scratch;
+}
+
+const ok: FragmentRead = { kind: 'ok' };
+
+export class FragmentReader {
+  readonly #deps: Pick<FragmentReaderDeps, 'kernel' | 'clusterId'>;
+  readonly #volumes: OpenVolumes;
+  readonly #scratch: Scratch;
+  readonly #header = new Uint8Array(fragmentHeaderBytes);
+
+  constructor({ fileSystem, kernel, clusterId, scratch }: FragmentReaderDeps) {
+    this.#scratch = scratch ?? new Scratch();
+    this.#deps = { kernel, clusterId };
+    this.#volumes = new OpenVolumes(fileSystem);
+  }
+
+  /**
+   * Reads bytes [from, to) of the fragment's data to target[targetOffset ...] and verifies them.
+   * `from` is the start of a block, `to` the end of one. Unless the result is `ok`, the bytes in
+   * the target are undefined.
+   */
+  read(
+    place: ReadPlace,
+    expected: ExpectedFragment,
+    range: { readonly from: number; readonly to: number },
+    target: Uint8Array,
+    targetOffset: number,
+  ): FragmentRead {
+    return this.#reopening(place, () => {
+      const { from, to } = range;
+      const data = target.subarray(targetOffset, targetOffset + to - from);
+      const came = this.#volumes.use(place.path, 'read', ({ handle }) => {
+        if (from === 0) return readVectorWhole(handle, [this.#header, data], place.offset);
+        const header = readWhole(handle, this.#header, fragmentHeaderBytes, place.offset);
+        const start = place.offset + fragmentHeaderBytes + from;
+        return header + readWhole(handle, data, data.length, start);
+      });
+      if (came < fragmentHeaderBytes + data.length)
+        return damaged('the volume ends before it does');
+      const header = expectedHeader(this.#deps, this.#header, 0, expected);
+      if (header.kind !== 'valid') return header;
+      const found = { bytes: target, at: targetOffset };
+      const block = damagedBlock(this.#deps.kernel, this.#header, 0, found, range);
+      return block < 0 ? ok : damaged(`block ${block} has another checksum`);
+    });
+  }
+
+  /**
+   * Reads the whole fragment, bypassing the page cache, and verifies all of it, the zeros at its
+   * end included. The bytes (header and data) are valid until the next call.
+   */
+  check(place: ReadPlace, expected: ExpectedFragment): FragmentCheck {
+    return this.#caught(place.path, () => this.checkOrThrow(place, expected));
+  }
+
+  /**
+   * Like `check`, but throws system errors other than EIO, to separate a bad block from a bad
+   * device.
+   */
+  checkOrThrow(place: ReadPlace, expected: ExpectedFragment): FragmentCheck {
+    const scratch = this.#scratch.take(alignUp(place.bytes, limits.blockBytes));
+    const isWhole = this.#volumes.use(place.path, 'check', ({ handle }) =>
+      readDamaged(handle, scratch, scratch.length, place.offset),
+    );
+    return isWhole ? this.#judge(scratch, 0, place, expected) : damaged('it cannot be read whole');
+  }
+
+  /**
+   * `check` for many fragments, each read to its place in the target, header included. Adjacent
+   * fragments share one read, since a small read takes as long; one that fails is checked again
+   * alone. Results are in the order of the fragments; where one is not `ok`, its bytes in the
+   * target are undefined.
+   */
+  checkMany(fragments: readonly PlacedFragment[], target: Uint8Array): FragmentCheck[] {
+    const results = fragments.map((): FragmentCheck | null => null);
+    for (const run of adjoining(fragments)) {
+      if (run.length === 1) continue;
+      const { path, offset } = (fragments[run[0] as number] as PlacedFragment).place;
+      const together = this.#caught(path, () =>
+        this.#readRun(fragments, run, path, offset, target),
+      );
+      if (together.kind !== 'read') continue;
+      for (const i of run) {
+        const { place, expected, at } = fragments[i] as PlacedFragment;
+        results[i] = this.#judge(target, at, place, expected);
+      }
+    }
+    return results.map((result, i) =>
+      result?.kind === 'ok' ? result : this.#checkInto(fragments[i] as PlacedFragment, target),
+    );
+  }
+
+  /** Verifies written fragments on the disk; see `checkMany`. */
+  readBack(fragments: readonly PlacedFragment[], target: Uint8Array): FragmentRead[] {
+    for (const { at, place } of fragments) spoil(target, at, at + place.bytes);
+    return this.checkMany(fragments, target).map((check) => (check.kind === 'ok' ? ok : check));
+  }
+
+  /** `readBack` to memory of the reader. */
+  verify(fragments: readonly WrittenFragment[]): FragmentRead[] {
+    let bytes = 0;
+    const placed = fragments.map((fragment): PlacedFragment => {
+      const at = bytes;
+      bytes += fragment.place.bytes;
+      return { ...fragment, at };
+    });
+    return this.readBack(placed, this.#scratch.take(bytes));
+  }
+
+  close(): void {
+    this.#volumes.close();
+  }
+
+  #readRun(
+    fragments: readonly PlacedFragment[],
+    run: readonly number[],
+    path: string,
+    offset: number,
+    target: Uint8Array,
+  ): { readonly kind: 'read' } | FragmentFailure {
+    const parts = run.map((i) => {
+      const { place, at } = fragments[i] as PlacedFragment;
+      return target.subarray(at, at + place.bytes);
+    });
+    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
+    const came = this.#volumes.use(path, 'check', ({ handle }) =>
+      readVectorWhole(handle, parts, offset),
+    );
+    return came === bytes ? { kind: 'read' } : damaged('the volume ends before they do');
+  }
+
+  #checkInto({ place, expected, at }: PlacedFragment, target: Uint8Array): FragmentCheck {
+    return this.#caught(place.path, () => {
+      const room = target.subarray(at, at + place.bytes);
+      const isWhole = this.#volumes.use(place.path, 'check', ({ handle }) =>
+        readDamaged(handle, room, room.length, place.offset),
+      );
+      return isWhole
+        ? this.#judge(target, at, place, expected)
+        : damaged('it cannot be read whole');
+    });
+  }
+
+  /** Verifies the bytes read from a place, which start at `at`. */
+  #judge(
+    source: Uint8Array,
+    at: number,
+    { bytes }: ReadPlace,
+    expected: ExpectedFragment,
+  ): FragmentCheck {
+    return judgeFragment(this.#deps, { bytes: source, at, length: bytes }, expected);
+  }
+
+  /** An open descriptor may refer to a replaced file; the read then reopens it. */
+  #reopening(place: ReadPlace, read: () => FragmentRead): FragmentRead {
+    const wasOpen = this.#volumes.has(place.path, 'read');
+    const result = this.#caught(place.path, read);
+    if (result.kind === 'ok' || !wasOpen) return result;
+    this.#volumes.forget(place.path);
+    return this.#caught(place.path, read);
+  }
+
+  #caught<T>(path: string, read: () => T | FragmentFailure): T | FragmentFailure {
+    try {
+      return read();
+    } catch (error) {
+      const code = codeOf(error);
+      if (code === undefined || code === 'THEMIS_ASSERTION') throw error;
+      return { kind: 'failed', code, why: `${path} cannot be read (${messageOf(error)})` };
+    }
+  }
+}
+
+/** Corrupts each page, so that the written bytes still in memory cannot pass for bytes read. */
+function spoil(bytes: Uint8Array, from: number, to: number): void {
+  for (let at = from; at < to; at += limits.blockBytes) bytes[at] = ~(bytes[at] as number);
+}
+
+/** Indexes of adjacent fragments, in runs of at most checkedBytesMax, or one alone. */
+function adjoining(fragments: readonly PlacedFragment[]): number[][] {
+  const placeOf = (i: number): ReadPlace => (fragments[i] as PlacedFragment).place;
+  const order = [...fragments.keys()].sort((a, b) => {
+    const [one, other] = [placeOf(a), placeOf(b)];
+    if (one.path !== other.path) return one.path < other.path ? -1 : 1;
+    return one.offset - other.offset;
+  });
+  const runs: number[][] = [];
+  let run: number[] = [];
+  let bytes = 0;
+  let end: ReadPlace | null = null;
+  for (const i of order) {
+    const place = placeOf(i);
+    const isNext = end?.path === place.path && end.offset + end.bytes === place.offset;
+    if (!isNext || bytes + place.bytes > limits.checkedBytesMax) {
+      run = [];
+      bytes = 0;
+      runs.push(run);
+    }
+    run.push(i);
+    bytes += place.bytes;
+    end = place;
+  }
+  return runs;
+}

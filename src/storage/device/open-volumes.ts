@@ -1,0 +1,102 @@
+/**
+ * Volume files that a thread keeps open. Opening one for every group or read would cost a third of
+ * a small one; the descriptors are few, and the least recently used goes first.
+ *
+ * A descriptor may outlive the name of its file: a volume was freed, a device replaced. Writers
+ * check the name afterwards; readers verify the fragment's identity.
+ */
+import { codeOf } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { FileHandle, FileSystem } from '../../runtime/io/index.js';
+
+/**
+ *   read    through the page cache
+ *   check   bypasses it, so that the disk is checked; opened each time, so that the name is too
+ *   write   bypasses it, durable when the write returns
+ */
+type VolumeUse = 'read' | 'check' | 'write';
+
+export interface OpenVolume {
+  readonly handle: FileHandle;
+  /** False where the file system lacks O_DIRECT: writes need a sync, buffers no alignment. */
+  readonly isDirect: boolean;
+}
+
+export class OpenVolumes {
+  readonly #fileSystem: FileSystem;
+  readonly #max: number;
+  /** Least recently used first. */
+  readonly #open = new Map<string, OpenVolume>();
+
+  constructor(fileSystem: FileSystem, max: number = limits.openVolumesMax) {
+    this.#fileSystem = fileSystem;
+    this.#max = max;
+  }
+
+  /** Runs `work` on the file. A descriptor whose use failed is not used again. */
+  use<T>(path: string, use: VolumeUse, work: (volume: OpenVolume) => T): T {
+    const key = `${use} ${path}`;
+    const volume = this.#open.get(key) ?? this.#openFile(path, use);
+    this.#open.delete(key);
+    this.#open.set(key, volume);
+    try {
+      return work(volume);
+    } catch (error) {
+      this.#close(key);
+      throw error;
+    } finally {
+      if (use === 'check') this.#close(key);
+      this.#shrink();
+    }
+  }
+
+  has(path: string, use: VolumeUse): boolean {
+    return this.#open.has(`${use} ${path}`);
+  }
+
+  /** Closes all descriptors of the file. */
+  forget(path: string): void {
+    for (const use of ['read', 'write']) this.#close(`${use} ${path}`);
+  }
+
+  close(): void {
+    for (const key of [...this.#open.keys()]) this.#close(key);
+  }
+
+  #openFile(path: string, use: VolumeUse): OpenVolume {
+    const access = use === 'write' ? 'read-write' : 'read';
+    if (use === 'read') return { handle: this.#fileSystem.open(path, { access }), isDirect: false };
+    try {
+      const handle = this.#fileSystem.open(path, { access, sync: 'direct' });
+      return { handle, isDirect: true };
+    } catch (error) {
+      if (codeOf(error) !== 'EINVAL') throw error;
+      return { handle: this.#fileSystem.open(path, { access }), isDirect: false };
+    }
+  }
+
+  #shrink(): void {
+    for (const key of this.#open.keys()) {
+      if (this.#open.size <= this.#max) return;
+      this.#close(key);
+    }
+  }
+
+  #close(key: string): void {
+    const volume = this.#open.get(key);
+    this.#open.delete(key);
+    if (volume !== undefined) closeQuietly(volume);
+  }
+}
+
+/**
+ * Ignores system errors: writes were already durable, reads were verified, and the descriptor is
+ * released anyway. A failing disk reports an error at its next read or write.
+ */
+function closeQuietly({ handle }: OpenVolume): void {
+  try {
+    handle.close();
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+  }
+}

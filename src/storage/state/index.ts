@@ -1,0 +1,124 @@
+/**
+ * state: user data: versioned records, applied from the log.
+ *
+ * Invariants:
+ * - The state is that of one applied index at any time, also after a crash: every batch carries it.
+ * - Every record's checksum over key, version and value is verified at every read.
+ * - History that a live snapshot reads is kept; the rest is removed.
+ * - Nothing here is the only copy: the state is rebuilt from a snapshot and the log.
+ *
+ * May import: base, config, io, telemetry, kernel, pool, wal.
+ */
+export { Applier, applyBatchBytesOf } from './applier.js';
+export {
+  Backlog,
+  BacklogBuilder,
+  type BacklogData,
+  type BacklogPlace,
+  type KeyOperation,
+  operationOn,
+} from './backlog.js';
+export { blobEntries, highestBlob } from './blob-registry.js';
+export {
+  checkCommand,
+  commandHeaderBytes,
+  commandOperations,
+  isExpiryCommand,
+  nextOperation,
+  operationBytes,
+  operationExpiry,
+  operationHeaderBytes,
+  operationKeyBytes,
+  operationKind,
+  operationKinds,
+  operationValue,
+  operationValueBytes,
+  writeCommandHeader,
+  writeExpiringOperation,
+  writeOperation,
+} from './command.js';
+export {
+  earliestExpiries,
+  haveExpiries,
+  indexLapsed,
+  lapsedCount,
+  lapsedHeader,
+} from './expiry-list.js';
+export {
+  asInternal,
+  isUserRead,
+  isUserScan,
+  isUserWrite,
+  type MaybeInternal,
+} from './internal-traffic.js';
+export type {
+  KeyRange,
+  KeyValueIterator,
+  KeyValueStore,
+  KeyValueStores,
+} from './key-value-store.js';
+export { levelStores, openLevelStore } from './key-value-store-leveldb.js';
+export { type AuditResult, auditLevelDb, repairLevelDb } from './leveldb-audit.js';
+export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
+export { removeUnusedTables } from './leveldb-unused.js';
+export { LiveSnapshots } from './live-snapshots.js';
+export { LogReplay } from './log-replay.js';
+export { PendingIndex } from './pending-index.js';
+export { ReadCache, type ReadCacheMeter } from './read-cache.js';
+export { type ReopenSpace, reopenSpace } from './reopen-space.js';
+export {
+  belongsToData,
+  checkUserKey,
+  historyKeysStart,
+  isProbeKey,
+  isReserved,
+  isUpkeepKey,
+  leaseKeysStart,
+  localKeysStart,
+  ownKey,
+  ownRange,
+  probeKeysStart,
+  requestKeysStart,
+  reservedKeysStart,
+  sagaKeysStart,
+  staysWithShard,
+  territoryKey,
+  transactionKeysStart,
+  userRange,
+  userTargets,
+  versionFloorKey,
+} from './reserved-keys.js';
+export { type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
+export { gatedStores } from './space-gate.js';
+export { StateControl } from './state-control.js';
+export {
+  asidePath,
+  type OpenedState,
+  openState,
+  type RebuildSource,
+  readStateMeta,
+  type StateFolderDeps,
+} from './state-folder.js';
+export { type Expiry, historyBound, toStoredKey, versionsKey } from './state-key.js';
+export type { BlobEntry, StateMeta } from './state-record.js';
+export { StateLoop } from './state-thread.js';
+export {
+  bytesOfEntry,
+  filtered,
+  pagesOf,
+  readBy,
+  type StoreCursor,
+  type StoreEntry,
+} from './store-cursor.js';
+export {
+  BlobReference,
+  blobOf,
+  blobOffset,
+  expiresMsMax,
+  expiryBytes,
+  type StoredValue,
+} from './stored-value.js';
+export { SwitchedStore } from './switched-store.js';
+export { eraOf, floorAbove, floorOf, logIndexesMax } from './version-floor.js';
+export { far, type ValueOrPromise, VersionedReader } from './versioned-reader.js';
+export type { HasExpired } from './versioned-records.js';

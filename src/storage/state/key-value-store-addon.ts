@@ -1,0 +1,158 @@
+/**
+ * LevelDB through the addon: all entries of a call cross in one buffer. Errors are LevelDB's own
+ * (see `levelStores`).
+ */
+import { copiedPart, copyBytes, readU64, viewOf } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { LevelCalls } from '../../runtime/kernel/index.js';
+import { intervalOf } from './key-interval.js';
+import type {
+  KeyCount,
+  KeyRange,
+  KeyValueBatch,
+  KeyValueEntry,
+  KeyValueIterator,
+  KeyValueSnapshot,
+  KeyValueStore,
+} from './key-value-store.js';
+import { PackedEntries, readEntries, readValues } from './packed-entries.js';
+
+/** Keys that are fetched in one call when they are counted or removed. */
+const keysAtOnce = 1_000;
+/** Carries a key to `peek` and its record back; longer records are read by a thread. */
+const peeked = Buffer.allocUnsafeSlow(limits.stateFetchBytes);
+
+export class AddonStore implements KeyValueStore {
+  readonly #calls: LevelCalls;
+  readonly #level: number;
+  /** Reused for the keys of each call, which copies them. */
+  readonly #keys = new PackedEntries();
+
+  constructor(calls: LevelCalls, level: number) {
+    this.#calls = calls;
+    this.#level = level;
+  }
+
+  batch(): PackedEntries {
+    return new PackedEntries();
+  }
+
+  async write(batch: KeyValueBatch): Promise<void> {
+    await this.#calls.write(this.#level, (batch as PackedEntries).bytes);
+  }
+
+  async get(key: Uint8Array): Promise<Buffer | undefined> {
+    const [value] = readValues(await this.#read([key]));
+    return value;
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    return this.#calls.get(this.#level, key);
+  }
+
+  peek(key: Uint8Array): Buffer | undefined | null {
+    if (key.length > peeked.length) return null;
+    copyBytes(peeked, 0, key, 0, key.length);
+    const length = this.#calls.peek(this.#level, peeked, key.length);
+    if (length < 0) return length === -1 ? undefined : null;
+    return copiedPart(peeked, 0, length);
+  }
+
+  async getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    return readValues(await this.#read(keys));
+  }
+
+  iterate(range: KeyRange): KeyValueIterator {
+    return this.#iterate(range, undefined, true);
+  }
+
+  snapshot(): KeyValueSnapshot {
+    const snapshot = this.#calls.snapshot(this.#level);
+    return {
+      iterate: (range) => this.#iterate(range, snapshot, true),
+      close: async () => this.#calls.release(this.#level, snapshot),
+    };
+  }
+
+  async clear(range: KeyRange): Promise<void> {
+    const batch = this.batch();
+    for await (const keys of this.#keysOf(range, Number.POSITIVE_INFINITY)) {
+      for (const [key] of keys) batch.delete(key);
+      await this.write(batch);
+      batch.clear();
+    }
+  }
+
+  async approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number> {
+    return readU64(viewOf(await this.#calls.size(this.#level, from, to)), 0);
+  }
+
+  async compact(from: Uint8Array, to: Uint8Array): Promise<void> {
+    await this.#calls.compact(this.#level, from, to);
+  }
+
+  async countKeys(range: KeyRange, most: number): Promise<KeyCount> {
+    const count: { keys: number; last: Uint8Array | null } = { keys: 0, last: null };
+    for await (const keys of this.#keysOf(range, most)) {
+      count.keys += keys.length;
+      count.last = keys.at(-1)?.[0] ?? null;
+    }
+    return count;
+  }
+
+  async close(): Promise<void> {
+    await this.#calls.close(this.#level);
+  }
+
+  #read(keys: readonly Uint8Array[]): Promise<Buffer> {
+    this.#keys.clear();
+    for (const key of keys) this.#keys.delete(key);
+    return this.#calls.read(this.#level, this.#keys.bytes);
+  }
+
+  /** Up to `most` keys of a range, some at a time, with empty values. */
+  async *#keysOf(range: KeyRange, most: number): AsyncGenerator<KeyValueEntry[]> {
+    const iterator = this.#iterate(range, undefined, false);
+    try {
+      for (let left = most; left > 0; ) {
+        const keys = await iterator.nextv(Math.min(left, keysAtOnce));
+        if (keys.length === 0) return;
+        left -= keys.length;
+        yield keys;
+      }
+    } finally {
+      await iterator.close();
+    }
+  }
+
+  #iterate(range: KeyRange, snapshot: number | undefined, hasValues: boolean): KeyValueIterator {
+    const interval = intervalOf(range);
+    if (interval === null) return emptyIterator;
+    const { from, to } = interval;
+    const [calls, level] = [this.#calls, this.#level];
+    const scan = calls.scan(level, snapshot, from, to ?? undefined, range.reverse === true);
+    let isEnd = false;
+    const entriesOf = (bytes: Buffer): KeyValueEntry[] => {
+      const read = readEntries(bytes);
+      isEnd = read.isEnd;
+      return read.entries;
+    };
+    return {
+      nextv: async (count) => {
+        if (isEnd) return [];
+        return entriesOf(await calls.next(level, scan, count, limits.stateFetchBytes, hasValues));
+      },
+      peek: (count) => {
+        if (isEnd) return [];
+        const bytes = calls.peekNext(level, scan, count, limits.stateFetchBytes);
+        return bytes === undefined ? null : entriesOf(bytes);
+      },
+      close: async () => calls.end(level, scan),
+    };
+  }
+}
+
+const emptyIterator: KeyValueIterator = {
+  nextv: async () => [],
+  close: async () => undefined,
+};

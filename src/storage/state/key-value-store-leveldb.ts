@@ -1,0 +1,218 @@
+/**
+ * Stores on LevelDB, through the addon, or through classic-level where there is none.
+ *
+ * Both have the same LevelDB and the same files, and each locks out the other. This file adds the
+ * common guarantees: a call that comes after `close` is refused, a write that failed ends writing,
+ * a synced write syncs all logs, and errors say what to do.
+ */
+import { codeOf, MiB, type ThemisError } from '../../runtime/base/index.js';
+import { limits, type MemoryPlan } from '../../runtime/config/index.js';
+import { type FileSystem, nodeFileSystem, stateSpaceOf } from '../../runtime/io/index.js';
+import { type LevelCalls, loadLevelCalls } from '../../runtime/kernel/index.js';
+import type {
+  KeyCount,
+  KeyRange,
+  KeyValueBatch,
+  KeyValueIterator,
+  KeyValueSnapshot,
+  KeyValueStore,
+  KeyValueStores,
+} from './key-value-store.js';
+import { AddonStore } from './key-value-store-addon.js';
+import { type LevelSizes, openClassic } from './key-value-store-classic.js';
+import { closedError, openError, storeError } from './leveldb-errors.js';
+
+/** `kernel` is the forced one, if any: some do not use the addon. */
+export function levelStores(fileSystem: FileSystem, kernel?: string): KeyValueStores {
+  return {
+    open: (path) => openLevelStore(path, fileSystem, kernel),
+    exists: (path) => fileSystem.stat(path) !== null && fileSystem.list(path).length > 0,
+    rename: (from, to) => fileSystem.rename(from, to),
+    remove: (path) => fileSystem.removeTree(path),
+  };
+}
+
+/** Counts for the handle that opens a folder first. */
+type LevelMemory = Pick<MemoryPlan, 'blockCacheBytes' | 'memtableBytes'>;
+
+const usualMemory: LevelMemory = {
+  blockCacheBytes: limits.blockCacheBytes,
+  memtableBytes: limits.stateWriteBufferBytes,
+};
+
+/** Opens or creates a LevelDB folder. LevelDB's own error is the cause of the ThemisError. */
+export async function openLevelStore(
+  path: string,
+  fileSystem: FileSystem = nodeFileSystem(),
+  kernel?: string,
+  memory: LevelMemory = usualMemory,
+): Promise<KeyValueStore> {
+  const sizes = sizesFor(path, fileSystem, memory);
+  const calls = loadLevelCalls(kernel);
+  try {
+    const store = await (calls === null ? openClassic(path, sizes) : open(calls, path, sizes));
+    return new LevelStore(store, () => syncLogs(fileSystem, path));
+  } catch (error) {
+    throw openError(path, error);
+  }
+}
+
+async function open(calls: LevelCalls, path: string, sizes: LevelSizes): Promise<KeyValueStore> {
+  const { cacheBytes, writeBufferBytes, fileBytes } = sizes;
+  return new AddonStore(calls, await calls.open(path, cacheBytes, writeBufferBytes, fileBytes));
+}
+
+/** Memtables and tables: so small on a small disk that compactions find space for new ones. */
+function sizesFor(path: string, fileSystem: FileSystem, memory: LevelMemory): LevelSizes {
+  const folder = fileSystem.stat(path) === null ? path.slice(0, path.lastIndexOf('/')) : path;
+  const space = stateSpaceOf(fileSystem.space(folder));
+  return {
+    cacheBytes: memory.blockCacheBytes,
+    writeBufferBytes: Math.min(memory.memtableBytes, Math.max(MiB / 2, space >>> 5)),
+    fileBytes: Math.min(limits.stateFileBytes, Math.max(1 * MiB, space >>> 4)),
+  };
+}
+
+/**
+ * Makes every log of a LevelDB folder durable, with its name. A synced write of LevelDB 1.20 syncs
+ * the newest log alone (db_impl.cc, `Write`). The log before it was closed without a sync
+ * (`MakeRoomForWrite`) and counts until its table is written. A log that is deleted meanwhile is
+ * not needed: LevelDB syncs the table, the folder and the MANIFEST first (`BuildTable`,
+ * `LogAndApply`).
+ */
+function syncLogs(fileSystem: FileSystem, path: string): void {
+  for (const name of fileSystem.list(path)) {
+    if (!/^\d+\.log$/.test(name)) continue;
+    try {
+      const file = fileSystem.open(`${path}/${name}`, { access: 'read' });
+      try {
+        file.sync();
+      } finally {
+        file.close();
+      }
+    } catch (error) {
+      if (codeOf(error) !== 'ENOENT') throw error;
+    }
+  }
+  fileSystem.syncDirectory(path);
+}
+
+class LevelStore implements KeyValueStore {
+  readonly #store: KeyValueStore;
+  readonly #syncLogs: () => void;
+  #isOpen = true;
+  /** The first failed write: LevelDB would append after the torn record and lose later writes. */
+  #failure: ThemisError | null = null;
+
+  constructor(store: KeyValueStore, sync: () => void) {
+    this.#store = store;
+    this.#syncLogs = sync;
+  }
+
+  batch(): KeyValueBatch {
+    return this.#open().batch();
+  }
+
+  write(batch: KeyValueBatch, options: { readonly sync: boolean }): Promise<void> {
+    return this.#change(async (store) => {
+      await store.write(batch, options);
+      if (options.sync) this.#syncLogs();
+    });
+  }
+
+  get(key: Uint8Array): Promise<Buffer | undefined> {
+    return this.#ask((store) => store.get(key));
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    const store = this.#open();
+    try {
+      return store.getSync(key);
+    } catch (error) {
+      throw storeError(error);
+    }
+  }
+
+  peek(key: Uint8Array): Buffer | undefined | null {
+    return this.#isOpen && this.#store.peek !== undefined ? this.#store.peek(key) : null;
+  }
+
+  getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    return this.#ask((store) => store.getMany(keys));
+  }
+
+  iterate(range: KeyRange): KeyValueIterator {
+    return this.#iterate(this.#open(), range);
+  }
+
+  snapshot(): KeyValueSnapshot {
+    const snapshot = this.#open().snapshot();
+    return {
+      iterate: (range) => {
+        this.#open();
+        return this.#iterate(snapshot, range);
+      },
+      close: () => snapshot.close(),
+    };
+  }
+
+  clear(range: KeyRange): Promise<void> {
+    return this.#change((store) => store.clear(range));
+  }
+
+  approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number> {
+    return this.#ask((store) => store.approximateBytes(from, to));
+  }
+
+  compact(from: Uint8Array, to: Uint8Array): Promise<void> {
+    return this.#ask((store) => store.compact(from, to));
+  }
+
+  countKeys(range: KeyRange, most: number): Promise<KeyCount> {
+    return this.#ask((store) => store.countKeys(range, most));
+  }
+
+  async close(): Promise<void> {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    await this.#store.close();
+  }
+
+  #open(): KeyValueStore {
+    if (!this.#isOpen) throw closedError();
+    return this.#store;
+  }
+
+  async #ask<T>(question: (store: KeyValueStore) => Promise<T>): Promise<T> {
+    const store = this.#open();
+    try {
+      return await question(store);
+    } catch (error) {
+      throw storeError(error);
+    }
+  }
+
+  async #change(work: (store: KeyValueStore) => Promise<void>): Promise<void> {
+    const store = this.#open();
+    if (this.#failure !== null) throw this.#failure;
+    try {
+      await work(store);
+    } catch (error) {
+      this.#failure = storeError(error);
+      throw this.#failure;
+    }
+  }
+
+  #iterate(from: Pick<KeyValueStore, 'iterate'>, range: KeyRange): KeyValueIterator {
+    try {
+      const iterator = from.iterate(range);
+      return {
+        nextv: (count) => this.#ask(() => iterator.nextv(count)),
+        peek: (count) => (this.#isOpen ? (iterator.peek?.(count) ?? null) : null),
+        close: () => iterator.close(),
+      };
+    } catch (error) {
+      throw storeError(error);
+    }
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Divides the compaction of a whole state into steps that fit the space which a full disk keeps
+ * back.
+ *
+ * Asked for a range, LevelDB takes all small tables of a level at once, and deletions make small
+ * tables that span many keys: it would write the whole state again before it deletes any of it.
+ * Asked for one key, it takes one table of each level, which overlaps about a dozen below it.
+ */
+import { compareBytes } from '../../runtime/base/index.js';
+import type { FileSystem } from '../../runtime/io/index.js';
+import { stateSpaceOf } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { tablesIn } from './leveldb-unused.js';
+import type { LiveTable } from './leveldb-version.js';
+
+/** Parts of the state's space: the 13 tables that a step may write, and room beside them. */
+const stepPart = 13 / 16;
+const unusedPart = 1 / 8;
+
+/** Plain data. */
+export interface StepQuery {
+  readonly statePath: string;
+  /** All states that share the space, with this one. */
+  readonly statePaths: readonly string[];
+  /** The key of the step before. */
+  readonly after: Uint8Array;
+}
+
+export type CompactionStep =
+  | { readonly kind: 'key'; readonly key: Uint8Array; readonly tables: number }
+  /** Tables that readers still use, or another compaction, have the space that the step needs. */
+  | { readonly kind: 'later' }
+  | { readonly kind: 'done' }
+  /** The state has no MANIFEST to go by. */
+  | { readonly kind: 'whole' };
+
+export function nextCompactionStep(
+  { statePath, statePaths, after }: StepQuery,
+  { fileSystem, kernel }: { readonly fileSystem: FileSystem; readonly kernel: Kernel },
+): CompactionStep {
+  const own = tablesIn(fileSystem, statePath, kernel);
+  if (own === null) return { kind: 'whole' };
+  const key = firstOverlap(own.live, after);
+  if (key === null) return { kind: 'done' };
+  const step = { kind: 'key', key: Uint8Array.from(key), tables: own.live.length } as const;
+  const space = fileSystem.space(statePath);
+  const liveBytes = own.live.reduce((sum, { bytes }) => sum + bytes, 0);
+  if (space.freeBytes >= Math.min(liveBytes, stepPart * stateSpaceOf(space))) return step;
+  const unusedBytes = statePaths
+    .flatMap(
+      (path) => (path === statePath ? own : tablesIn(fileSystem, path, kernel))?.unused ?? [],
+    )
+    .reduce((sum, table) => sum + (fileSystem.stat(table)?.bytes ?? 0), 0);
+  // If waiting frees nothing, the step is tried: with enough deleted, it writes next to nothing.
+  return unusedBytes > unusedPart * stateSpaceOf(space) ? { kind: 'later' } : step;
+}
+
+/** The lowest key above `after` at which a table begins inside another one. */
+function firstOverlap(tables: readonly LiveTable[], after: Uint8Array): Uint8Array | null {
+  let reach: Uint8Array | null = null;
+  for (const { first, last } of tables.toSorted((a, b) => compareBytes(a.first, b.first))) {
+    const isInside = reach !== null && compareBytes(first, reach) <= 0;
+    if (isInside && compareBytes(first, after) > 0) return first;
+    if (reach === null || compareBytes(last, reach) > 0) reach = last;
+  }
+  return null;
+}

@@ -1,0 +1,81 @@
+/**
+ * Tables that are no part of a LevelDB's state. It keeps them after a failure, and an open deletes
+ * them only after it has written a table, for which they may leave no space.
+ */
+import { codeOf } from '../../runtime/base/index.js';
+import { type FileSystem, readWhole } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { checkLog } from './leveldb-log.js';
+import { LevelDbVersion, type LiveTable } from './leveldb-version.js';
+
+const currentBytesMax = 64;
+
+export interface FolderTables {
+  readonly live: readonly LiveTable[];
+  /** Paths of the tables that are being written, were given up, or stay for a reader. */
+  readonly unused: readonly string[];
+  /** False if a file of the MANIFEST is missing: damage that hides its end looks like a crash. */
+  readonly isComplete: boolean;
+}
+
+/** Null where there is no sound MANIFEST. */
+export function tablesIn(
+  fileSystem: FileSystem,
+  path: string,
+  kernel: Kernel,
+): FolderTables | null {
+  try {
+    const version = readVersion(fileSystem, path, kernel);
+    if (version === null) return null;
+    const numbers = version.tables();
+    const names = fileSystem.list(path);
+    const unused = names.flatMap((name) => {
+      const number = /^(\d+)\.(?:ldb|sst)$/.exec(name)?.[1];
+      return number === undefined || numbers.has(Number(number)) ? [] : `${path}/${name}`;
+    });
+    const present = new Set(names.map((name) => Number.parseInt(name, 10)));
+    const isComplete = [version.logNumber, ...numbers.keys()].every(
+      (one) => !one || present.has(one),
+    );
+    return { live: version.liveTables, unused, isComplete };
+  } catch (error) {
+    // The audit reports these as damage.
+    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'EIO') return null;
+    throw error;
+  }
+}
+
+/** Deletes them from the folder of a LevelDB that is closed, or takes no write any more. */
+export function removeUnusedTables(fileSystem: FileSystem, path: string, kernel: Kernel): void {
+  const tables = tablesIn(fileSystem, path, kernel);
+  if (tables?.isComplete === true) for (const table of tables.unused) fileSystem.unlink(table);
+}
+
+function readVersion(fileSystem: FileSystem, path: string, kernel: Kernel): LevelDbVersion | null {
+  const name = manifestName(fileSystem, path);
+  if (name === undefined) return null;
+  const version = new LevelDbVersion();
+  let isKnown = true;
+  const manifest = fileSystem.open(`${path}/${name}`, { access: 'read' });
+  try {
+    const steps = checkLog(manifest, kernel, (record) => {
+      isKnown &&= version.apply(record) === null;
+    });
+    let step = steps.next();
+    while (step.done !== true) step = steps.next();
+    return isKnown && step.value.kind !== 'damaged' && version.missing() === null ? version : null;
+  } finally {
+    manifest.close();
+  }
+}
+
+function manifestName(fileSystem: FileSystem, path: string): string | undefined {
+  const current = fileSystem.open(`${path}/CURRENT`, { access: 'read' });
+  try {
+    const bytes = Buffer.alloc(currentBytesMax);
+    const length = readWhole(current, bytes, bytes.length, 0);
+    return /^(MANIFEST-\d+)\n$/.exec(bytes.toString('latin1', 0, length))?.[1];
+  } finally {
+    current.close();
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * The live files of a LevelDB folder: the sum of the version edits in its MANIFEST.
+ *
+ *   edit = (varint tag, fields)...
+ *   1 comparator      length, name         5 compact pointer   level, length, key
+ *   2 log number      number               6 deleted file      level, number
+ *   3 next file       number               7 new file          level, number, bytes,
+ *   4 last sequence   number                                   length, smallest, length, largest
+ *   9 previous log    number
+ */
+import { type ByteReader, tryRead, unreachable } from '../../runtime/base/index.js';
+
+const comparatorName = 'leveldb.BytewiseComparator';
+
+const tags = {
+  comparator: 1,
+  logNumber: 2,
+  nextFile: 3,
+  lastSequence: 4,
+  compactPointer: 5,
+  deletedFile: 6,
+  newFile: 7,
+  previousLog: 9,
+} as const;
+type Tag = (typeof tags)[keyof typeof tags];
+const knownTags: ReadonlySet<number> = new Set(Object.values(tags));
+
+/** Sequence and type, which follow the key of an entry in a table. */
+const keyTrailerBytes = 8;
+
+export interface LiveTable {
+  readonly number: number;
+  readonly bytes: number;
+  /** Its lowest and its highest key. */
+  readonly first: Uint8Array;
+  readonly last: Uint8Array;
+}
+
+/** The sum of the edits so far. */
+export class LevelDbVersion {
+  /** Logs below this number are not replayed; null until an edit names it. */
+  logNumber: number | null = null;
+  previousLog = 0;
+  /** Of the newest write when the last edit was made; null until an edit names it. */
+  lastSequence: number | null = null;
+  #nextFile: number | null = null;
+  /** By `level:number`: a file that moves between levels is deleted and added in one edit. */
+  readonly #tables = new Map<string, LiveTable>();
+
+  /** Applies one edit; returns its problem, or null. */
+  apply(record: Uint8Array): string | null {
+    const added: [string, LiveTable][] = [];
+    const problem = tryRead(record, (reader) => {
+      while (reader.left > 0) {
+        const tag = reader.varint();
+        if (!isTag(tag)) return `a version edit has the unknown tag ${tag}`;
+        const why = this.#field(tag, reader, added);
+        if (why !== null) return why;
+      }
+      return null;
+    });
+    if (problem !== null) return problem ?? 'a version edit is cut short';
+    for (const [key, table] of added) this.#tables.set(key, table);
+    return null;
+  }
+
+  /** The first required field that the MANIFEST lacks, or null. */
+  missing(): string | null {
+    if (this.logNumber === null) return 'it never names a log';
+    if (this.#nextFile === null) return 'it never names the next file';
+    return this.lastSequence === null ? 'it never names a sequence' : null;
+  }
+
+  /** Bytes of each live table, by its number. */
+  tables(): Map<number, number> {
+    return new Map([...this.#tables.values()].map(({ number, bytes }) => [number, bytes]));
+  }
+
+  get liveTables(): LiveTable[] {
+    return [...this.#tables.values()];
+  }
+
+  #field(tag: Tag, reader: ByteReader, added: [string, LiveTable][]): string | null {
+    switch (tag) {
+      case tags.comparator: {
+        const name = Buffer.from(reader.blob()).toString('latin1');
+        return name === comparatorName ? null : `its comparator is ${name}`;
+      }
+      case tags.logNumber:
+        this.logNumber = reader.varint();
+        return null;
+      case tags.nextFile:
+        this.#nextFile = reader.varint();
+        return null;
+      case tags.lastSequence:
+        this.lastSequence = reader.varint();
+        return null;
+      case tags.compactPointer:
+        reader.varint();
+        reader.blob();
+        return null;
+      case tags.deletedFile:
+        this.#tables.delete(`${reader.varint()}:${reader.varint()}`);
+        return null;
+      case tags.newFile: {
+        const level = reader.varint();
+        const table = { number: reader.varint(), bytes: reader.varint() };
+        const first = reader.blob().subarray(0, -keyTrailerBytes);
+        const last = reader.blob().subarray(0, -keyTrailerBytes);
+        added.push([`${level}:${table.number}`, { ...table, first, last }]);
+        return null;
+      }
+      case tags.previousLog:
+        this.previousLog = reader.varint();
+        return null;
+      default:
+        return unreachable(tag);
+    }
+  }
+}
+
+function isTag(tag: number): tag is Tag {
+  return knownTags.has(tag);
+}

@@ -1,0 +1,282 @@
+/**
+ * Short ranges that were read recently, so that the next scan of them needs no thread and no disk.
+ *
+ *   keys      ---[ page )[ page )-----[ page )---->      a gap: not known
+ *
+ * A page has all records of its interval, which were verified before they came here. Writes change
+ * the pages as they leave the pending index. So once everything up to a version has left the
+ * pending index, a page holds exactly the state at that version, unless the page is of a later one.
+ */
+import { limits } from '../../runtime/config/index.js';
+import { operationHeaderBytes, operationKeyBytes, operationValueBytes } from './command.js';
+import { compareKeys, intervalBetween, type KeyInterval } from './key-interval.js';
+import type { KeyValueEntry } from './key-value-store.js';
+import { type PageRead, RangePage } from './range-page.js';
+import { type CacheMeter, valueKindOf } from './record-cache.js';
+
+/** Maximum share of the memory for a page of several records, and for one of a long record. */
+const pageShare = 1 / 16;
+const longPageShare = 1 / 8;
+/**
+ * Adding costs a third of reading the state. So each read of the cache pays for an add, and the
+ * first ones are free; without credit one of several ranges is added, to see whether it is read
+ * again.
+ */
+const creditMax = 1_000;
+const addedWithoutCredit = 1 / 8;
+/**
+ * Keeping pages up to date can double the cost of a write, and the page of an empty range takes
+ * every new key. So they are dropped after this many writes without a scan, plus about one for each
+ * record that they had at the last one.
+ */
+const unreadWritesMin = 4_096;
+const usualRecordBytes = 128;
+
+export class RangeCache {
+  #bytesMax: number;
+  readonly #meter: CacheMeter | undefined;
+  /** In the order of their keys. */
+  readonly #pages: RangePage[] = [];
+  #bytes = 0;
+  /** Counts changes of the state under the pages. */
+  #mark = 0;
+  #isPaused = false;
+  /** Where the search for pages to evict resumes. */
+  #hand = 0;
+  #credit = creditMax;
+  /** Writes after which the pages are dropped, unless a scan comes first. */
+  #writesLeft = 0;
+
+  constructor(bytesMax: number, meter?: CacheMeter) {
+    this.#bytesMax = bytesMax;
+    this.#meter = meter;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Of the records of a page. */
+  get #pageBytesMax(): number {
+    return Math.min(limits.rangePageBytes, this.#bytesMax * pageShare);
+  }
+
+  resize(bytesMax: number): void {
+    this.#bytesMax = bytesMax;
+    this.#makeRoom();
+  }
+
+  /** Read it when taking a snapshot of the state whose records are to be added. */
+  get mark(): number {
+    return this.#mark;
+  }
+
+  /**
+   * Up to `count` entries from the start of an interval (in reverse, its end), perhaps none, and
+   * the rest of the interval; null on a miss.
+   */
+  read(interval: KeyInterval, isReverse: boolean, version: number, count: number): PageRead | null {
+    const page = isReverse ? this.#pageBelow(interval.to) : this.#pageOf(interval.from);
+    if (page === undefined || page.version > version) {
+      this.#meter?.misses.inc();
+      return null;
+    }
+    this.#meter?.hits.inc();
+    page.isUsed = true;
+    this.#scanned();
+    this.#credit = Math.min(creditMax, this.#credit + 1);
+    return page.read(interval, isReverse, count);
+  }
+
+  /**
+   * Adds all records of an interval, verified and by user key, from a snapshot that was taken at
+   * `mark` and has nothing newer than `version`. They are dropped if the state changed since, and
+   * mostly while the cache gets no hits.
+   */
+  add(
+    interval: KeyInterval,
+    records: readonly KeyValueEntry[],
+    version: number,
+    mark: number,
+  ): void {
+    if (this.#isPaused || mark !== this.#mark) return;
+    this.#credit += addedWithoutCredit;
+    if (this.#credit < 1) return;
+    this.#credit--;
+    let next = 0;
+    for (const gap of this.#gapsIn(interval)) {
+      while (isBelow(records[next], gap.from)) next++;
+      const first = next;
+      while (next < records.length && (gap.to === null || isBelow(records[next], gap.to))) next++;
+      this.#fill(gap, records.slice(first, next), version);
+    }
+    this.#makeRoom();
+    this.#scanned();
+  }
+
+  /** An operation leaves the pending index: from now on it is the newest on its key. */
+  replaced(operations: Uint8Array, offset: number, version: number): void {
+    this.#mark++;
+    if (this.#pages.length === 0) return;
+    if (this.#writesLeft-- === 0) this.#empty();
+    const keyAt = offset + operationHeaderBytes;
+    const from = keyAt + operationKeyBytes(operations, offset);
+    const key = operations.subarray(keyAt, from);
+    const at = this.#indexOf(key);
+    const page = this.#pages[at];
+    if (page === undefined || !isReaching(page, key)) return;
+    const kind = valueKindOf(operations[offset] as number);
+    const to = from + operationValueBytes(operations, offset);
+    this.#bytes -= page.memoryBytes;
+    page.write(key, kind < 0 ? null : { kind, bytes: operations, from, to });
+    page.version = Math.max(page.version, version);
+    this.#bytes += page.memoryBytes;
+    if (page.length > this.#pageBytesMax) this.#divide(at, page);
+    this.#makeRoom();
+  }
+
+  /** Writes do not go through the pending index from now on: nothing is kept until `resume`. */
+  pause(): void {
+    this.#isPaused = true;
+    this.#mark++;
+    this.#empty();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#mark++;
+  }
+
+  #scanned(): void {
+    this.#writesLeft = unreadWritesMin + Math.floor(this.#bytes / usualRecordBytes);
+  }
+
+  #empty(): void {
+    this.#pages.length = 0;
+    this.#bytes = 0;
+  }
+
+  /** The parts of an interval that no page has. */
+  #gapsIn({ from, to }: KeyInterval): KeyInterval[] {
+    const gaps: KeyInterval[] = [];
+    let start = from;
+    for (let at = Math.max(0, this.#indexOf(from)); ; at++) {
+      const page = this.#pages[at];
+      const isLast = page === undefined || (to !== null && compareKeys(page.from, to) >= 0);
+      const gap = intervalBetween(start, isLast ? to : page.from);
+      if (gap !== null) gaps.push(gap);
+      if (isLast || page.to === null) return gaps;
+      if (compareKeys(page.to, start) > 0) start = page.to;
+    }
+  }
+
+  /** Makes pages of the records of a gap. */
+  #fill(gap: KeyInterval, records: readonly KeyValueEntry[], version: number): void {
+    let { from } = gap;
+    let first = 0;
+    let bytes = 0;
+    for (let at = 0; at < records.length; at++) {
+      const [key, record] = records[at] as KeyValueEntry;
+      const length = key.length + record.length;
+      if (bytes + length > this.#pageBytesMax && at > first) {
+        const to = Uint8Array.from(key);
+        this.#insert(new RangePage({ from, to }, version, records.slice(first, at)));
+        [from, first, bytes] = [to, at, 0];
+      }
+      bytes += length;
+    }
+    this.#insert(new RangePage({ from, to: gap.to }, version, records.slice(first)));
+  }
+
+  #insert(page: RangePage): void {
+    if (page.memoryBytes > this.#bytesMax * longPageShare) return;
+    const at = this.#indexOf(page.from) + 1;
+    this.#pages.splice(at, 0, page);
+    this.#bytes += page.memoryBytes;
+    this.#join(at);
+    this.#join(at - 1);
+  }
+
+  /** Makes one page of two small ones without a gap between them. */
+  #join(at: number): void {
+    const page = this.#pages[at];
+    const next = this.#pages[at + 1];
+    if (page === undefined || next === undefined || page.to === null) return;
+    if (page.length + next.length > this.#pageBytesMax) return;
+    if (compareKeys(page.to, next.from) !== 0) return;
+    this.#bytes -= page.memoryBytes;
+    page.join(next);
+    this.#bytes += page.memoryBytes;
+    this.#drop(at + 1, next);
+  }
+
+  /** A page that grew too long becomes two, or none where it is one record. */
+  #divide(at: number, page: RangePage): void {
+    this.#bytes -= page.memoryBytes;
+    const upper = page.split();
+    this.#bytes += page.memoryBytes;
+    if (upper === null) {
+      if (page.memoryBytes > this.#bytesMax * longPageShare) this.#drop(at, page);
+      return;
+    }
+    this.#pages.splice(at + 1, 0, upper);
+    this.#bytes += upper.memoryBytes;
+  }
+
+  #makeRoom(): void {
+    while (this.#bytes > this.#bytesMax) {
+      const page = this.#pages[this.#hand];
+      if (page === undefined) this.#hand = 0;
+      else if (page.isUsed) {
+        page.isUsed = false;
+        this.#hand++;
+      } else this.#drop(this.#hand, page);
+    }
+  }
+
+  #drop(at: number, page: RangePage): void {
+    this.#pages.splice(at, 1);
+    this.#bytes -= page.memoryBytes;
+  }
+
+  /** The page that has a key. */
+  #pageOf(key: Uint8Array): RangePage | undefined {
+    const page = this.#pages[this.#indexOf(key)];
+    return page !== undefined && isReaching(page, key) ? page : undefined;
+  }
+
+  /** The page with the keys directly below a key; null is the end. */
+  #pageBelow(key: Uint8Array | null): RangePage | undefined {
+    if (key === null) {
+      const last = this.#pages.at(-1);
+      return last?.to === null ? last : undefined;
+    }
+    const at = this.#indexOf(key);
+    const found = this.#pages[at];
+    const isAbove = found !== undefined && compareKeys(found.from, key) === 0;
+    const page = isAbove ? this.#pages[at - 1] : found;
+    const isThere = page !== undefined && (page.to === null || compareKeys(page.to, key) >= 0);
+    return isThere ? page : undefined;
+  }
+
+  /** Index of the last page that does not begin above a key, or -1. */
+  #indexOf(key: Uint8Array): number {
+    let low = 0;
+    let high = this.#pages.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compareKeys((this.#pages[middle] as RangePage).from, key) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return low - 1;
+  }
+}
+
+function isBelow(record: KeyValueEntry | undefined, key: Uint8Array): boolean {
+  return record !== undefined && compareKeys(record[0], key) < 0;
+}
+
+/** Whether a page that does not begin above a key has it. */
+function isReaching({ to }: RangePage, key: Uint8Array): boolean {
+  return to === null || compareKeys(key, to) < 0;
+}

@@ -1,0 +1,29 @@
+/** Whether a LevelDB that failed for lack of space would open again, once it is closed. */
+import { KiB } from '../../runtime/base/index.js';
+import type { FileSystem } from '../../runtime/io/index.js';
+import { stateSpaceOf } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { tablesIn } from './leveldb-unused.js';
+
+/** For the first writes, and for the other states that open at the same time. */
+const marginBytes = 512 * KiB;
+
+/** `scarce`: it would now, but another program that is filling the disk may take the space. */
+export type ReopenSpace = 'none' | 'scarce' | 'ample';
+
+export function reopenSpace(
+  { statePath }: { readonly statePath: string },
+  { fileSystem, kernel }: { readonly fileSystem: FileSystem; readonly kernel: Kernel },
+): ReopenSpace {
+  if (fileSystem.stat(statePath) === null) return 'ample';
+  const space = fileSystem.space(statePath);
+  if (space.freeBytes >= stateSpaceOf(space)) return 'ample';
+  const bytesOf = (paths: readonly string[]): number => {
+    return paths.reduce((sum, path) => sum + (fileSystem.stat(path)?.bytes ?? 0), 0);
+  };
+  // An open deletes the unused tables, and writes the logs into tables and a new MANIFEST.
+  const freed = bytesOf(tablesIn(fileSystem, statePath, kernel)?.unused ?? []);
+  const rewritten = fileSystem.list(statePath).filter((name) => /\.log$|^MANIFEST/.test(name));
+  const needed = bytesOf(rewritten.map((name) => `${statePath}/${name}`)) + marginBytes;
+  return space.freeBytes + freed >= needed ? 'scarce' : 'none';
+}

@@ -1,0 +1,139 @@
+/**
+ * Keys that Themis keeps for records of its own, such as those of transactions. They are ordinary
+ * keys of a store's state, so the log, snapshots and replicas need no special handling. Users can
+ * neither name nor list them: every key from a user is checked here.
+ */
+import { compareBytes, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { KeyRange } from './key-value-store.js';
+
+const prefixBytes = 16;
+
+/** All keys from here on are reserved. */
+export const reservedKeysStart: Uint8Array = new Uint8Array(prefixBytes).fill(0xff);
+
+/** The key under which a shard records the slots that it has given away. */
+export const territoryKey: Uint8Array = Buffer.concat([
+  reservedKeysStart,
+  Buffer.from('territory'),
+]);
+
+/** The first key of a command of expiries that says which of them take effect; it has no value. */
+export const lapsedKey: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('lapsed')]);
+
+/** Prefix of the records of leases. */
+export const leaseKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('lease/')]);
+
+/** Prefix of the records of writes that had an idempotency key. */
+export const requestKeysStart: Uint8Array = Buffer.concat([
+  reservedKeysStart,
+  Buffer.from('request/'),
+]);
+
+/** Prefix of the records of sagas. */
+export const sagaKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('saga/')]);
+
+/** Prefix of the records of cross-shard transactions. */
+export const transactionKeysStart: Uint8Array = Buffer.concat([
+  reservedKeysStart,
+  Buffer.from('transaction/'),
+]);
+
+/** The key under which every shard has the floor of its versions: see version-floor.ts. */
+export const versionFloorKey: Uint8Array = Buffer.concat([
+  reservedKeysStart,
+  Buffer.from('version-floor'),
+]);
+
+/** Prefix of the records in which each shard keeps its history for an archive. */
+export const historyKeysStart: Uint8Array = Buffer.concat([
+  reservedKeysStart,
+  Buffer.from('write-history/'),
+]);
+
+/** Prefix of the records that belong to a running store, and not to a copy of its data. */
+export const localKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('local/')]);
+
+/** Prefix of the keys that the probes of nodes write. */
+export const probeKeysStart: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('probe/')]);
+
+export function isProbeKey(key: Uint8Array | undefined): boolean {
+  return key !== undefined && beginsWith(key, probeKeysStart);
+}
+
+/** Whether the store writes the key by itself, also while it is idle. */
+export function isUpkeepKey(key: Uint8Array | undefined): boolean {
+  return key !== undefined && (isProbeKey(key) || beginsWith(key, historyKeysStart));
+}
+
+function beginsWith(key: Uint8Array, reserved: Uint8Array): boolean {
+  return key[0] === 0xff && compareBytes(key.subarray(0, reserved.length), reserved) === 0;
+}
+
+/** Whether a backup carries the entry: a user's, or a record such as that of a saga or a lease. */
+export function belongsToData(key: Uint8Array): boolean {
+  if (!isReserved(key)) return true;
+  const isLocal = compareBytes(key.subarray(0, localKeysStart.length), localKeysStart) === 0;
+  return !isLocal && !staysWithShard(key);
+}
+
+/** Whether a record stays with its shard when slots move: its slots, transactions, floor and history do. */
+export function staysWithShard(key: Uint8Array): boolean {
+  if (!isReserved(key)) return false;
+  return compareBytes(key, transactionKeysStart) >= 0 || compareBytes(key, territoryKey) === 0;
+}
+
+export function isReserved(key: Uint8Array): boolean {
+  // Nearly every key is decided by its first byte.
+  return key[0] === 0xff && compareBytes(key, reservedKeysStart) >= 0;
+}
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function checkUserKey(key: Uint8Array): void {
+  if (!isReserved(key)) return;
+  const message = `Keys that begin with ${prefixBytes} bytes FF are reserved; give another key.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** A copy, since callers may change their key's bytes while it is read. Throws as `checkUserKey`. */
+export function ownKey(key: Uint8Array): Uint8Array {
+  checkUserKey(key);
+  return new Uint8Array(key);
+}
+
+/** `userRange` with copies of the bounds, since a read may begin after its call has returned. */
+export function ownRange<Range extends KeyRange>(range: Range): Range {
+  const own: { -readonly [Name in keyof KeyRange]: KeyRange[Name] } = { ...range };
+  if (range.gt !== undefined) own.gt = Buffer.from(range.gt);
+  if (range.gte !== undefined) own.gte = Buffer.from(range.gte);
+  if (range.lt !== undefined) own.lt = Buffer.from(range.lt);
+  if (range.lte !== undefined) own.lte = Buffer.from(range.lte);
+  return userRange(own as Range);
+}
+
+/** The same range without reserved keys. */
+export function userRange<Range extends KeyRange>(range: Range): Range {
+  const high = range.lte ?? range.lt;
+  if (high !== undefined && !isReserved(high)) return range;
+  const { lte: _, ...others } = range;
+  return { ...others, lt: reservedKeysStart } as Range;
+}
+
+/**
+ * Maps the targets of seeks in `range` to those in its `userRange`, outside of which a seek ends a
+ * cursor: backwards from a reserved key, it continues at the last key that a user can have.
+ */
+export function userTargets(range: KeyRange): (target: Uint8Array) => Uint8Array {
+  const high = range.lte ?? range.lt;
+  if (range.reverse !== true || (high !== undefined && !isReserved(high))) return copyOf;
+  const [bound, orderMax] = [high && copyOf(high), range.lte === undefined ? -1 : 0];
+  return (target) => {
+    const isInside = bound === undefined || Math.sign(compareBytes(target, bound)) <= orderMax;
+    if (!isInside || !isReserved(target)) return copyOf(target);
+    return Buffer.alloc(limits.keyBytesMax, 0xff).fill(0xfe, prefixBytes - 1, prefixBytes);
+  };
+}
+
+function copyOf(bytes: Uint8Array): Uint8Array {
+  return Buffer.from(bytes);
+}

@@ -1,0 +1,107 @@
+/**
+ * Writes a snapshot of the applied state: in a compute thread, from a handle of its own, so that
+ * neither the main loop nor the state thread waits. The applied index is read from the same
+ * snapshot of the store as the records (one iterator serves both), so they always agree.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import type { FileSystem } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { type Identity, SnapshotWriter, snapshotPath } from '../wal/index.js';
+import type { KeyValueSnapshot, KeyValueStore } from './key-value-store.js';
+import { metaKey, toUserKey, userKeysEnd } from './state-key.js';
+import {
+  checkCurrent,
+  decodeMeta,
+  expiringStateFormat,
+  kindOfRecord,
+  recordVersion,
+  valueBytes,
+} from './state-record.js';
+
+/** Records read in one call. */
+const readAhead = 1000;
+
+export interface SnapshotTaskDeps {
+  readonly store: KeyValueStore;
+  readonly fileSystem: FileSystem;
+  readonly kernel: Kernel;
+  /** The data folder; snapshots lie in its `snapshots`. */
+  readonly directory: string;
+  readonly identity: Identity;
+  readonly wallMs: number;
+  /** Called when the records that are written are fixed, whatever is applied from then on. */
+  readonly begun?: () => void;
+}
+
+export interface WrittenSnapshot {
+  readonly index: number;
+  readonly entries: number;
+  readonly bytes: number;
+  readonly path: string;
+  /** Equal for equal states of one index (state-hash.ts). */
+  readonly stateHash: bigint;
+}
+
+/**
+ * Writes, syncs, verifies and names a snapshot. Errors: THEMIS_STATE_CORRUPT when a record of the
+ * state fails its checks, THEMIS_DISK_FULL, the system's errors; nothing remains but a `.partial`,
+ * which the next open removes.
+ */
+export async function writeStateSnapshot(deps: SnapshotTaskDeps): Promise<WrittenSnapshot> {
+  const { store, fileSystem, kernel, directory } = deps;
+  const state = store.snapshot();
+  deps.begun?.();
+  let writer: SnapshotWriter | null = null;
+  try {
+    const meta = await readMeta(state, kernel);
+    const path = snapshotPath(directory, meta.appliedIndex);
+    writer = new SnapshotWriter(fileSystem, path, kernel, {
+      ...deps.identity,
+      index: meta.appliedIndex,
+      ballot: meta.appliedBallot,
+      createdMs: deps.wallMs,
+      mayExpire: meta.format === expiringStateFormat,
+    });
+    await copyRecords(state, writer, kernel);
+    const manifest = writer.finish();
+    writer = null;
+    const { index, entries, fileBytes: bytes, stateHash } = manifest;
+    return { index, entries, bytes, path, stateHash };
+  } finally {
+    writer?.abort();
+    await state.close();
+  }
+}
+
+async function readMeta(state: KeyValueSnapshot, kernel: Kernel) {
+  const iterator = state.iterate({ gte: metaKey, lte: metaKey });
+  try {
+    const [entry] = await iterator.nextv(1);
+    if (entry !== undefined) return decodeMeta(kernel, entry[1]);
+    const message = 'The state has no applied index; close and reopen to rebuild it.';
+    throw new ThemisError('THEMIS_STATE_CORRUPT', message);
+  } finally {
+    await iterator.close();
+  }
+}
+
+async function copyRecords(
+  state: KeyValueSnapshot,
+  writer: SnapshotWriter,
+  kernel: Kernel,
+): Promise<void> {
+  const iterator = state.iterate({ lt: userKeysEnd });
+  try {
+    for (;;) {
+      const entries = await iterator.nextv(readAhead);
+      if (entries.length === 0) return;
+      for (const [stored, record] of entries) {
+        const key = toUserKey(stored);
+        checkCurrent(kernel, key, record);
+        writer.add(key, valueBytes(record), recordVersion(record), kindOfRecord(record));
+      }
+    }
+  } finally {
+    await iterator.close();
+  }
+}

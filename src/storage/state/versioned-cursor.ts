@@ -1,0 +1,163 @@
+/**
+ * Iterates over the state at a version: over the cached part of the range, then over the store as
+ * it was when the cursor was created. A short range that is cached needs neither thread nor disk.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import {
+  intervalBetween,
+  intervalFrom,
+  intervalOf,
+  type KeyInterval,
+  keyAfter,
+} from './key-interval.js';
+import type {
+  KeyRange,
+  KeyValueEntry,
+  KeyValueSnapshot,
+  KeyValueStore,
+} from './key-value-store.js';
+import type { LiveSnapshots } from './live-snapshots.js';
+import { costOfEntries, type LoopBudget } from './loop-budget.js';
+import type { RangeCache } from './range-cache.js';
+import type { VersionedEntry } from './stored-value.js';
+import { type HasExpired, VersionedRecords } from './versioned-records.js';
+
+/** Entries of a cursor that come from the cache or go there; the rest of a long scan does not. */
+const cachedEntriesMax = 1_000;
+
+export interface VersionedCursorDeps {
+  readonly store: KeyValueStore;
+  readonly kernel: Kernel;
+  readonly live: LiveSnapshots;
+  readonly range: KeyRange;
+  readonly version: number;
+  /** Absent where every read asks the store. */
+  readonly cache: RangeCache | null;
+  readonly budget: LoopBudget;
+  /** Nothing in the store is newer when the cursor is created. */
+  readonly newest: number;
+  /** Called with the error of a failed read. */
+  readonly failed: (error: unknown) => void;
+  readonly hasExpired: HasExpired;
+}
+
+export class VersionedCursor {
+  readonly #deps: VersionedCursorDeps;
+  readonly #isReverse: boolean;
+  readonly #range: KeyInterval | null;
+  readonly #snapshot: KeyValueSnapshot;
+  readonly #hasHistory: boolean;
+  /** Of the cache, at the snapshot. */
+  readonly #mark: number;
+  /** The part of the range that is not read yet. */
+  #rest: KeyInterval | null;
+  /** Open once the cache had no more. */
+  #records: VersionedRecords | null = null;
+  #hasMoved = false;
+  /** Entries that may still come from the cache or go there. */
+  #cacheable: number = cachedEntriesMax;
+  #closed = false;
+
+  constructor(deps: VersionedCursorDeps) {
+    const { store, live, range, cache } = deps;
+    this.#deps = deps;
+    this.#isReverse = range.reverse === true;
+    this.#range = intervalOf(range);
+    this.#rest = this.#range;
+    this.#snapshot = store.snapshot();
+    // Looked up after the snapshot: history that it needs was announced before.
+    this.#hasHistory = live.historyRecords !== 0;
+    this.#mark = cache?.mark ?? 0;
+  }
+
+  /** Up to `count` further entries, perhaps fewer; none only at the end. One call at a time. */
+  async nextv(count: number): Promise<VersionedEntry[]> {
+    try {
+      return await this.#next(count);
+    } catch (error) {
+      this.#deps.failed(error);
+      throw error;
+    }
+  }
+
+  /** Continues at the first key at or after the target (at or before it, in reverse). */
+  seek(target: Uint8Array): void {
+    this.#rest = this.#range && intervalFrom(this.#range, target, this.#isReverse);
+    this.#hasMoved = true;
+  }
+
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    await this.#records?.close();
+    await this.#snapshot.close();
+  }
+
+  async #next(count: number): Promise<VersionedEntry[]> {
+    if (this.#closed) {
+      throw new ThemisError('THEMIS_CLOSED', 'The iterator is closed; create a new one.');
+    }
+    if (this.#hasMoved) {
+      // A seek of the store's own iterator would wait for the disk here.
+      this.#hasMoved = false;
+      await this.#records?.close();
+      this.#records = null;
+    }
+    while (this.#records === null) {
+      if (this.#rest === null) return [];
+      const entries = this.#cached(this.#rest, count);
+      if (entries === null) this.#records = this.#open(this.#rest);
+      else if (entries.length > 0) return entries;
+    }
+    return this.#records.nextv(count);
+  }
+
+  #cached(interval: KeyInterval, count: number): VersionedEntry[] | null {
+    const { cache, version, hasExpired, budget } = this.#deps;
+    if (cache === null || this.#cacheable <= 0 || budget.turn !== null) return null;
+    const read = cache.read(interval, this.#isReverse, version, count);
+    if (read === null) return null;
+    budget.spend(costOfEntries(read.entries));
+    this.#rest = read.rest;
+    this.#cacheable -= Math.max(1, read.entries.length);
+    return read.entries.filter(([key, , expiresMs = 0]) => !hasExpired(expiresMs, key));
+  }
+
+  #open(interval: KeyInterval): VersionedRecords {
+    const { kernel, version, hasExpired, budget } = this.#deps;
+    return new VersionedRecords({
+      budget,
+      snapshot: this.#snapshot,
+      kernel,
+      interval,
+      isReverse: this.#isReverse,
+      version,
+      hasHistory: this.#hasHistory,
+      hasExpired,
+      verified: (records, wasPeeked) => this.#verified(records, wasPeeked),
+    });
+  }
+
+  /** Records follow each other without a gap; none means that there are no more. */
+  #verified(records: readonly KeyValueEntry[], wasPeeked: boolean): void {
+    const { cache, newest } = this.#deps;
+    if (wasPeeked) this.#cacheable = 0;
+    if (cache === null || this.#cacheable <= 0 || this.#rest === null) return;
+    this.#cacheable -= Math.max(1, records.length);
+    const { from, to } = this.#rest;
+    const last = records.at(-1)?.[0];
+    if (last === undefined) {
+      this.#rest = null;
+      cache.add({ from, to }, [], newest, this.#mark);
+    } else if (this.#isReverse) {
+      const end = Uint8Array.from(last);
+      this.#rest = intervalBetween(from, end);
+      cache.add({ from: end, to }, records.toReversed(), newest, this.#mark);
+    } else {
+      const end = keyAfter(last);
+      this.#rest = intervalBetween(end, to);
+      cache.add({ from, to: end }, records, newest, this.#mark);
+    }
+  }
+}

@@ -1,0 +1,253 @@
+/**
+ * The log's consumer loop: the work of the log thread, one bounded step at a time, so that the same
+ * code runs in the thread (log-thread.ts) and inline in the simulator (log-inline-driver.ts).
+ *
+ * A step takes the published records, up to the caps of a batch, writes and syncs it as one batch,
+ * and publishes the durable position. Records that arrive during a sync form the next batch.
+ *
+ * While the producer is still appending, the loop seals the published records and waits for the
+ * rest: one sync costs less than two. It waits at most the duration of a sync, then writes the
+ * batch without the rest.
+ *
+ * After a transient failure (no space, file descriptors or memory) the batch waits, and the next
+ * step tries it again. Any other failure ends the loop permanently (phase `failed`): nothing is
+ * published as durable after it.
+ */
+import { KiB, MiB } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { isTransient, type TransientFailure } from '../../runtime/io/index.js';
+import { AdaptiveSpin } from './adaptive-spin.js';
+import type { LogWriter } from './log-writer.js';
+import { logPhases, logRefusals, logWords, RingReader, unitBytes, unitsBetween } from './ring.js';
+
+/** Receives the loop's measurements, which metrics read from shared memory. */
+export interface LogMeter {
+  batch(records: number, bytes: number, writeMs: number): void;
+}
+
+export interface LogLoopDeps {
+  readonly memory: Uint8Array;
+  readonly control: Int32Array;
+  readonly writer: LogWriter;
+  readonly monotonicMs: () => number;
+  readonly meter: LogMeter;
+}
+
+/**
+ * `idle`: nothing was published. `blocked`: published records wait for a transient failure to end.
+ */
+export type StepResult =
+  | {
+      readonly kind: 'worked';
+      readonly records: number;
+      readonly bytes: number;
+      /** Only deletes may be written now. */
+      readonly isSpaceLow: boolean;
+    }
+  | { readonly kind: 'idle' }
+  | { readonly kind: 'blocked'; readonly failure: TransientFailure };
+
+const idle: StepResult = { kind: 'idle' };
+/**
+ * Interval between measurements of free space during writes: the more space, the longer. Each
+ * measurement costs a dozen system calls and delays the next record.
+ */
+const spaceMsMin = 10;
+const spaceMsMax = 1_000;
+/** Time between two checks that the folder is still in its place; each takes two system calls. */
+const placeMs = 10;
+/** More than all programs together write to a disk in a millisecond. */
+const filledBytesMax = 64 * MiB;
+
+export class LogLoop {
+  readonly #ring: RingReader;
+  readonly #control: Int32Array;
+  readonly #writer: LogWriter;
+  readonly #monotonicMs: () => number;
+  readonly #meter: LogMeter;
+  readonly #unitsMax: number;
+  readonly #spin = new AdaptiveSpin();
+  #consumed = 0;
+  /** End of the records that the writer holds after a failed write; null when there are none. */
+  #unwrittenEnd: number | null = null;
+  /** How long the last write took. */
+  #writeMs = 0;
+  /** When free space is measured again. */
+  #spaceDueMs = Number.NEGATIVE_INFINITY;
+  #placeDueMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: LogLoopDeps) {
+    this.#ring = new RingReader(deps.memory);
+    this.#control = deps.control;
+    this.#writer = deps.writer;
+    this.#monotonicMs = deps.monotonicMs;
+    this.#meter = deps.meter;
+    this.#unitsMax = Math.min(limits.batchBytesMax, deps.writer.batchBytesMax) / unitBytes;
+  }
+
+  /** Whether the producer published something that is not written yet. */
+  get waiting(): boolean {
+    return this.#published !== this.#consumed;
+  }
+
+  /** Writes one batch. On a fatal error, marks the log as failed and rethrows. */
+  step(): StepResult {
+    const published = this.#published;
+    if (published === this.#consumed) return idle;
+    const start = this.#ring.settle(this.#consumed);
+    if (start === published) {
+      this.#publish(start);
+      return idle;
+    }
+    const began = this.#monotonicMs();
+    try {
+      return this.#writeFrom(start, began);
+    } catch (error) {
+      if (isTransient(error)) return { kind: 'blocked', failure: error };
+      this.fail();
+      throw error;
+    }
+  }
+
+  #writeFrom(start: number, began: number): StepResult {
+    const writer = this.#writer;
+    if (began >= this.#placeDueMs) {
+      writer.checkPlace();
+      this.#placeDueMs = began + placeMs;
+    }
+    let end = this.#unwrittenEnd;
+    const isRetry = end !== null;
+    if (end === null) {
+      writer.begin(unitsBetween(start, this.#ring.next(start)) * unitBytes);
+      end = this.#gather(start, began + this.#writeMs);
+      this.#unwrittenEnd = end;
+    }
+    const sealed = this.#monotonicMs();
+    const records = isRetry ? writer.retry() : writer.commit();
+    this.#unwrittenEnd = null;
+    Atomics.store(this.#control, logWords.overdrawn, Number(writer.isOverdrawn));
+    this.#publish(end);
+    const bytes = unitsBetween(start, end) * unitBytes;
+    const written = this.#monotonicMs();
+    this.#writeMs = written - sealed;
+    this.#meter.batch(records, bytes, written - began);
+    return { kind: 'worked', records, bytes, isSpaceLow: this.#isSpaceLow(written) };
+  }
+
+  /** Sets which new records the producer must refuse. */
+  refuse(refusal: keyof typeof logRefusals): void {
+    Atomics.store(this.#control, logWords.refusal, logRefusals[refusal]);
+    Atomics.store(this.#control, logWords.exhausted, Number(this.#writer.isExhausted));
+    Atomics.store(this.#control, logWords.dry, Number(this.#writer.isDry));
+    if (refusal === 'noSpace') this.#signal();
+  }
+
+  /** The disk was full: accepts new records again, unless it still has no space for them. */
+  acceptIfSpace(): void {
+    this.refuse(this.#publishSpace() === 0 ? 'growth' : 'none');
+  }
+
+  /** Measures free space periodically, because other programs fill the disk, too. */
+  #isSpaceLow(nowMs: number): boolean {
+    if (nowMs < this.#spaceDueMs) return false;
+    const bytes = this.#publishSpace();
+    const lastsMs = Math.min(bytes / filledBytesMax, spaceMsMax);
+    this.#spaceDueMs = nowMs + Math.max(lastsMs, spaceMsMin);
+    return bytes === 0;
+  }
+
+  #publishSpace(): number {
+    const bytes = this.#writer.measureSpace();
+    const kibibytes = Math.min(Math.floor(bytes / KiB), 2 ** 31 - 2);
+    Atomics.store(this.#control, logWords.spaceLeft, 1 + kibibytes);
+    return bytes;
+  }
+
+  /** Whether new records are refused: the producer does so, too, when space is short. */
+  get isRefusing(): boolean {
+    return Atomics.load(this.#control, logWords.refusal) !== logRefusals.none;
+  }
+
+  /** Publishes that the log has failed, and wakes the producer. */
+  fail(): void {
+    // The next write must report the failure, and not that there is no space.
+    this.refuse('none');
+    this.#end(logPhases.failed);
+  }
+
+  /** Publishes that the log has stopped on request. */
+  stop(): void {
+    this.#end(logPhases.stopped);
+  }
+
+  #end(phase: number): void {
+    Atomics.store(this.#control, logWords.phase, phase);
+    this.#signal();
+  }
+
+  #publish(position: number): void {
+    this.#consumed = position;
+    Atomics.store(this.#control, logWords.durable, position | 0);
+    this.#signal();
+  }
+
+  #signal(): void {
+    Atomics.add(this.#control, logWords.signal, 1);
+    Atomics.notify(this.#control, logWords.signal);
+  }
+
+  /**
+   * Adds records from `start` on to the batch, as they are published; waits until `untilMs` for
+   * those that are still being appended. Returns where they end.
+   */
+  #gather(start: number, untilMs: number): number {
+    const { memory } = this.#ring;
+    const isSpinning = this.#spin.isDue();
+    let records = 0;
+    let end = start;
+    for (
+      let published = this.#published;
+      published !== end;
+      published = isSpinning ? this.#awaitMore(end, untilMs) : this.#published
+    ) {
+      const unitsMax = Math.min(
+        this.#unitsMax - unitsBetween(start, end),
+        this.#writer.room / unitBytes,
+      );
+      const from = end;
+      while (end !== published && records < limits.batchRecordsMax) {
+        if (end !== start && (this.#ring.offsetOf(end) === 0 || this.#ring.settle(end) !== end)) {
+          break;
+        }
+        const next = this.#ring.next(end);
+        if (end !== start && unitsBetween(from, next) > unitsMax) break;
+        end = next;
+        records++;
+      }
+      if (end === from) break;
+      const offset = this.#ring.offsetOf(from);
+      this.#writer.add(memory, offset, offset + unitsBetween(from, end) * unitBytes);
+      if (end !== published) break;
+    }
+    return end;
+  }
+
+  /**
+   * The published position, as soon as it is no longer `seen` or the producer has stopped
+   * appending.
+   */
+  #awaitMore(seen: number, untilMs: number): number {
+    for (;;) {
+      const isAppending = Atomics.load(this.#control, logWords.appending) === 1;
+      const published = this.#published;
+      if (published !== seen) return published;
+      if (isAppending && this.#monotonicMs() < untilMs) continue;
+      this.#spin.ended(!isAppending);
+      return seen;
+    }
+  }
+
+  get #published(): number {
+    return Atomics.load(this.#control, logWords.published) >>> 0;
+  }
+}

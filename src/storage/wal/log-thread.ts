@@ -1,0 +1,387 @@
+/**
+ * A log in its thread between start and stop: batches first, then requests, then background work
+ * (marks, the periodic sync of buffered durability), then sleep. Another thread prepares its files;
+ * it prepares them itself when there is no such thread, and while the disk is full.
+ *
+ * A call that fails for lack of space, file descriptors or memory is repeated until it works:
+ *
+ *   failed               meanwhile
+ *   a batch              it waits in the ring; new records are refused (at once on a full disk)
+ *   a spare, the ballast the log continues in its segments; on a full disk only with deletes
+ *   a request            its answer waits
+ */
+import { isThemisError, MiB, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type Clock, isTransient, type TransientCode } from '../../runtime/io/index.js';
+import {
+  type Outcome,
+  outcomeValue,
+  type ThreadPort,
+  type ThreadRequest,
+} from '../../runtime/pool/index.js';
+import type { LogLoop } from './log-loop.js';
+import { afterError, answerRequest } from './log-request.js';
+import type { LogWriter } from './log-writer.js';
+import { logWords } from './ring.js';
+import { type LogInThread, serveLogs } from './serve-logs.js';
+
+/** After this long without a record the log marks its end. */
+const idleMs = 20;
+/** How long until a call that lacked space, descriptors or memory is repeated. */
+const retryMs = 100;
+/** A log that can write nothing for longer refuses new records, also those that delete. */
+const blockedMs = 1_000;
+/**
+ * Bytes written before the next files are prepared, so that a briefly opened store prepares none.
+ * When this thread prepares them itself, the bytes between two steps.
+ */
+const spareStepBytes = 1 * MiB;
+
+export interface LogThreadDeps {
+  readonly loop: LogLoop;
+  readonly writer: LogWriter;
+  readonly control: Int32Array;
+  readonly clock: Clock;
+  readonly port: ThreadPort;
+  readonly buffered: boolean;
+  /** Whether the other end of the port prepares files; see Preparation. */
+  readonly prepares: boolean;
+  /** The control block that wakes the thread. Default: that of the log. */
+  readonly words?: Int32Array;
+}
+
+/** The most recent transient failure. */
+interface Shortage {
+  readonly code: TransientCode;
+  readonly sinceMs: number;
+  readonly triedMs: number;
+}
+
+export class LogThread implements LogInThread {
+  readonly #deps: LogThreadDeps;
+  readonly #words: Int32Array;
+  #shortage: Shortage | null = null;
+  /** A batch waits for the shortage to end. */
+  #isBlocked = false;
+  /** Requests that failed transiently; they are answered once a retry succeeds. */
+  #postponed: ThreadRequest[] = [];
+  /** `ready` and `busy`: another thread prepares files. `self`: this thread does. */
+  #preparer: 'ready' | 'busy' | 'self';
+  #marked = true;
+  /** When the log first became idle after the last batch. */
+  #idleSinceMs: number | null = null;
+  #spareWanted = false;
+  #sequence: number;
+  /** The current segment at the time when the file under preparation was lent. */
+  #lentSequence = 0;
+  #dirtySinceMs = 0;
+  #dirty = false;
+  #stopped = false;
+  #bytesSinceSpare = 0;
+  #requestsSeen = 0;
+
+  constructor(deps: LogThreadDeps) {
+    this.#deps = deps;
+    this.#words = deps.words ?? deps.control;
+    this.#preparer = deps.prepares ? 'ready' : 'self';
+    this.#sequence = deps.writer.sequence;
+  }
+
+  /** Serves this log alone until a `stop` request; publishes and throws a failure. */
+  run(): void {
+    const left = (_log: LogThread, failure: { readonly error: unknown } | null) => {
+      if (failure !== null) throw failure.error;
+    };
+    serveLogs(new Set([this]), { words: this.#words, clock: this.#deps.clock, left });
+  }
+
+  get isStopped(): boolean {
+    return this.#stopped;
+  }
+
+  get isWaiting(): boolean {
+    return !this.#isBlocked && this.#deps.loop.waiting;
+  }
+
+  fail(): void {
+    this.#deps.loop.fail();
+  }
+
+  step(): boolean {
+    if (this.#stopped || (this.#isBlocked && !this.#isRetryDue)) return false;
+    return this.#write();
+  }
+
+  tend(): boolean {
+    if (this.#hasRequests() && this.#serveRequests()) return true;
+    if (!this.#marked && !this.#dirty) {
+      this.#idleSinceMs ??= this.#now;
+      if (this.#now - this.#idleSinceMs >= idleMs) this.fallIdle();
+    }
+    return this.#background();
+  }
+
+  rest(): boolean {
+    return this.#serveRequests() || this.#background();
+  }
+
+  /** Writes a batch; false when there is none, or when the system refuses it. */
+  #write(): boolean {
+    const wasBlocked = this.#isBlocked;
+    const result = this.#deps.loop.step();
+    this.#isBlocked = result.kind === 'blocked';
+    if (result.kind === 'blocked') this.#noteShortage(result.failure);
+    if (result.kind !== 'worked') return false;
+    if (wasBlocked) this.#unblocked();
+    this.#marked = false;
+    this.#idleSinceMs = null;
+    if (this.#deps.buffered) this.#syncIfDue();
+    if (result.isSpaceLow && this.#shortage === null) this.#noteShortage(lowSpace());
+    this.#keepSpares(result.bytes);
+    if (this.#hasRequests()) this.#serveRequests();
+    return true;
+  }
+
+  #hasRequests(): boolean {
+    return Atomics.load(this.#words, logWords.requests) !== this.#requestsSeen;
+  }
+
+  #serveRequests(): boolean {
+    const { port } = this.#deps;
+    this.#requestsSeen = Atomics.load(this.#words, logWords.requests);
+    let request = port.receive();
+    if (request === null) return false;
+    while (request !== null) {
+      this.#serve(request);
+      request = port.receive();
+    }
+    return true;
+  }
+
+  #serve(request: ThreadRequest): void {
+    const { port } = this.#deps;
+    try {
+      port.answer(request, this.#perform(request));
+    } catch (error) {
+      const next = afterError(request.task, error);
+      if (next === 'repeat') {
+        this.#postponed.push(request);
+        this.#noteShortage(error);
+        return;
+      }
+      port.refuse(request, error);
+      if (next === 'end') throw error;
+    }
+  }
+
+  #perform({ task, argument }: ThreadRequest): unknown {
+    switch (task) {
+      case 'prepared':
+        this.#prepared(argument as Outcome<null>);
+        return null;
+      case 'stop':
+        this.#stop();
+        return null;
+      default: {
+        const answer = answerRequest(this.#deps.writer, task, argument);
+        if (task === 'truncate') this.#wantSpare();
+        return answer;
+      }
+    }
+  }
+
+  #stop(): void {
+    const { writer, loop } = this.#deps;
+    while (!this.#stopped && this.#write());
+    this.fallIdle();
+    writer.close();
+    this.#stopped = true;
+    loop.stop();
+    for (const request of this.#postponed) this.#deps.port.refuse(request, closedError());
+  }
+
+  /** One bounded piece of work; true when it did something. */
+  #background(): boolean {
+    if (this.#stopped) return false;
+    if (this.#deps.buffered && this.#dirty) return this.#syncIfDue();
+    if (this.#shortage === null && this.#deps.loop.isRefusing) this.#noteShortage(lowSpace());
+    if (!this.#isRetryDue) return false;
+    const postponed = this.#postponed.splice(0);
+    for (const request of postponed) this.#serve(request);
+    if (!this.#spareWanted) return postponed.length > 0;
+    if (this.#isPreparer) return this.#prepareSpare();
+    return this.#preparer === 'ready' && this.#lendSpare();
+  }
+
+  get #now(): number {
+    return this.#deps.clock.monotonicMs();
+  }
+
+  get #isRetryDue(): boolean {
+    return this.#shortage === null || this.#now - this.#shortage.triedMs >= retryMs;
+  }
+
+  get #isFull(): boolean {
+    return this.#shortage?.code === 'THEMIS_DISK_FULL';
+  }
+
+  /** Whether this thread prepares files now. On a full disk that also probes for space. */
+  get #isPreparer(): boolean {
+    return this.#preparer === 'self' || (this.#preparer === 'ready' && this.#isFull);
+  }
+
+  /** Under load, spares are made at the pace at which the log uses them up. */
+  #keepSpares(bytes: number): void {
+    this.#bytesSinceSpare += bytes;
+    const { sequence } = this.#deps.writer;
+    if (this.#preparer === 'busy' && sequence !== this.#lentSequence) this.#hurry(1);
+    if (this.#bytesSinceSpare < spareStepBytes && sequence === this.#sequence) return;
+    if (!this.#deps.writer.isSpareDue) return;
+    if (this.#isPreparer) {
+      for (; this.#bytesSinceSpare >= spareStepBytes; this.#bytesSinceSpare -= spareStepBytes) {
+        this.#prepareSpare();
+      }
+      return;
+    }
+    // Once per segment: one request prepares a whole file.
+    this.#bytesSinceSpare = Number.NEGATIVE_INFINITY;
+    this.#sequence = sequence;
+    this.#wantSpare();
+  }
+
+  /** Requests the next file: from the other thread at once, else as background work. */
+  #wantSpare(): void {
+    this.#spareWanted = true;
+    if (this.#preparer === 'ready' && this.#shortage === null) this.#lendSpare();
+  }
+
+  /** Asks the other thread to prepare the next file; false when none is needed or possible now. */
+  #lendSpare(): boolean {
+    try {
+      const preparation = this.#deps.writer.lendPreparation();
+      this.#spareWanted = preparation !== null;
+      if (preparation === null) {
+        this.#resourcesReturned();
+        return false;
+      }
+      this.#preparer = 'busy';
+      this.#lentSequence = this.#deps.writer.sequence;
+      this.#deps.port.report({ preparation });
+      return true;
+    } catch (error) {
+      this.#noteShortage(error);
+      return false;
+    }
+  }
+
+  #prepared(outcome: Outcome<null>): void {
+    this.#preparer = 'ready';
+    this.#hurry(0);
+    let failure: unknown = null;
+    try {
+      outcomeValue(outcome, 'preparation');
+    } catch (error) {
+      // If the other thread is unavailable, this thread takes over its work.
+      if (isTransient(error) || isThemisError(error, 'THEMIS_IO')) failure = error;
+      else this.#preparer = 'self';
+    }
+    try {
+      this.#deps.writer.preparationReturned(failure);
+      this.#resourcesReturned();
+    } catch (error) {
+      this.#noteShortage(error);
+    }
+    this.#wantSpare();
+  }
+
+  /** Asks the preparing thread to stop pacing, because the file is needed soon. */
+  #hurry(value: 0 | 1): void {
+    const { control } = this.#deps;
+    if (Atomics.exchange(control, logWords.hurry, value) === value) return;
+    Atomics.notify(control, logWords.hurry);
+  }
+
+  /** One step; false when nothing can be done now. */
+  #prepareSpare(): boolean {
+    const { writer, loop } = this.#deps;
+    try {
+      this.#spareWanted = writer.prepareSpare();
+    } catch (error) {
+      this.#noteShortage(error);
+      return false;
+    }
+    this.#resourcesReturned();
+    if (!this.#isFull || this.#spareWanted || this.#isBlocked) return true;
+    this.#shortage = null;
+    loop.acceptIfSpace();
+    return true;
+  }
+
+  /** Proves the last batch synced. */
+  fallIdle(): void {
+    if (this.#shortage !== null) return;
+    if (this.#dirty) {
+      this.#deps.writer.sync();
+      this.#dirty = false;
+    }
+    if (this.#marked) return;
+    try {
+      this.#deps.writer.mark();
+      this.#marked = true;
+    } catch (error) {
+      this.#noteShortage(error);
+    }
+  }
+
+  /** Records a transient failure and rethrows any other error. */
+  #noteShortage(error: unknown): void {
+    if (!isTransient(error)) throw error;
+    const { loop } = this.#deps;
+    const { code } = error;
+    const triedMs = this.#now;
+    const sinceMs = this.#shortage?.code === code ? this.#shortage.sinceMs : triedMs;
+    this.#shortage = { code, sinceMs, triedMs };
+    this.#spareWanted = true;
+    const isLasting = this.#isBlocked && triedMs - sinceMs >= blockedMs;
+    if (code === 'THEMIS_DISK_FULL') loop.refuse(isLasting ? 'noSpace' : 'growth');
+    else if (isLasting) loop.refuse('noResources');
+  }
+
+  /** Deletes can continue, and puts, too, if only descriptors or memory were missing. */
+  #unblocked(): void {
+    if (this.#isFull) this.#deps.loop.refuse('growth');
+    this.#resourcesReturned();
+  }
+
+  #resourcesReturned(): void {
+    if (this.#shortage?.code !== 'THEMIS_RESOURCES_EXHAUSTED') return;
+    this.#shortage = null;
+    this.#deps.loop.refuse('none');
+  }
+
+  #syncIfDue(): boolean {
+    const now = this.#deps.clock.monotonicMs();
+    if (!this.#dirty) {
+      this.#dirty = true;
+      this.#dirtySinceMs = now;
+    }
+    if (now - this.#dirtySinceMs < limits.bufferedSyncMs) return false;
+    this.#deps.writer.sync();
+    this.#dirty = false;
+    return true;
+  }
+
+  get sleepMs(): number {
+    if (this.#shortage !== null) return retryMs;
+    if (this.#dirty) return limits.bufferedSyncMs;
+    return this.#marked ? Number.POSITIVE_INFINITY : idleMs;
+  }
+}
+
+function lowSpace(): ThemisError {
+  return new ThemisError('THEMIS_DISK_FULL', 'Too little space is free; free some.');
+}
+
+function closedError(): ThemisError {
+  return new ThemisError('THEMIS_CLOSED', 'The log was closed before it could do this.');
+}

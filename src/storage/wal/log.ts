@@ -1,0 +1,378 @@
+/**
+ * The producer's side of the log: reserve room in the ring, write a payload there, append. There is
+ * no message or promise per record: the appends of one tick are published together (a long tick in
+ * parts, so that the log thread can begin), and durability is reported as a watermark per batch.
+ *
+ * Invariants: records become durable in the order of append; nothing is reported durable before its
+ * sync returned (with `sync` durability); after `failed` nothing is reported durable any more.
+ */
+
+import { KiB, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { queueMicrotask } from '../../runtime/io/index.js';
+import type { LogDriver } from './log-driver.js';
+import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
+import { logPhases, logRefusals, logWords, RingWriter, unitsBetween } from './ring.js';
+
+export interface LogListener {
+  /** Records of `stream` up to `index` are durable; they end at ring position `position`. */
+  durable(stream: number, index: number, position: number): void;
+  /** The log has failed; pending records will never become durable. */
+  failed(error: unknown): void;
+}
+
+/** A long tick publishes its appends after this many records. */
+const publishRecords = 32;
+
+/** Records that are in flight, in order: a circular buffer of numbers. */
+class InFlight {
+  #mask = 1023;
+  #positions = new Uint32Array(1024);
+  #streams = new Uint32Array(1024);
+  #indexes = new Float64Array(1024);
+  #head = 0;
+  #tail = 0;
+
+  get size(): number {
+    return this.#head - this.#tail;
+  }
+
+  push(position: number, stream: number, index: number): void {
+    if (this.size > this.#mask) this.#grow();
+    const at = this.#head++ & this.#mask;
+    this.#positions[at] = position;
+    this.#streams[at] = stream;
+    this.#indexes[at] = index;
+  }
+
+  /**
+   * Removes the records that end within `units` of `from`; calls `taken` once per run of a stream.
+   */
+  take(from: number, units: number, taken: LogListener['durable']): void {
+    let stream = -1;
+    let index = 0;
+    let position = 0;
+    while (this.#tail !== this.#head) {
+      const at = this.#tail & this.#mask;
+      const end = this.#positions[at] as number;
+      if (unitsBetween(from, end) > units) break;
+      if (stream !== -1 && stream !== this.#streams[at]) taken(stream, index, position);
+      stream = this.#streams[at] as number;
+      index = this.#indexes[at] as number;
+      position = end;
+      this.#tail++;
+    }
+    if (stream !== -1) taken(stream, index, position);
+  }
+
+  #grow(): void {
+    const size = (this.#mask + 1) * 2;
+    const positions = new Uint32Array(size);
+    const streams = new Uint32Array(size);
+    const indexes = new Float64Array(size);
+    for (let i = this.#tail; i < this.#head; i++) {
+      positions[i & (size - 1)] = this.#positions[i & this.#mask] as number;
+      streams[i & (size - 1)] = this.#streams[i & this.#mask] as number;
+      indexes[i & (size - 1)] = this.#indexes[i & this.#mask] as number;
+    }
+    this.#mask = size - 1;
+    this.#positions = positions;
+    this.#streams = streams;
+    this.#indexes = indexes;
+  }
+}
+
+export class Log {
+  readonly memory: Uint8Array;
+  readonly #ring: RingWriter;
+  readonly #view: DataView;
+  readonly #control: Int32Array;
+  readonly #driver: LogDriver;
+  readonly #inFlight = new InFlight();
+  readonly #record = { length: 0, kind: recordKinds.command, stream: 0, index: 0, ballot: 0 };
+  readonly #endOfTurn = () => this.#publish();
+  #listener: LogListener = { durable: () => undefined, failed: () => undefined };
+  #reserved = 0;
+  #unappliedBytesMax = Number.POSITIVE_INFINITY;
+  #appendedBytes = 0;
+  /** Records appended after the published position. */
+  #unpublished = 0;
+  #durable = 0;
+  #publishing = false;
+  #watching = false;
+  #ended = false;
+  #failing: Promise<void> | null = null;
+
+  constructor(memory: Uint8Array, control: Int32Array, driver: LogDriver) {
+    this.memory = memory;
+    this.#ring = new RingWriter(memory, limits.ringWindowBytes);
+    this.#view = new DataView(memory.buffer, memory.byteOffset, memory.length);
+    this.#control = control;
+    this.#driver = driver;
+  }
+
+  /** Called when records arrive while the disk has space for deletes only. */
+  onFull: () => void = () => undefined;
+
+  /** Called repeatedly while appended records find no space. */
+  onBlocked: () => void = () => undefined;
+
+  /** Whether the state waits for space: then deletes alone are accepted. */
+  isStateFull: () => boolean = () => false;
+
+  set listener(listener: LogListener) {
+    this.#listener = listener;
+  }
+
+  /** Bytes of the ring in use: written and not yet released. */
+  get usedBytes(): number {
+    return this.#ring.used;
+  }
+
+  get isFull(): boolean {
+    const refusal = Atomics.load(this.#control, logWords.refusal);
+    const isRefused = refusal === logRefusals.growth || refusal === logRefusals.noSpace;
+    return isRefused || this.isStateFull();
+  }
+
+  /** Whether appended records wait for space. */
+  get isBlocked(): boolean {
+    const refusal = Atomics.load(this.#control, logWords.refusal);
+    return refusal === logRefusals.noSpace && this.#inFlight.size > 0;
+  }
+
+  /** The log must be truncated soon, or the disk has no space left to apply its deletes. */
+  get isOverdrawn(): boolean {
+    return Atomics.load(this.#control, logWords.overdrawn) === 1;
+  }
+
+  /** See SegmentStore.isDry. */
+  get isDry(): boolean {
+    return Atomics.load(this.#control, logWords.dry) === 1;
+  }
+
+  /** See SegmentStore.isExhausted. */
+  get isExhausted(): boolean {
+    return Atomics.load(this.#control, logWords.exhausted) === 1;
+  }
+
+  /** Keeps the ring's memory within `bytes`, except for long records. */
+  limitMemory(bytes: number, discard: RingWriter['discard']): void {
+    this.#ring.discard = discard;
+    this.#ring.resize(bytes);
+  }
+
+  /** Bytes of records appended since the start. */
+  get appendedBytes(): number {
+    return this.#appendedBytes;
+  }
+
+  /** Bytes that may be written before the log accepts deletes only; infinite until measured. */
+  get spaceLeft(): number {
+    const word = Atomics.load(this.#control, logWords.spaceLeft);
+    return word === 0 ? Number.POSITIVE_INFINITY : (word - 1) * KiB;
+  }
+
+  /** Records appended and not yet durable. */
+  get inFlight(): number {
+    return this.#inFlight.size;
+  }
+
+  /**
+   * Offset in `memory` for a payload of this size. Returns -1 while the ring is full, and while the
+   * cause of a failure is pending (`failed` will report it). Throws THEMIS_DISK_FULL when the disk
+   * has no space for the record or for applying the ring's contents; deletes (`isDelete`) are
+   * accepted longer.
+   */
+  reserve(payloadBytes: number, isDelete = false): number {
+    if (this.#failing !== null) return -1;
+    if (this.#ended) throw new ThemisError('THEMIS_CLOSED', 'The log is closed; open it again.');
+    // Checks for a refusal once per tick.
+    if (!this.#publishing) {
+      this.#checkRefusal(isDelete);
+      // LevelDB writes each record to its log and then to a table.
+      this.#unappliedBytesMax = this.spaceLeft / 2;
+    }
+    if (!isDelete && !this.#hasSpaceFor(payloadBytes)) throw this.#refuseGrowth();
+    const offset = this.#ring.reserve(payloadBytes);
+    if (offset < 0) return -1;
+    this.#reserved = offset;
+    return offset + recordHeaderBytes;
+  }
+
+  /** An empty ring takes a record of any size. */
+  #hasSpaceFor(payloadBytes: number): boolean {
+    const { used } = this.#ring;
+    return used === 0 || used + payloadBytes <= this.#unappliedBytesMax;
+  }
+
+  /** The log thread frees space, if it can, and lifts the refusal. */
+  #refuseGrowth(): ThemisError {
+    Atomics.store(this.#control, logWords.refusal, logRefusals.growth);
+    this.#driver.wake();
+    return fullError();
+  }
+
+  #checkRefusal(isDelete: boolean): void {
+    const refusal = Atomics.load(this.#control, logWords.refusal);
+    if (!isDelete && this.isStateFull()) throw fullError();
+    if (refusal === logRefusals.none) return;
+    if (refusal !== logRefusals.noResources) this.onFull();
+    if (isDelete && refusal === logRefusals.growth) return;
+    if (refusal === logRefusals.noResources) {
+      const advice = 'raise their limits (ulimit -n), or write again later';
+      const message = `The system has no file descriptors or memory for the log; ${advice}.`;
+      throw new ThemisError('THEMIS_RESOURCES_EXHAUSTED', message);
+    }
+    throw fullError();
+  }
+
+  /** Appends the record whose payload was written at the reserved offset. */
+  append(stream: number, index: number, ballot: number, payloadBytes: number): void {
+    const record = this.#record;
+    record.length = payloadBytes;
+    record.stream = stream;
+    record.index = index;
+    record.ballot = ballot;
+    writeRecordHeader(this.#view, this.#reserved, record);
+    this.#ring.advance(payloadBytes);
+    this.#appendedBytes += payloadBytes + recordHeaderBytes;
+    this.#inFlight.push(this.#ring.head, stream, index);
+    if (++this.#unpublished === publishRecords) this.#publishPart();
+    if (this.#publishing) return;
+    this.#publishing = true;
+    Atomics.store(this.#control, logWords.appending, 1);
+    queueMicrotask(this.#endOfTurn);
+  }
+
+  /** Frees the ring up to `position`: its records were applied. */
+  release(position: number): void {
+    this.#ring.release(position);
+  }
+
+  /** Records of the stream up to `index` are no longer needed on disk. */
+  truncate(stream: number, index: number): Promise<void> {
+    return this.#driver.request('truncate', { stream, index });
+  }
+
+  /**
+   * Called when the state runs out of space: releases the reserve and accepts only deletes until
+   * the reserve is restored.
+   */
+  makeRoom(): Promise<void> {
+    this.#refuseGrowth();
+    return this.#driver.request('make-room', null);
+  }
+
+  /** Syncs everything that was reported durable; has an effect with `buffered` only. */
+  sync(): Promise<void> {
+    return this.#driver.request('sync', null);
+  }
+
+  /** Lets the stream continue at any index, after a gap that the caller accounts for. */
+  restart(stream: number): Promise<void> {
+    return this.#driver.request('restart', { stream });
+  }
+
+  /**
+   * Resolves with the durable ceiling; ballots below it may then be promised. The request runs
+   * between batches, and an error ends the log.
+   */
+  raiseBallotCeiling(ballotCeiling: number): Promise<number> {
+    return this.#driver.request('promise-ceiling', { ballotCeiling });
+  }
+
+  status<T>(): Promise<T> {
+    return this.#driver.request<T>('status', null);
+  }
+
+  /**
+   * Writes the appended records, proves them synced, and ends the log. Records that find no space
+   * are not written at all; the listener receives THEMIS_DISK_FULL.
+   */
+  async close(): Promise<void> {
+    // Surfaces a failure that no watch has seen.
+    if (this.#hasFailed) this.#fail();
+    try {
+      if (!this.#ended) await this.#stop();
+      else await this.#failing;
+    } finally {
+      await this.#driver.close();
+    }
+  }
+
+  async #stop(): Promise<void> {
+    this.#ended = true;
+    this.#publish();
+    try {
+      await this.#driver.request('stop', null);
+    } catch (error) {
+      this.#settle();
+      this.#listener.failed(error);
+      throw error;
+    }
+    this.#settle();
+    if (this.#inFlight.size === 0) return;
+    const message = 'No space was left for the log; the write was left out. Free space, reopen.';
+    this.#listener.failed(new ThemisError('THEMIS_DISK_FULL', message));
+  }
+
+  #publish(): void {
+    this.#publishing = false;
+    this.#publishPart();
+    this.#watch();
+  }
+
+  #publishPart(): void {
+    this.#unpublished = 0;
+    Atomics.store(this.#control, logWords.published, this.#ring.head | 0);
+    if (!this.#publishing) Atomics.store(this.#control, logWords.appending, 0);
+    this.#driver.wake();
+  }
+
+  #watch(): void {
+    if (this.#watching || this.#inFlight.size === 0) return;
+    // Records that found no space stay in flight for good.
+    if (Atomics.load(this.#control, logWords.phase) === logPhases.stopped) return;
+    this.#watching = true;
+    this.#driver.watch(this.#durable, () => {
+      this.#watching = false;
+      this.#settle();
+      if (this.isBlocked) this.onBlocked();
+      if (this.#hasFailed) this.#fail();
+      else this.#watch();
+    });
+  }
+
+  get #hasFailed(): boolean {
+    return Atomics.load(this.#control, logWords.phase) === logPhases.failed;
+  }
+
+  #settle(): void {
+    const durable = Atomics.load(this.#control, logWords.durable) >>> 0;
+    const units = unitsBetween(this.#durable, durable);
+    if (units === 0) return;
+    const from = this.#durable;
+    this.#durable = durable;
+    this.#inFlight.take(from, units, (stream, index, position) =>
+      this.#listener.durable(stream, index, position),
+    );
+  }
+
+  #fail(): void {
+    if (this.#ended) return;
+    this.#ended = true;
+    this.#failing = this.#reportFailure();
+  }
+
+  async #reportFailure(): Promise<void> {
+    const error = await this.#driver.failure();
+    this.#failing = null;
+    this.#listener.failed(error);
+  }
+}
+
+function fullError(): ThemisError {
+  const message = 'No space is left for the log; free space on its disk, then write again.';
+  return new ThemisError('THEMIS_DISK_FULL', message);
+}

@@ -1,0 +1,195 @@
+/**
+ * Prepares the log's future files in a separate thread: zeroing a 64 MiB spare segment would block
+ * the log's writes.
+ *
+ * The log thread lends a file by number and does not touch it until the work has succeeded or
+ * failed, so a file in use is never zeroed.
+ */
+import { isThemisError, KiB, ThemisError } from '../../runtime/base/index.js';
+import {
+  type FileSystem,
+  hasDescriptors,
+  nodeClock,
+  nodeFileSystem,
+  seededRandom,
+  spaceOf,
+  systemFailure,
+  writeWhole,
+} from '../../runtime/io/index.js';
+import {
+  createThreadPool,
+  type Outcome,
+  outcomeOf,
+  PoolShare,
+  type ThreadPool,
+  workerUrls,
+} from '../../runtime/pool/index.js';
+import { logPhases, logWords } from './ring.js';
+import { SpareMaker, stepBytes } from './spare-maker.js';
+
+/** Plain data, sent between threads. */
+export type Preparation =
+  | {
+      readonly kind: 'spare';
+      /** The folder of the segments. */
+      readonly directory: string;
+      readonly segmentBytes: number;
+      readonly number: number;
+    }
+  | { readonly kind: 'ballast'; readonly path: string; readonly bytes: number };
+
+export interface PreparationTask {
+  readonly preparation: Preparation;
+  /** The log's control block: the work stops when the log has ended. */
+  readonly control: Int32Array;
+  /** Fills a spare in small pieces with pauses, until the log sets `hurry`. */
+  readonly isPaced: boolean;
+}
+
+/** Prepares a file in another thread. */
+export type PrepareFile = (task: Omit<PreparationTask, 'isPaced'>) => Promise<null>;
+
+export interface PreparationPool {
+  readonly prepare: PrepareFile;
+  close(): Promise<void>;
+}
+
+/** A sync of the log waits behind one piece at most. */
+const pacedStepBytes = 64 * KiB;
+/** The pause after a piece: a multiple of the piece's duration, with a cap. */
+const restShare = 9;
+const restMsMax = 20;
+
+/** More than a thread opens when it starts. */
+const threadDescriptors = 16;
+
+/**
+ * Threads for the files of all logs, started when they are needed: a log must not wait behind a
+ * snapshot. A disk that hangs takes one of the two. The pool is created on use, so that threads
+ * which import this file do not load piscina.
+ */
+let preparationThreads: ThreadPool | null = null;
+
+/** Number of files being prepared. A file is paced only when it is the only one. */
+let underWay = 0;
+
+/** One log's use of the threads: one file at a time. */
+export function createPreparationPool(): PreparationPool {
+  preparationThreads ??= createThreadPool({
+    name: 'preparation',
+    url: workerUrls.preparation,
+    threads: 2,
+    queueMax: 1_024,
+  });
+  const pool = new PoolShare(preparationThreads, 1);
+  return {
+    prepare: async (task) => {
+      // A new thread would hold descriptors that the log needs.
+      if (!hasDescriptors(nodeFileSystem(), threadDescriptors)) throw noDescriptors();
+      const isPaced = underWay === 0;
+      underWay++;
+      try {
+        return await pool.run<null>('prepare', { ...task, isPaced });
+      } finally {
+        underWay--;
+      }
+    },
+    close: () => pool.close(),
+  };
+}
+
+function noDescriptors(): ThemisError {
+  const message = 'No file descriptors for a thread; raise their limit (ulimit -n).';
+  return new ThemisError('THEMIS_RESOURCES_EXHAUSTED', message);
+}
+
+/** Runs in a thread: the one function that its entry file exports. */
+export function runPreparation(message: {
+  readonly argument: PreparationTask;
+}): Promise<Outcome<null>> {
+  return outcomeOf(() => {
+    prepareFile(nodeFileSystem(), message.argument);
+    return null;
+  });
+}
+
+/** Throws a transient failure, after which the same task can be tried again, and THEMIS_IO. */
+export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void {
+  const { preparation, control, isPaced } = task;
+  const isWanted = () => Atomics.load(control, logWords.phase) === logPhases.running;
+  try {
+    if (preparation.kind === 'ballast') {
+      makeBallast(fileSystem, preparation.path, preparation.bytes);
+      return;
+    }
+    const stepBytes = isPaced ? pacedStepBytes : undefined;
+    const maker = new SpareMaker({ fileSystem, ...preparation, stepBytes });
+    const clock = nodeClock();
+    try {
+      while (isWanted()) {
+        const beganMs = clock.monotonicMs();
+        if (maker.step(preparation.number)) return;
+        const restMs = isPaced ? restShare * (clock.monotonicMs() - beganMs) : 0;
+        if (restMs > 0) Atomics.wait(control, logWords.hurry, 0, Math.min(restMs, restMsMax));
+      }
+    } finally {
+      maker.close();
+    }
+  } catch (error) {
+    throw systemFailure('Preparing a file of the log', error);
+  }
+}
+
+/** Allocates the reserved space; leaves no file when there is not enough. */
+export function makeBallast(fileSystem: FileSystem, path: string, bytes: number): void {
+  if (fillIfSpace(fileSystem, path, bytes)) return;
+  // Another process took the space meanwhile; the ballast is tried again later.
+  fileSystem.removeTree(path);
+}
+
+/** Allocates the reserved space, or all that is left when there is less. */
+export function makeShortBallast(fileSystem: FileSystem, path: string, bytes: number): void {
+  const isWhole = fillIfSpace(fileSystem, path, bytes);
+  if (isWhole || spaceOf(fileSystem, path)?.copiesOnWrite !== true) return;
+  // A copy-on-write file system needs some free space before an open can release the ballast.
+  const taken = fileSystem.stat(path)?.bytes ?? 0;
+  fileSystem.unlink(path);
+  makeBallast(fileSystem, path, taken - Math.ceil(taken / 8));
+}
+
+let incompressibleBytes: Uint8Array | null = null;
+
+/** Zeros would take no space where a file system compresses. Made once: it takes milliseconds. */
+export function incompressible(): Uint8Array {
+  if (incompressibleBytes === null) {
+    incompressibleBytes = new Uint8Array(stepBytes);
+    seededRandom(1).stream('ballast').fill(incompressibleBytes);
+  }
+  return incompressibleBytes;
+}
+
+/** False when space runs out; the file then holds all that was free. */
+function fillIfSpace(fileSystem: FileSystem, path: string, bytes: number): boolean {
+  try {
+    fillBallast(fileSystem, path, bytes);
+    return true;
+  } catch (error) {
+    if (!isThemisError(systemFailure('Making the ballast', error), 'THEMIS_DISK_FULL')) throw error;
+    return false;
+  }
+}
+
+function fillBallast(fileSystem: FileSystem, path: string, bytes: number): void {
+  const create = fileSystem.stat(path) === null;
+  const handle = fileSystem.open(path, { access: 'read-write', create });
+  const filling = incompressible();
+  try {
+    for (let at = 0; at < bytes; at += filling.length) {
+      writeWhole(handle, filling, Math.min(filling.length, bytes - at), at);
+    }
+    handle.truncate(bytes);
+    handle.sync();
+  } finally {
+    handle.close();
+  }
+}

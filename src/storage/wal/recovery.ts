@@ -1,0 +1,314 @@
+/**
+ * Recovery: reads the log, repairs it where possible, and returns where it continues.
+ *
+ * 1. Segment headers are read and checked (segment-files.ts); superseded files go aside.
+ * 2. Everything is scanned without a change (recovery-scan.ts, recovery-table.ts).
+ * 3. Known blocks are rewritten, a torn tail goes aside, the unproved tail is written again
+ *    (recovery-repair.ts). Nothing else is ever changed: damage stays where it is, as evidence
+ *    and as data, until the segment is truncated or `acceptLoss` cuts the log before it.
+ *
+ * Damage is returned, not thrown: only the engine can check whether the state already contains the
+ * damaged records. It must not use the log unless that is proved.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import { type FileHandle, systemFailure } from '../../runtime/io/index.js';
+import { type Damage, DamageLedger, type StreamRange } from './damage.js';
+import type { LogRecord } from './log-record.js';
+import type { LogTail } from './log-tail.js';
+import {
+  gapsOf,
+  givenUpSegments,
+  missingText,
+  type SegmentRange,
+  withoutRanges,
+} from './missing-segments.js';
+import {
+  fullSize,
+  moveAside,
+  repairBlock,
+  rewriteRegion,
+  saveAside,
+  zeroRegion,
+} from './recovery-repair.js';
+import { RecoveryScan, type ScanStop } from './recovery-scan.js';
+import { logDirectory } from './reserve.js';
+import {
+  encodeSegmentHeader,
+  type LogIdentity,
+  segmentDataOffset,
+  segmentSequence,
+  segmentTag,
+} from './segment.js';
+import { type FindSegmentsDeps, type FoundSegment, findSegments } from './segment-files.js';
+import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
+
+export interface RecoverLogDeps extends SegmentStoreDeps, FindSegmentsDeps {
+  /** Read buffer, at least as large as the writer's staging memory. */
+  readonly staging: Uint8Array;
+  /** Ends the log before its first damage and moves the rest aside. Default false. */
+  readonly acceptLoss?: boolean;
+  /** With acceptLoss: this many damages stay, and the log ends before the next. Default 0. */
+  readonly keptDamages?: number;
+  /** Ends the log before its first record and moves all records aside. Default false. */
+  readonly dropsAll?: boolean;
+  /** Ends the error for a log without segments: the ways out besides putting them back. */
+  readonly adviceWithoutFiles?: string;
+  /** From the superblock: a log that ends before this position lost its end. Default 0. */
+  readonly reachedPosition?: number;
+  /** Every intact record in order, marks excepted; the record is valid during the call. */
+  readonly onRecord: (record: LogRecord) => void;
+}
+
+/** Bytes removed from the log: an incomplete write, or the part that acceptLoss dropped. */
+export interface RemovedTail {
+  readonly file: string;
+  readonly offset: number;
+  readonly bytes: number;
+  /** Where it was saved. */
+  readonly aside: readonly string[];
+}
+
+export interface RecoveredLog {
+  readonly tail: LogTail;
+  readonly streams: ReadonlyMap<number, StreamRange>;
+  readonly damages: readonly Damage[];
+  /** The last damage is that the log ends before `reachedPosition`. */
+  readonly isEndLost: boolean;
+  /** Segments that are missing and may still be put back. */
+  readonly missing: readonly SegmentRange[];
+  readonly torn: RemovedTail | null;
+  /** The part that acceptLoss dropped. */
+  readonly cut: RemovedTail | null;
+  /** Blocks that were rewritten because their content was known. */
+  readonly repaired: readonly { readonly file: string; readonly offset: number }[];
+  readonly records: number;
+  /** Bytes of intact batches. */
+  readonly bytes: number;
+}
+
+/**
+ * Recovers the log in `<directory>/log`, or makes a new one. Throws THEMIS_FOLDER_FOREIGN,
+ * THEMIS_FORMAT_NEWER, THEMIS_INCARNATION_STALE, THEMIS_CONFIG_INVALID (other segment size),
+ * THEMIS_DISK_FULL, and THEMIS_IO for any other failed call; and the errors of onRecord. Without
+ * `acceptLoss`, THEMIS_LOG_CORRUPT when all segments are missing.
+ */
+export function recoverLog(deps: RecoverLogDeps): RecoveredLog {
+  try {
+    return recover(deps);
+  } catch (error) {
+    throw systemFailure(`Recovery of the log in ${logDirectory(deps.directory)}`, error);
+  }
+}
+
+function recover(deps: RecoverLogDeps): RecoveredLog {
+  if (deps.acceptLoss !== true && isShort(0, deps)) requireSegments(deps);
+  const store = new SegmentStore(deps);
+  try {
+    return recoverFrom(store, deps);
+  } finally {
+    store.close();
+  }
+}
+
+/** Before anything is written: the folder may be the mount point of a drive that comes back. */
+function requireSegments({ fileSystem, directory, adviceWithoutFiles = '' }: RecoverLogDeps): void {
+  const folder = logDirectory(directory);
+  const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
+  if (names.some((name) => segmentSequence(name) !== null)) return;
+  const message = `${folder} has no log files. Put the missing files back${adviceWithoutFiles}.`;
+  throw new ThemisError('THEMIS_LOG_CORRUPT', message);
+}
+
+function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
+  // A killed process may have left names unsynced, and later writes depend on them.
+  deps.fileSystem.syncDirectory(logDirectory(deps.directory));
+  const givenUp = givenUpSegments(deps.fileSystem, deps.directory);
+  const segments = findSegments(store, deps, givenUp);
+  if (segments.length === 0) return newLog(store, deps);
+  const scan = new RecoveryScan({
+    kernel: deps.kernel,
+    segmentBytes: store.segmentBytes,
+    memory: deps.staging,
+    keptDamages: deps.acceptLoss === true ? (deps.keptDamages ?? 0) : Number.POSITIVE_INFINITY,
+    dropsAll: deps.dropsAll === true,
+    onRecord: deps.onRecord,
+  });
+  const gaps = gapsIn(segments, store, deps);
+  const [start] = gaps;
+  if (deps.isOfNode === true && start !== undefined && start.last < (segments[0]?.sequence ?? 0)) {
+    scan.ledger.add(lostPart(logDirectory(deps.directory), 0, missingText([start])));
+  }
+  const stop = scanAll(scan, segments, deps);
+  return { ...repairAll(scan, stop, segments, store, deps), missing: withoutRanges(gaps, givenUp) };
+}
+
+/** The segments that the superblock or their neighbours prove, and that are not there. */
+function gapsIn(
+  segments: readonly FoundSegment[],
+  { segmentBytes }: SegmentStore,
+  { firstSequence = 0, reachedPosition = 0 }: RecoverLogDeps,
+): SegmentRange[] {
+  const present = segments.map(({ sequence }) => sequence);
+  const last = Math.max(present.at(-1) ?? 0, Math.floor((reachedPosition - 1) / segmentBytes));
+  return gapsOf(present, { first: firstSequence || (present[0] ?? 1), last });
+}
+
+function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
+  const { identity } = deps;
+  const { segmentBytes } = store;
+  const isLost = isShort(0, deps);
+  const sequence = 1;
+  const place = { chain: 0, batchNumber: 1 };
+  store.take({ identity, sequence, syncedPosition: 0, segmentBytes, ...place });
+  const tail = { ...startOf(sequence, segmentBytes, identity), ...place, sealed: [] };
+  const ledger = new DamageLedger();
+  if (isLost) ledger.add(lostPart(logDirectory(deps.directory), 0, endMissing));
+  const damages = ledger.finish();
+  const nothing = { streams: new Map(), damages, torn: null, cut: null, repaired: [], missing: [] };
+  return { tail, ...nothing, isEndLost: isLost, records: 0, bytes: 0 };
+}
+
+/** The tail of a log that continues at the start of a segment. */
+function startOf(sequence: number, segmentBytes: number, identity: LogIdentity) {
+  return {
+    sequence,
+    segmentTag: segmentTag(identity.clusterId, identity.incarnation, sequence),
+    offset: segmentDataOffset,
+    syncedPosition: sequence * segmentBytes + segmentDataOffset,
+    current: new Map(),
+    lastIndexes: new Map(),
+  };
+}
+
+function isShort(end: number, { reachedPosition = 0 }: RecoverLogDeps): boolean {
+  return end < reachedPosition;
+}
+
+const endMissing = 'the log continued after this point, and that part is missing';
+
+function lostPart(file: string, offset: number, what: string): Omit<Damage, 'lost'> {
+  return { kind: 'corrupt', file, offset, bytes: 0, what, known: [], blind: true };
+}
+
+function scanAll(
+  scan: RecoveryScan,
+  segments: readonly FoundSegment[],
+  deps: RecoverLogDeps,
+): ScanStop {
+  for (const [i, segment] of segments.entries()) {
+    const next = segments[i + 1] ?? null;
+    const stop = withReader(deps, segment, (handle) => scan.scanSegment(segment, handle, next));
+    if (stop !== null) return stop;
+  }
+  throw new ThemisError('THEMIS_ASSERTION', 'The scan of the last segment ends the log.');
+}
+
+function withReader<T>(
+  deps: RecoverLogDeps,
+  segment: FoundSegment,
+  read: (handle: FileHandle) => T,
+): T {
+  const handle = deps.fileSystem.open(segment.path, { access: 'read' });
+  try {
+    return read(handle);
+  } finally {
+    handle.close();
+  }
+}
+
+function repairAll(
+  scan: RecoveryScan,
+  stop: ScanStop,
+  segments: readonly FoundSegment[],
+  store: SegmentStore,
+  deps: RecoverLogDeps,
+): Omit<RecoveredLog, 'missing'> {
+  const { fileSystem } = deps;
+  const { segment } = stop;
+  const repairs = [...scan.repairs];
+  for (const { path, headerRepair } of segments) {
+    if (headerRepair !== null) repairs.push({ path, offset: 0, bytes: headerRepair });
+  }
+  for (const repair of repairs) repairBlock(fileSystem, repair);
+  const removed = removeTail(stop, segments, deps);
+  if (stop.end.kind === 'cut' && segment.header === null && stop.offset === segmentDataOffset) {
+    renewHeader(scan, segment, store, deps);
+  }
+  const salvaged = stop.end.kind === 'cut' ? (stop.end.salvage?.length ?? 0) : 0;
+  const offset = stop.offset + salvaged;
+  const start = segment.sequence * store.segmentBytes;
+  const from = Math.max(segmentDataOffset, scan.syncedPosition - start);
+  if (from < offset) rewriteRegion(fileSystem, segment.path, from, offset);
+  const isLost = stop.end.kind !== 'cut' && isShort(start + offset, deps);
+  if (isLost) {
+    const files = gapsIn(segments, store, deps).filter(({ first }) => first > segment.sequence);
+    const what = files.length === 0 ? endMissing : `${endMissing} (${missingText(files)})`;
+    scan.ledger.add(lostPart(segment.path, offset, what));
+  }
+  const damages = scan.ledger.finish();
+  const streams = scan.ledger.streams();
+  const lasts = [...streams].map(([stream, range]) => [stream, range.lastIndex] as const);
+  const mayReturn = deps.acceptLoss !== true;
+  const tail: LogTail = {
+    sequence: segment.sequence,
+    segmentTag: segment.tag,
+    offset,
+    chain: scan.chain,
+    batchNumber: scan.number + 1,
+    syncedPosition: start + offset,
+    sealed: scan.extents.slice(0, -1),
+    current: scan.extents.at(-1)?.lastIndexes ?? new Map(),
+    lastIndexes: new Map(damages.length === 0 ? lasts : []),
+    ...(isLost && mayReturn && { lostUpTo: deps.reachedPosition ?? 0 }),
+    ...(scan.ledger.isEndHidden && mayReturn && { isEndHidden: true }),
+  };
+  return {
+    tail,
+    streams,
+    damages,
+    isEndLost: isLost,
+    torn: stop.end.kind === 'torn' ? removed : null,
+    cut: stop.end.kind === 'cut' ? removed : null,
+    repaired: repairs.map((repair) => ({ file: repair.path, offset: repair.offset })),
+    records: scan.records,
+    bytes: scan.bytes,
+  };
+}
+
+/** Gives a header to a segment that lost its own and was emptied. */
+function renewHeader(
+  { chain, number }: RecoveryScan,
+  { path, sequence, fileBytes }: FoundSegment,
+  { segmentBytes }: SegmentStore,
+  { fileSystem, identity, kernel }: RecoverLogDeps,
+): void {
+  const place = { chain, batchNumber: number + 1, syncedPosition: 0 };
+  const header = { identity, sequence, segmentBytes, fileBytes, ...place };
+  repairBlock(fileSystem, { path, offset: 0, bytes: encodeSegmentHeader(header, kernel) });
+}
+
+/** Saves aside and removes the bytes after the end of the log. Null when there are none. */
+function removeTail(
+  stop: ScanStop,
+  segments: readonly FoundSegment[],
+  deps: RecoverLogDeps,
+): RemovedTail | null {
+  const { fileSystem, directory } = deps;
+  const { segment, offset, end } = stop;
+  if (end.kind === 'clean') return null;
+  const aside = [saveAside(fileSystem, directory, segment, offset, end.dataEnd)];
+  // Newest first, so that an interruption leaves no hole in the sequences.
+  for (const later of [...segments].reverse()) {
+    if (later.sequence <= segment.sequence) break;
+    aside.push(moveAside(fileSystem, directory, logDirectory(directory), later));
+  }
+  let from = offset;
+  if (end.kind === 'cut' && end.salvage !== null) {
+    repairBlock(fileSystem, { path: segment.path, offset, bytes: end.salvage });
+    from += end.salvage.length;
+  }
+  const to = end.kind === 'cut' ? segment.fileBytes : end.dataEnd;
+  if (from < to) zeroRegion(fileSystem, segment.path, from, to);
+  fullSize(fileSystem, segment.path, segment.fileBytes);
+  return { file: segment.path, offset, bytes: Math.max(0, end.dataEnd - offset), aside };
+}

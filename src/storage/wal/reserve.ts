@@ -1,0 +1,170 @@
+/**
+ * The file `log/reserve`: space for the next open. Free space that is merely left alone, and a
+ * ballast that was released, go to whoever else writes to the disk. So this file stays while the
+ * log runs, also on a full disk; a log without room for a segment gets a part of it.
+ */
+import { codeOf, isThemisError, KiB } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  type FileSystem,
+  spaceOf,
+  stateSpaceOf,
+  systemFailure,
+  writeWhole,
+} from '../../runtime/io/index.js';
+import { incompressible } from './preparation.js';
+
+const reserveName = 'reserve';
+/** Space that LevelDB may need to open a state: it flushes the memtables found in its logs. */
+export const openBytes = 2 * limits.stateWriteBufferBytes;
+/** The reserve grows by this much at least, so that a disk that stays full is rarely written. */
+const growthBytesMin = 64 * KiB;
+
+export function logDirectory(directory: string): string {
+  return `${directory}/log`;
+}
+
+/**
+ * Deletes the files of the log that hold space, the reserve last, until the folder can be opened.
+ * The caller holds the lock of the folder, and its log is not open.
+ */
+export function releaseReserve(fileSystem: FileSystem, directory: string, bytes = openBytes): void {
+  release(fileSystem, directory, bytes);
+}
+
+/** Whether the disk is full, and may lack the space to open that many folders at once. */
+export function isShortOfSpace(fileSystem: FileSystem, directory: string, opens: number): boolean {
+  const space = spaceOf(fileSystem, directory);
+  return space !== null && space.freeBytes < Math.min(stateSpaceOf(space), opens * openBytes);
+}
+
+/** Repeats an open that found no space without any reserve file, whatever is reported as free. */
+export function withWholeReserve<T>(
+  fileSystem: FileSystem,
+  directory: string,
+  open: () => Promise<T>,
+): Promise<T> {
+  return open().catch((error: unknown) => {
+    const isFull = isThemisError(error, 'THEMIS_DISK_FULL');
+    if (isFull && release(fileSystem, directory, Number.POSITIVE_INFINITY)) return open();
+    throw error;
+  });
+}
+
+function release(fileSystem: FileSystem, directory: string, wantedBytes: number): boolean {
+  const folder = logDirectory(directory);
+  if (fileSystem.stat(folder) === null) return false;
+  const names = fileSystem
+    .list(folder)
+    .filter((name) => !/\.(wal|lost|superseded(-\d+)?)$/.test(name));
+  names.sort((a, b) => Number(a === reserveName) - Number(b === reserveName));
+  let isReleased = false;
+  for (const name of names) {
+    if (fileSystem.space(folder).freeBytes >= wantedBytes) break;
+    fileSystem.unlink(`${folder}/${name}`);
+    isReleased = true;
+  }
+  return isReleased;
+}
+
+/** Frees `bytes` of the reserve; false if less than `keptBytes` would be left, or if that fails. */
+export function spendReserve(
+  fileSystem: FileSystem,
+  directory: string,
+  bytes: number,
+  keptBytes = growthBytesMin,
+): boolean {
+  try {
+    return new Reserve(fileSystem, logDirectory(directory)).spend(bytes, keptBytes);
+  } catch (error) {
+    // The caller reports its own lack of space.
+    if (codeOf(error) === undefined) throw error;
+    return false;
+  }
+}
+
+export class Reserve {
+  readonly #fileSystem: FileSystem;
+  readonly #folder: string;
+  readonly #path: string;
+
+  constructor(fileSystem: FileSystem, folder: string) {
+    this.#fileSystem = fileSystem;
+    this.#folder = folder;
+    this.#path = `${folder}/${reserveName}`;
+  }
+
+  get bytes(): number {
+    return this.#fileSystem.stat(this.#path)?.bytes ?? 0;
+  }
+
+  /**
+   * Grows towards `wantedBytes`, by half of the free space at most. It is not synced: the system
+   * counts written bytes as taken, and they are never read.
+   */
+  fill(wantedBytes: number): void {
+    try {
+      if (wantedBytes > 0) this.#grow(wantedBytes);
+    } catch (error) {
+      // A fault of the disk shows in the writes that matter, and a later call tries again.
+      if (codeOf(error) === undefined) throw error;
+    }
+  }
+
+  #grow(wantedBytes: number): void {
+    const from = this.bytes;
+    if (from >= wantedBytes) return;
+    const freeBytes = spaceOf(this.#fileSystem, this.#folder)?.freeBytes ?? wantedBytes;
+    const to = Math.min(wantedBytes, from + blocksOf(freeBytes / 2));
+    if (to < wantedBytes && to - from < growthBytesMin) return;
+    try {
+      this.#write(from, to);
+    } catch (error) {
+      if (!isThemisError(systemFailure('Reserving space', error), 'THEMIS_DISK_FULL')) throw error;
+      this.#cut(from + blocksOf((this.bytes - from) / 2));
+    }
+  }
+
+  /** Gives `bytes` back, unless less than `keptBytes` would be left. */
+  spend(bytes: number, keptBytes: number): boolean {
+    const left = this.bytes - bytes;
+    if (left < keptBytes) return false;
+    this.#cut(left);
+    return true;
+  }
+
+  release(): void {
+    if (this.#fileSystem.stat(this.#path) !== null) this.#fileSystem.unlink(this.#path);
+  }
+
+  #write(from: number, to: number): void {
+    const create = this.#fileSystem.stat(this.#path) === null;
+    const handle = this.#fileSystem.open(this.#path, { access: 'read-write', create });
+    const filling = incompressible();
+    try {
+      for (let at = from; at < to; at += filling.length) {
+        writeWhole(handle, filling, Math.min(filling.length, to - at), at);
+      }
+    } finally {
+      handle.close();
+    }
+  }
+
+  #cut(bytes: number): void {
+    if (bytes <= 0) {
+      this.release();
+      return;
+    }
+    const handle = this.#fileSystem.open(this.#path, { access: 'read-write' });
+    try {
+      handle.truncate(bytes);
+    } finally {
+      handle.close();
+    }
+  }
+}
+
+/** The whole blocks within `bytes`. */
+function blocksOf(bytes: number): number {
+  return Math.floor(bytes / limits.blockBytes) * limits.blockBytes;
+}

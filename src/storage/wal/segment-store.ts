@@ -1,0 +1,490 @@
+/**
+ * The files of the log: segments, their history, spares, ballast and reserve, in `<directory>/log`.
+ *
+ * Invariants:
+ * - Every `.wal` file has the size that its header names, and a synced header under a synced name
+ *   before the first batch goes into it.
+ * - A segment is four times as long as the one before, up to segmentBytes: a log takes space as it
+ *   grows. Short ones are filled when they are needed, spares are kept of long ones. Where space is
+ *   short, sizes start again from the first.
+ * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
+ *   the next one goes.
+ * - The ballast is reserved space. It is released when the disk is full, so that work which frees
+ *   space (snapshots, truncation, closing) can run, and is recreated when there is enough. History
+ *   and spares are released first.
+ * - A quota may allow less than the file system reports as free. Once that is detected, free space
+ *   is probed by allocating it: only deletes are accepted while there is no ballast.
+ */
+import { alignUp, isThemisError, KiB, MiB, must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  type FileSystem,
+  type Space,
+  spaceOf,
+  stateSpaceOf,
+  writeWhole,
+} from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { makeBallast, makeShortBallast, type Preparation } from './preparation.js';
+import { logDirectory, openBytes, Reserve } from './reserve.js';
+import {
+  encodeSegmentHeader,
+  type SegmentHeader,
+  segmentDataOffset,
+  segmentName,
+  segmentSequence,
+} from './segment.js';
+import { SegmentHistory } from './segment-history.js';
+import { SpareMaker } from './spare-maker.js';
+
+export interface SegmentStoreDeps {
+  readonly fileSystem: FileSystem;
+  /** The folder that holds `log/` and `aside/`; it must exist. */
+  readonly directory: string;
+  readonly kernel: Kernel;
+  /** Default limits.segmentBytes. */
+  readonly segmentBytes?: number;
+  /** Spares kept ready. Default limits.spareSegments. */
+  readonly spareSegments?: number;
+  /** Default limits.ballastBytes; 0 for none. */
+  readonly ballastBytes?: number;
+  /** Least size of the reserve, which grows with the log. Default: it keeps none. */
+  readonly reserveBytes?: number;
+  /** The part of the reserve that no segment gets. Default: half. */
+  readonly keptShare?: number | undefined;
+  /** Bytes of retired segments that are kept while there is space. Default 0. */
+  readonly historyBytes?: number | undefined;
+}
+
+/** Size of the first segment of a log. */
+const firstBytes = 256 * KiB;
+/** Size ratio of consecutive segments. */
+const growth = 4;
+/** Segments up to this size are filled in a few milliseconds, so none is prepared in advance. */
+const quickBytes = 4 * MiB;
+/** Free space for a state that is hardly larger than LevelDB's memtables. */
+const smallStateBytes = 32 * MiB;
+/** Maximum space checks (ten a second) between two attempts to create the ballast. */
+const checksBetweenMax = 64;
+
+/** Header fields of a new segment; the store chooses the size of its file. */
+type NewSegment = Omit<SegmentHeader, 'fileBytes'>;
+
+export class SegmentStore {
+  readonly #fileSystem: FileSystem;
+  readonly #kernel: Kernel;
+  readonly #folder: string;
+  readonly #segmentBytes: number;
+  readonly #sparesWanted: number;
+  readonly #ballastBytes: number;
+  readonly #reserveBytes: number | undefined;
+  readonly #keptShare: number;
+  readonly #reserve: Reserve;
+  readonly #spares: SpareMaker;
+  readonly #history: SegmentHistory;
+  /** Size of the next segment, if its first batch fits. */
+  #nextBytes: number;
+  /** Sequence of the newest segment, 0 before the first. */
+  #newest: number;
+  #isSpaceLow = false;
+  /** Bytes of segments that were begun, less those retired, while space has been low. */
+  #borrowedBytes = 0;
+  /** Set by `measureSpace`: deletes have taken a large part of the space that the state needs. */
+  isOverdrawn = false;
+  /** Set by `measureSpace`: a segment for the copy of a journal may not fit. */
+  isDry = false;
+  /** Set by `measureSpace`: no segment fits, and a quarter of the reserve is spent. */
+  isExhausted = false;
+  /** The shortest segment was refused, and space has been low since. */
+  #livesOnReserve = false;
+  #ballast: 'kept' | 'released' = 'released';
+  /** While another thread creates the ballast: whether to release it as soon as it is complete. */
+  #lentBallast: 'none' | 'wanted' | 'unwanted' = 'none';
+  /** Less can be written than the system reports as free. */
+  #isLimited = false;
+  /** Backoff for the ballast: space checks until the next attempt, and the next interval. */
+  #checksLeft = 0;
+  #checksBetween = 1;
+
+  constructor(deps: SegmentStoreDeps) {
+    const { fileSystem, directory, kernel } = deps;
+    this.#fileSystem = fileSystem;
+    this.#kernel = kernel;
+    this.#folder = logDirectory(directory);
+    this.#segmentBytes = deps.segmentBytes ?? limits.segmentBytes;
+    this.#sparesWanted = deps.spareSegments ?? limits.spareSegments;
+    this.#ballastBytes = deps.ballastBytes ?? limits.ballastBytes;
+    this.#reserveBytes = deps.reserveBytes;
+    this.#keptShare = deps.keptShare ?? 1 / 2;
+    this.#reserve = new Reserve(fileSystem, this.#folder);
+    if (fileSystem.stat(this.#folder) === null) {
+      fileSystem.makeDirectory(this.#folder);
+      fileSystem.syncDirectory(directory);
+    }
+    this.#history = new SegmentHistory(fileSystem, this.#folder, deps.historyBytes ?? 0);
+    this.#newest = this.sequences().at(-1) ?? 0;
+    this.#nextBytes =
+      this.#newest === 0
+        ? Math.min(firstBytes, this.#segmentBytes)
+        : this.#sizeAfter(fileSystem.stat(this.path(this.#newest))?.bytes ?? this.#segmentBytes);
+    this.#spares = new SpareMaker({
+      fileSystem,
+      directory: this.#folder,
+      segmentBytes: this.#nextBytes,
+    });
+    this.#detectBallast();
+    this.#reserve.fill(this.#reserveWanted);
+  }
+
+  get segmentBytes(): number {
+    return this.#segmentBytes;
+  }
+
+  get ballast(): 'kept' | 'released' {
+    return this.#ballast;
+  }
+
+  /**
+   * Returns how many bytes may be written before only deletes are accepted; 0 once that holds.
+   *
+   * Deletes spares when space is short, and the ballast when half of the space that the state needs
+   * is gone: the state still has to write the records that the log accepted. Writing resumes at a
+   * quarter more than where it stopped, so that it does not stop again at once.
+   */
+  measureSpace(): number {
+    const space = spaceOf(this.#fileSystem, this.#folder);
+    if (space === null) return Number.POSITIVE_INFINITY;
+    const needed = this.#neededBytes(space);
+    const kept = this.#isSpaceLow ? 1.25 * needed : needed;
+    const left = this.#isBallastDue ? 0 : space.freeBytes - kept;
+    if (left < 2 * this.#segmentBytes && this.#history.shorten()) return this.measureSpace();
+    this.#isSpaceLow = left <= 0;
+    if (left > 0) this.#borrowedBytes = 0;
+    // Earlier opens may have borrowed most of the space.
+    this.isOverdrawn = this.#borrowedBytes > (space.freeBytes < needed / 4 ? 0 : needed / 4);
+    this.#livesOnReserve &&= this.#isSpaceLow;
+    this.isDry = space.freeBytes < 2 * Math.min(limits.acceptBytesMax, this.#segmentBytes);
+    const isSpending = this.#livesOnReserve && space.freeBytes < firstBytes;
+    this.isExhausted = isSpending && this.#reserve.bytes < 0.75 * this.#reserveWanted;
+    if (left > 0) return this.#isLimited ? Math.min(left, this.#ballastWanted) : left;
+    if (this.#spares.discard()) return this.measureSpace();
+    if (2 * space.freeBytes < needed) this.releaseBallast();
+    return 0;
+  }
+
+  path(sequence: number): string {
+    return `${this.#folder}/${segmentName(sequence)}`;
+  }
+
+  /** Sequences of the existing segments, ascending. */
+  sequences(): number[] {
+    return this.#fileSystem
+      .list(this.#folder)
+      .flatMap((name) => segmentSequence(name) ?? [])
+      .sort((a, b) => a - b);
+  }
+
+  /** Spares that are ready. */
+  spares(): number {
+    return this.#spares.numbers('zero').length;
+  }
+
+  /** Bytes that the files of the log take. */
+  bytesInUse(): number {
+    let bytes = 0;
+    for (const name of this.#fileSystem.list(this.#folder)) {
+      bytes += alignUp(this.#fileSystem.stat(`${this.#folder}/${name}`)?.bytes ?? 0, 4096);
+    }
+    return bytes;
+  }
+
+  /**
+   * Makes a spare the segment that `header` describes, with room for `roomBytes` of batches; its
+   * name is durable after `syncNames`. Fills a spare on the spot when none is ready: a short one if
+   * another thread is at work on the next, which would take too long here. A call that throws has
+   * given no segment a name.
+   */
+  begin(header: NewSegment, roomBytes = 0): void {
+    const isLate = this.#spares.isLending && this.spares() === 0;
+    const bytes = isLate ? Math.min(quickBytes, this.#nextBytes) : this.#nextBytes;
+    this.#nextBytes = this.#fitting(bytes, roomBytes);
+    this.#spares.resize(this.#nextBytes);
+    if (this.spares() === 0) this.#makeSpare(roomBytes);
+    const number = must(this.#spares.numbers('zero')[0], 'a spare segment');
+    const spare = this.#spares.path(number, 'zero');
+    const handle = this.#fileSystem.open(spare, { access: 'read-write' });
+    let fileBytes = 0;
+    try {
+      fileBytes = handle.size();
+      const bytes = encodeSegmentHeader({ ...header, fileBytes }, this.#kernel);
+      writeWhole(handle, bytes, bytes.length, 0);
+      handle.sync();
+    } finally {
+      handle.close();
+    }
+    this.#fileSystem.rename(spare, this.path(header.sequence));
+    this.#nextBytes = this.#sizeAfter(fileBytes);
+    this.#newest = header.sequence;
+    if (this.#isSpaceLow) this.#borrowedBytes += fileBytes;
+    else this.#reserve.fill(this.#reserveWanted);
+  }
+
+  /** `begin` for a caller that gives up when anything fails; durable when it returns. */
+  take(header: NewSegment): void {
+    this.begin(header);
+    this.syncNames();
+  }
+
+  /** Sequence of the last of the short segments with which every log begins. */
+  get lastShort(): number {
+    let sequence = 0;
+    for (let bytes = firstBytes; bytes < this.#segmentBytes; bytes *= growth) sequence++;
+    return sequence;
+  }
+
+  /** Makes the names of segments durable. */
+  syncNames(): void {
+    this.#fileSystem.syncDirectory(this.#folder);
+  }
+
+  /**
+   * Moves the oldest segment to the history. A segment that leaves the history becomes a spare, or
+   * is deleted when it is short or there are enough spares. A call that threw can be repeated.
+   */
+  retire(sequence: number): void {
+    this.#history.add(sequence, (path, bytes) => {
+      this.#borrowedBytes = Math.max(0, this.#borrowedBytes - bytes);
+      const waiting = this.spares() + this.#spares.numbers('raw').length;
+      const isLong = bytes === this.#segmentBytes;
+      const isWanted = waiting < this.#sparesWanted && isLong && !this.#isSpaceLow;
+      if (isWanted) this.#fileSystem.rename(path, this.#spares.nextRawPath());
+      else this.#fileSystem.unlink(path);
+    });
+    this.syncNames();
+  }
+
+  /**
+   * One bounded step of background work: fills spares up to the number wanted, then makes the
+   * ballast. Returns whether there is more to do. Throws THEMIS_DISK_FULL, also when only deletes
+   * may be written.
+   */
+  prepare(): boolean {
+    if (this.#isBallastDue) this.#tryBallast();
+    this.#requireSpace();
+    this.#reserve.fill(this.#reserveWanted);
+    this.#spares.resize(this.#nextBytes);
+    const missing = this.#missingSpares;
+    if (missing > 0 && this.#hasRoomFor(this.#nextBytes)) {
+      const complete = this.#step();
+      return !complete || missing > 1 || this.#wantsBallast();
+    }
+    if (this.#wantsBallast()) {
+      makeBallast(this.#fileSystem, this.#ballastPath, this.#ballastWanted);
+      this.#detectBallast();
+    }
+    return false;
+  }
+
+  /** Without a whole reserve, or on a full disk: takes the ballast, or what is left, for an open. */
+  keepBallast(): void {
+    if (this.#ballast === 'kept' || this.#ballastBytes === 0) return;
+    const isReserved = this.#reserve.bytes >= Math.max(1, this.#reserveWanted);
+    if (isReserved && !this.#isSpaceLow) return;
+    makeShortBallast(this.#fileSystem, this.#ballastPath, this.#ballastWanted);
+  }
+
+  /**
+   * The next work of `prepare`, for another thread to do as a whole; null when there is none, or
+   * when work is already lent. The files that it names are left alone until `returned`. Throws like
+   * `prepare`.
+   */
+  lend(): Preparation | null {
+    this.#requireSpace();
+    const segmentBytes = this.#nextBytes;
+    if (segmentBytes <= quickBytes && segmentBytes < this.#segmentBytes) return null;
+    if (this.#missingSpares > 0 && this.#hasRoomFor(segmentBytes)) {
+      this.#spares.resize(segmentBytes);
+      const number = this.#spares.lend();
+      if (number === null) return null;
+      return { kind: 'spare', directory: this.#folder, segmentBytes, number };
+    }
+    if (!this.#wantsBallast()) return null;
+    this.#lentBallast = 'wanted';
+    return { kind: 'ballast', path: this.#ballastPath, bytes: this.#ballastWanted };
+  }
+
+  /** Ends the loan, whether or not the other thread did the work. */
+  returned(): void {
+    this.#spares.returned();
+    this.#detectBallast();
+    const isUnwanted = this.#lentBallast === 'unwanted';
+    this.#lentBallast = 'none';
+    if (isUnwanted) this.releaseBallast();
+  }
+
+  /** Called when the state runs out of space: releases the whole reserve, unless enough is free. */
+  makeRoom(): void {
+    this.refused();
+    this.measureSpace();
+  }
+
+  /** The system refused a write for lack of space: releases the ballast. */
+  refused(): void {
+    const space = spaceOf(this.#fileSystem, this.#folder);
+    const isHidden = space !== null && space.freeBytes > this.#neededBytes(space);
+    if (isHidden && this.#ballastBytes > 0) this.#isLimited = true;
+    // Below such a limit the reserve may have taken the space that was left to the state.
+    if (isHidden) this.#reserve.release();
+    this.#history.shorten();
+    this.releaseBallast();
+  }
+
+  /** Frees the ballast's space for work that must still run on a full disk. */
+  releaseBallast(): void {
+    if (this.#lentBallast !== 'none') {
+      this.#lentBallast = 'unwanted';
+      return;
+    }
+    // A ballast shorter than the current target counts as released.
+    if (this.#fileSystem.stat(this.#ballastPath) === null) return;
+    this.#fileSystem.unlink(this.#ballastPath);
+    this.#ballast = 'released';
+    this.syncNames();
+  }
+
+  close(): void {
+    this.#spares.close();
+  }
+
+  /** Several spares are kept only at full segment size. */
+  get #missingSpares(): number {
+    const wanted = this.#nextBytes === this.#segmentBytes ? this.#sparesWanted : 1;
+    return Math.min(wanted, this.#sparesWanted) - this.spares();
+  }
+
+  /** Size of the segment after one of this size. */
+  #sizeAfter(bytes: number): number {
+    return Math.min(growth * Math.max(bytes, firstBytes), this.#segmentBytes);
+  }
+
+  /** A segment size from `bytes` on that holds a batch of `roomBytes`. */
+  #fitting(bytes: number, roomBytes: number): number {
+    let fitting = bytes;
+    while (fitting - segmentDataOffset < roomBytes) fitting = this.#sizeAfter(fitting);
+    return fitting;
+  }
+
+  /** Fills a spare on the spot: a short one, if one of the next size would take the last space. */
+  #makeSpare(roomBytes: number): void {
+    if (!this.#hasRoomFor(this.#nextBytes)) this.#shorten(roomBytes);
+    while (this.spares() === 0) {
+      try {
+        this.#step();
+      } catch (error) {
+        if (!isThemisError(error, 'THEMIS_DISK_FULL')) throw error;
+        if (this.#shorten(roomBytes)) continue;
+        this.#livesOnReserve = true;
+        if (this.#reserve.spend(this.#nextBytes, this.#keptShare * this.#reserveWanted)) continue;
+        // A part of a segment would only keep its space from the state.
+        this.#spares.discard();
+        throw error;
+      }
+    }
+  }
+
+  /** Starts again from the least size for the batch; false when the next one was that short. */
+  #shorten(roomBytes: number): boolean {
+    const shortest = Math.min(
+      alignUp(segmentDataOffset + roomBytes, firstBytes),
+      this.#segmentBytes,
+    );
+    if (shortest >= this.#nextBytes) return false;
+    this.#nextBytes = shortest;
+    this.#spares.resize(shortest);
+    return true;
+  }
+
+  /** Whether a file of this size leaves as much space as it takes. */
+  #hasRoomFor(bytes: number): boolean {
+    return this.measureSpace() >= 2 * bytes;
+  }
+
+  #requireSpace(): void {
+    if (this.measureSpace() > 0) return;
+    const message = `Too little space is free for ${this.#folder}; free some on its disk.`;
+    throw new ThemisError('THEMIS_DISK_FULL', message);
+  }
+
+  /** Free space that is left to the state. */
+  #neededBytes(space: Space): number {
+    return Math.min(stateSpaceOf(space), Math.max(smallStateBytes, this.#writtenBytesMax));
+  }
+
+  /** Whether only deletes are accepted until there is a ballast. */
+  get #isBallastDue(): boolean {
+    return this.#isLimited && this.#ballast === 'released';
+  }
+
+  /** Probes for space by allocating it; rarely, because the state may need it meanwhile. */
+  #tryBallast(): void {
+    if (--this.#checksLeft > 0) return;
+    makeBallast(this.#fileSystem, this.#ballastPath, this.#ballastWanted);
+    this.#detectBallast();
+    this.#checksBetween = this.#isBallastDue
+      ? Math.min(2 * this.#checksBetween, checksBetweenMax)
+      : 1;
+    this.#checksLeft = this.#checksBetween;
+  }
+
+  /** A small state needs little space to open, and on a small disk its compactions need more. */
+  get #ballastWanted(): number {
+    const space = spaceOf(this.#fileSystem, this.#folder);
+    if (this.#isLimited && space !== null) {
+      // Other stores may share the disk, and need its free space.
+      const most = Math.ceil(space.totalBytes / 16);
+      return Math.min(smallStateBytes, this.#neededBytes(space), most);
+    }
+    const most = space === null ? this.#ballastBytes : Math.ceil(stateSpaceOf(space) / 4);
+    const bytes = Math.min(this.#ballastBytes, this.#writtenBytesMax, most);
+    // On a copy-on-write file system spares are sparse and reserve no space.
+    const areSparesHoles = space?.copiesOnWrite === true && this.#nextBytes === this.#segmentBytes;
+    return areSparesHoles ? bytes + this.#sparesWanted * this.#segmentBytes : bytes;
+  }
+
+  /** An open writes LevelDB's logs into tables before it deletes them. */
+  get #reserveWanted(): number {
+    if (this.#reserveBytes === undefined || this.#isBallastDue) return 0;
+    const space = spaceOf(this.#fileSystem, this.#folder);
+    const most = space === null ? openBytes : Math.ceil(stateSpaceOf(space) / 4);
+    const logged = this.#newest <= 1 ? firstBytes : 2 * this.#writtenBytesMax;
+    return Math.min(Math.max(this.#reserveBytes, Math.min(logged, this.#ballastBytes)), most);
+  }
+
+  /** Upper bound of all bytes ever written, and so of the state: small for a new store. */
+  get #writtenBytesMax(): number {
+    return firstBytes * growth ** Math.max(0, this.#newest - 1);
+  }
+
+  get #ballastPath(): string {
+    return `${this.#folder}/ballast`;
+  }
+
+  #step(): boolean {
+    try {
+      return this.#spares.step();
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_DISK_FULL')) this.refused();
+      throw error;
+    }
+  }
+
+  #wantsBallast(): boolean {
+    if (this.#ballast === 'kept' || this.#ballastBytes === 0) return false;
+    return this.#hasRoomFor(this.#ballastWanted);
+  }
+
+  #detectBallast(): void {
+    const bytes = this.#fileSystem.stat(this.#ballastPath)?.bytes ?? 0;
+    this.#ballast = bytes > 0 && bytes >= this.#ballastWanted ? 'kept' : 'released';
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * The loop of a thread that serves logs. The logs write one batch each, round-robin. When no record
+ * waits, the logs answer requests and do background work; then the thread sleeps until a producer
+ * changes the `wake` word, which all logs of the thread share.
+ *
+ * After a batch the thread spins for more records before it sleeps: waking a thread costs about 25
+ * us, and acknowledged callers soon send more records. Under load it never spins idly, because
+ * records wait already. Where several such threads share few cores it does not spin at all.
+ */
+import type { Clock } from '../../runtime/io/index.js';
+import { AdaptiveSpin } from './adaptive-spin.js';
+import { logWords } from './ring.js';
+
+/** Records are expected back within this time; about two thread wake-ups. */
+const spinMs = 0.2;
+
+/** A log in its thread. After a method has thrown, only `fail` is called. */
+export interface LogInThread {
+  /** Records are ready to be written. */
+  readonly isWaiting: boolean;
+  readonly isStopped: boolean;
+  /** How long the thread may sleep. */
+  readonly sleepMs: number;
+  /** Writes one batch; false when there was none. */
+  step(): boolean;
+  /** Like `rest`, but cheap when there is no work; used while other logs keep the thread busy. */
+  tend(): boolean;
+  /** Answers requests, or else does a piece of background work; false when there was nothing. */
+  rest(): boolean;
+  /** Called when no work arrived during the sleep. */
+  fallIdle(): void;
+  /** Publishes that the log has ended by a fault. */
+  fail(): void;
+}
+
+export interface ServeLogsDeps<L extends LogInThread> {
+  /** The control block, indexed by logWords, that wakes the thread. */
+  readonly words: Int32Array;
+  readonly clock: Clock;
+  /** Called when a stopped or failed log has left `logs`. An error thrown here ends the loop. */
+  readonly left: (log: L, failure: { readonly error: unknown } | null) => void;
+}
+
+/** Serves the logs until none is left. A log may add another one during its step. */
+export function serveLogs<L extends LogInThread>(logs: Set<L>, deps: ServeLogsDeps<L>): void {
+  const { words } = deps;
+  const spin = new AdaptiveSpin();
+  while (logs.size > 0) {
+    if (each(logs, deps, (log) => log.step() || (logs.size > 1 && log.tend()))) {
+      spinForMore(logs, spin, deps);
+      continue;
+    }
+    const wake = Atomics.load(words, logWords.wake);
+    Atomics.store(words, logWords.sleeping, 1);
+    if (!each(logs, deps, (log) => log.isWaiting || log.rest())) sleep(logs, wake, deps);
+    Atomics.store(words, logWords.sleeping, 0);
+  }
+}
+
+/** Whether any of the logs had work to do. */
+function each<L extends LogInThread>(
+  logs: Set<L>,
+  { left }: ServeLogsDeps<L>,
+  work: (log: L) => boolean,
+): boolean {
+  let isBusy = false;
+  for (const log of logs) {
+    try {
+      if (work(log)) isBusy = true;
+    } catch (error) {
+      log.fail();
+      logs.delete(log);
+      isBusy = true;
+      left(log, { error });
+    }
+    if (log.isStopped && logs.delete(log)) left(log, null);
+  }
+  return isBusy;
+}
+
+function sleep<L extends LogInThread>(logs: Set<L>, wake: number, deps: ServeLogsDeps<L>): void {
+  let sleepMs = Number.POSITIVE_INFINITY;
+  for (const log of logs) sleepMs = Math.min(sleepMs, log.sleepMs);
+  if (Atomics.wait(deps.words, logWords.wake, wake, sleepMs) !== 'timed-out') return;
+  each(logs, deps, (log) => {
+    if (!log.isWaiting) log.fallIdle();
+    return false;
+  });
+}
+
+function spinForMore<L extends LogInThread>(
+  logs: Set<L>,
+  spin: AdaptiveSpin,
+  { words, clock }: ServeLogsDeps<L>,
+): void {
+  // An array, because iterating the set would allocate millions of iterators.
+  const all = [...logs];
+  if (isAnyWaiting(all) || Atomics.load(words, logWords.crowded) === 1 || !spin.isDue()) return;
+  const until = clock.monotonicMs() + spinMs;
+  while (!isAnyWaiting(all) && clock.monotonicMs() < until);
+  spin.ended(isAnyWaiting(all));
+}
+
+function isAnyWaiting(logs: readonly LogInThread[]): boolean {
+  for (let i = 0; i < logs.length; i++) if (logs[i]?.isWaiting === true) return true;
+  return false;
+}

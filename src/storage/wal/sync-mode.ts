@@ -1,0 +1,57 @@
+/**
+ * How writes of the log become durable.
+ *
+ *   direct     O_DIRECT | O_DSYNC: every write is on the disk when it returns, without the cache
+ *   dsync      O_DSYNC: the same, through the cache
+ *   fdatasync  one write, then one fdatasync
+ *   buffered   writes reach the cache; sync() is called periodically
+ *
+ * Where the file system does not support O_DIRECT or O_DSYNC (EINVAL), `fdatasync` takes their
+ * place: it promises the same, and the status of the log names both. Some open a file with O_DIRECT
+ * and then refuse a write of 4 KiB: XFS with larger sectors, shares over SMB or 9P. So the open
+ * tries one such write.
+ */
+import { codeOf } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  alignedBytes,
+  type FileHandle,
+  type FileSystem,
+  readWhole,
+  writeWhole,
+} from '../../runtime/io/index.js';
+
+export type SyncMode = 'direct' | 'dsync' | 'fdatasync' | 'buffered';
+
+export interface SyncedFile {
+  readonly handle: FileHandle;
+  /** The effective mode. */
+  readonly mode: SyncMode;
+}
+
+/** Opens an existing segment for writing in this mode, or in the one that takes its place. */
+export function openSynced(fileSystem: FileSystem, path: string, mode: SyncMode): SyncedFile {
+  if (mode === 'fdatasync' || mode === 'buffered') {
+    return { handle: fileSystem.open(path, { access: 'read-write' }), mode };
+  }
+  try {
+    const handle = fileSystem.open(path, { access: 'read-write', sync: mode });
+    if (mode === 'direct') rewriteFirstBlock(handle);
+    return { handle, mode };
+  } catch (error) {
+    if (codeOf(error) !== 'EINVAL') throw error;
+    return { handle: fileSystem.open(path, { access: 'read-write' }), mode: 'fdatasync' };
+  }
+}
+
+/** Rewrites the existing bytes; closes the file when that fails. */
+function rewriteFirstBlock(handle: FileHandle): void {
+  const block = alignedBytes(limits.blockBytes);
+  try {
+    readWhole(handle, block, block.length, 0);
+    writeWhole(handle, block, block.length, 0);
+  } catch (error) {
+    handle.close();
+    throw error;
+  }
+}

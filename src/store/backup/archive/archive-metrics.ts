@@ -1,0 +1,44 @@
+/** The metrics of an archive; a store without one has none of them. */
+
+import { MetricsArena } from '../../../runtime/telemetry/index.js';
+import type { ArchiveStatus } from '../../contract/index.js';
+
+export class ArchiveMetrics {
+  readonly #arena = new MetricsArena();
+  readonly shippedBytes = this.#arena.counter(
+    'themis_archive_shipped_bytes_total',
+    'Bytes of commands, large values and bases that are durable in the archive.',
+  );
+  readonly failures = this.#arena.counter(
+    'themis_archive_failures_total',
+    'Attempts to write or read the archive that failed.',
+  );
+  readonly gaps = this.#arena.counter(
+    'themis_archive_gaps_total',
+    'Times that the archive lost changes and continued from a new base.',
+  );
+  readonly #lag = this.#arena.gauge(
+    'themis_archive_lag_seconds',
+    'Time since the newest moment up to which all writes can be restored.',
+  );
+  readonly #baseAge = this.#arena.gauge(
+    'themis_archive_base_age_seconds',
+    'Age of the newest base; 0 without one.',
+  );
+  readonly #writer = this.#arena.gauge(
+    'themis_archive_writer',
+    '1 while this process ships to the archive.',
+  );
+  readonly #fenced = this.#arena.gauge(
+    'themis_archive_fenced',
+    '1 once the archive was restored into another store, or taken over.',
+  );
+
+  sampled({ lagMs, baseMs, state }: ArchiveStatus, wallMs: number): MetricsArena {
+    this.#lag.set(lagMs / 1_000);
+    this.#baseAge.set(Math.max(0, wallMs - (baseMs ?? wallMs)) / 1_000);
+    this.#writer.set(Number(state === 'shipping'));
+    this.#fenced.set(Number(state === 'fenced'));
+    return this.#arena;
+  }
+}

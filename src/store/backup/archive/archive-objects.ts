@@ -1,0 +1,261 @@
+/**
+ * The objects of one archive, sealed and checked. Its descriptor is the only object without an
+ * envelope:
+ *
+ *   themis-archive.json   { format: 1, id, keyCheck, sha256 }
+ *
+ * `id` is random. `keyCheck` is null without encryption, or else derived from the key file like
+ * the archive's key. `sha256` covers the other fields.
+ */
+import { createHash, hkdfSync, randomBytes } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import type { ArchivePlace } from '../../../runtime/config/index.js';
+import {
+  nodeBackgroundFiles,
+  type ObjectStore,
+  objectFolder,
+  partialFolder,
+} from '../../../runtime/io/index.js';
+import { type BucketDeps, BucketObjects } from './bucket-objects.js';
+import { fingerprintOf, ObjectEnvelope } from './envelope.js';
+import type { ReusedBytes } from './reused-bytes.js';
+
+export const descriptorName = 'themis-archive.json';
+export const replacedText = 'another archive is in its place; restart the store to go on in that';
+const format = 1;
+const [secretBytesMin, secretBytesMax] = [32, 4_096];
+
+/** An archive before it is opened. */
+export interface ArchiveAccess {
+  readonly location: string;
+  /** Fails with THEMIS_ARCHIVE_UNAVAILABLE or THEMIS_ABORTED. */
+  readonly objects: ObjectStore;
+  /** The contents of the key file. */
+  readonly secret: Buffer | null;
+  readonly isFolder?: boolean;
+}
+
+interface ArchiveDescriptor {
+  readonly format: number;
+  readonly id: string;
+  readonly keyCheck: string | null;
+}
+
+/** Throws THEMIS_ARCHIVE_KEY. */
+export async function readSecret(keyFile: string | undefined): Promise<Buffer | null> {
+  if (keyFile === undefined) return null;
+  const refuse = (why: string, cause?: unknown): never => {
+    const advice =
+      'Give the key of the archive, or make one for a new archive: openssl rand -hex 32';
+    throw new ThemisError('THEMIS_ARCHIVE_KEY', `The key file ${keyFile} ${why}. ${advice}`, cause);
+  };
+  const read = nodeBackgroundFiles().read(keyFile, secretBytesMax);
+  const bytes = await read.catch((error) => refuse(`cannot be read (${messageOf(error)})`, error));
+  if (bytes === null) return refuse('does not exist');
+  if (bytes.length < secretBytesMin) refuse(`has less than ${secretBytesMin} bytes`);
+  // Editors and secret stores add or drop the last line feed.
+  const text = Buffer.from(bytes).toString('latin1');
+  return Buffer.from(text.replace(/\r?\n$/, ''), 'latin1');
+}
+
+/** Its calls end with the signal, also where the disk or the server hangs. */
+export function accessTo(
+  place: ArchivePlace,
+  secret: Buffer | null,
+  deps: BucketDeps,
+): ArchiveAccess {
+  const { location } = place;
+  const { signal } = deps;
+  setMaxListeners(0, signal);
+  const store = place.kind === 'folder' ? objectFolder(location) : new BucketObjects(place, deps);
+  const guarded = <T>(call: () => Promise<T>): Promise<T> => {
+    return new Promise((resolve, reject) => {
+      const abort = (): void => reject(new ThemisError('THEMIS_ABORTED', 'It was aborted.'));
+      if (signal.aborted) return abort();
+      signal.addEventListener('abort', abort);
+      void call()
+        .then(resolve, (error) => reject(archiveAway(location, messageOf(error), error)))
+        .finally(() => signal.removeEventListener('abort', abort));
+    });
+  };
+  const objects: ObjectStore = {
+    get: (name) => guarded(() => store.get(name)),
+    has: (name) => guarded(() => store.has(name)),
+    create: (name, bytes) => guarded(() => store.create(name, bytes)),
+    list: (folder) => guarded(() => store.list(folder)),
+    remove: (name) => guarded(() => store.remove(name)),
+  };
+  return { location, objects, secret, isFolder: place.kind === 'folder' };
+}
+
+/**
+ * Changes objects only while the folder has this descriptor. The mount point of a share that is
+ * away is an empty folder, where objects would be lost; a later mount may bring another archive.
+ */
+function whileMounted({ location, objects }: ArchiveAccess, descriptor: Buffer): ObjectStore {
+  const requireOwn = async (): Promise<void> => {
+    const found = await objects.get(descriptorName);
+    if (found === null) throw archiveAway(location, `it has no ${descriptorName}; mount its drive`);
+    if (!found.equals(descriptor)) throw archiveAway(location, replacedText);
+  };
+  const create: ObjectStore['create'] = async (name, bytes) => {
+    await requireOwn();
+    const isNew = await objects.create(name, bytes);
+    await requireOwn();
+    return isNew;
+  };
+  return { ...objects, create, remove: (name) => requireOwn().then(() => objects.remove(name)) };
+}
+
+export class ArchiveObjects {
+  readonly location: string;
+  readonly id: string;
+  readonly isEncrypted: boolean;
+  readonly store: ObjectStore;
+  readonly #envelope: ObjectEnvelope;
+
+  constructor({ location, objects, secret }: ArchiveAccess, id: string) {
+    this.location = location;
+    this.id = id;
+    this.isEncrypted = secret !== null;
+    this.store = objects;
+    this.#envelope = new ObjectEnvelope(id, secret === null ? null : derived(secret, id, 'key'));
+  }
+
+  /** Null for an empty place. Throws THEMIS_ARCHIVE_FOREIGN, _CORRUPT and _KEY. */
+  static async find(access: ArchiveAccess): Promise<ArchiveObjects | null> {
+    const { location, objects, secret } = access;
+    let bytes = await objects.get(descriptorName);
+    if (bytes === null) {
+      const names = (await objects.list('')).filter((name) => name !== partialFolder);
+      if (names.length === 0) return null;
+      bytes = await objects.get(descriptorName);
+      if (bytes === null && names.includes('bases')) throw missing(location, descriptorName);
+      if (bytes === null && names.includes('superblock')) {
+        throw noArchive(location, 'is a store or a backup, and no archive: it has one moment only');
+      }
+      if (bytes === null) throw noArchive(location, `has "${names[0]}", and is no archive`);
+    }
+    const { id, keyCheck } = descriptorOf(location, bytes);
+    if (keyCheck === keyCheckOf(secret, id)) {
+      const own = access.isFolder === true ? whileMounted(access, bytes) : objects;
+      return new ArchiveObjects({ ...access, objects: own }, id);
+    }
+    const wrong =
+      secret === null
+        ? 'is encrypted; give its key file (archiveKeyFile, --archive-key-file)'
+        : keyCheck === null
+          ? 'is not encrypted; give no key file, or begin another archive'
+          : 'is encrypted with another key; give the key file that it was begun with';
+    throw new ThemisError('THEMIS_ARCHIVE_KEY', `The archive ${location} ${wrong}.`);
+  }
+
+  /** Begins an archive in an empty place. */
+  static async findOrCreate(access: ArchiveAccess): Promise<ArchiveObjects> {
+    const found = await ArchiveObjects.find(access);
+    if (found !== null) return found;
+    const id = randomBytes(16).toString('hex');
+    const fields = { format, id, keyCheck: keyCheckOf(access.secret, id) };
+    const text = JSON.stringify({ ...fields, sha256: checksumOf(fields) });
+    await access.objects.create(descriptorName, Buffer.from(`${text}\n`));
+    const created = await ArchiveObjects.find(access);
+    if (created === null) throw archiveAway(access.location, 'it has lost an object');
+    return created;
+  }
+
+  /** Fencing rests on conditional writes, which some servers ignore. */
+  async requireConditionalWrites(): Promise<void> {
+    const descriptor = await this.store.get(descriptorName);
+    if (descriptor === null) throw archiveAway(this.location, 'it has disappeared');
+    if (!(await this.store.create(descriptorName, descriptor))) return;
+    const why = 'its server replaces objects despite "If-None-Match: *", so it cannot fence';
+    throw archiveAway(this.location, why);
+  }
+
+  /** Throws THEMIS_ARCHIVE_UNAVAILABLE: a drive that was unmounted has lost no object. */
+  async requirePresent(): Promise<void> {
+    if (await this.store.has(descriptorName)) return;
+    throw archiveAway(this.location, 'it has disappeared');
+  }
+
+  /** Throws THEMIS_ARCHIVE_CORRUPT. */
+  async read(name: string): Promise<{ contents: Buffer; fingerprint: string }> {
+    const sealed = await this.store.get(name);
+    if (sealed === null) throw missing(this.location, name);
+    const contents = this.#envelope.open(name, sealed);
+    if (contents !== null) return { contents, fingerprint: fingerprintOf(sealed) };
+    throw archiveCorrupt(this.location, `${name} is cut, altered or of another archive`);
+  }
+
+  /** Returns the fingerprint, or null if another object has the name. */
+  async write(
+    name: string,
+    contents: readonly Uint8Array[],
+    room?: ReusedBytes,
+  ): Promise<string | null> {
+    const sealed = this.#envelope.seal(name, contents, room);
+    // After a lost answer, the retry finds its own object.
+    const isOwn =
+      (await this.store.create(name, sealed)) || (await this.store.get(name))?.equals(sealed);
+    return isOwn === true ? fingerprintOf(sealed) : null;
+  }
+}
+
+function descriptorOf(location: string, bytes: Buffer): ArchiveDescriptor {
+  let read: Partial<ArchiveDescriptor & { sha256: string }> | null;
+  try {
+    read = JSON.parse(bytes.toString());
+  } catch {
+    read = null;
+  }
+  const { sha256, ...fields } = read ?? {};
+  const { id, keyCheck = null } = fields;
+  if (sha256 !== checksumOf(fields) || typeof id !== 'string') {
+    throw archiveCorrupt(location, `${descriptorName} is cut or altered`);
+  }
+  if (fields.format === format) return { format, id, keyCheck };
+  const message = `The archive ${location} has format ${fields.format}; upgrade Themis to use it.`;
+  throw new ThemisError('THEMIS_FORMAT_NEWER', message);
+}
+
+function checksumOf(fields: object): string {
+  return createHash('sha256').update(JSON.stringify(fields)).digest('hex');
+}
+
+function derived(secret: Buffer, id: string, purpose: 'key' | 'check'): Buffer {
+  return Buffer.from(hkdfSync('sha256', secret, id, `themis archive ${purpose}`, 32));
+}
+
+function keyCheckOf(secret: Buffer | null, id: string): string | null {
+  return secret === null ? null : derived(secret, id, 'check').toString('hex');
+}
+
+export function archiveCorrupt(location: string, what: string): ThemisError {
+  const advice = 'Put it back from a copy; no moment that needs it can be restored until then.';
+  const message = `The archive ${location} is damaged: ${what}. ${advice}`;
+  return new ThemisError('THEMIS_ARCHIVE_CORRUPT', message);
+}
+
+/** The remedy for a damaged base or log. */
+export function newBaseAdvice(location: string): string {
+  return (
+    'If its store still exists, run it with this archive: it writes a new base by itself when an ' +
+    `object is missing, and after "themis archive release ${location}" when one is altered. ` +
+    'If the newest segment is altered, give the store a new archive, and restore with --copy and --at.'
+  );
+}
+
+export function missing(location: string, name: string): ThemisError {
+  return archiveCorrupt(location, `${name} is missing`);
+}
+
+export function noArchive(location: string, what: string): ThemisError {
+  return new ThemisError('THEMIS_ARCHIVE_FOREIGN', `${location} ${what}. Check the location.`);
+}
+
+export function archiveAway(location: string, why: string, cause?: unknown): ThemisError {
+  const message = `The archive ${location} cannot be used: ${why.replace(/\.$/, '')}.`;
+  const system = isThemisError(cause) ? undefined : cause;
+  return new ThemisError('THEMIS_ARCHIVE_UNAVAILABLE', message, system);
+}

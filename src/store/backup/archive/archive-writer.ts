@@ -1,0 +1,329 @@
+/** Writes a store's archive for one open, or for one leadership of the metadata shard. */
+import { randomUUID } from 'node:crypto';
+import { commandOperationBytes } from '../../../protocols/transaction/index.js';
+import { isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import { floorOf, versionFloorKey } from '../../../storage/state/index.js';
+import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
+import { BaseKeeper, type BaseKeeperDeps } from './base-keeper.js';
+import type { BaseName } from './bases.js';
+import { type ChainBreak, ChainWatch } from './chain-watch.js';
+import { type Standing, StoreHistories } from './histories.js';
+import { fencedByCopy, requireOwner, sharedWithCopy } from './ownership.js';
+import { type ArchiveHeader, type ArchiveSegment, readHead, segmentName } from './segments.js';
+import { Shipper } from './shipper.js';
+import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-cuts.js';
+
+export interface ArchiveWriterDeps extends BaseKeeperDeps {
+  readonly store: ArchivedStore;
+  readonly kernel: Kernel;
+  readonly term: number;
+  /** Whether this process still leads in that term. */
+  readonly leads: () => boolean;
+  readonly open: () => Promise<ArchiveObjects>;
+  /** Called when changes are lost to the archive, with the reason. */
+  readonly gap: (why: string) => void;
+  /** Called when moments that were shipped turn out to be lost. */
+  readonly broken: (found: ChainBreak) => void;
+}
+
+interface ArchiveLink {
+  readonly archive: ArchiveObjects;
+  readonly shipper: Shipper;
+  /** When the newest segment was last seen. Numbers are free again once they have expired. */
+  seenMs: number;
+  /** A look at the chain has failed. */
+  isDoubted?: boolean;
+}
+
+/** Other writers that one remembers. */
+const followedMax = 16;
+const endIsLost = 'the newest segments of its log are missing';
+
+export class ArchiveWriter {
+  readonly keeper: BaseKeeper;
+  readonly term: number;
+  /** The look at the chain that runs beside the shipping. */
+  looking: Promise<void> | null = null;
+  readonly #watch: ChainWatch;
+  readonly #deps: ArchiveWriterDeps;
+  readonly #id = randomUUID();
+  readonly #cutting = new SerialQueue();
+  /** Cuts that are not durable in the archive, oldest first. */
+  #cuts: CutVersions[] = [];
+  #link: ArchiveLink | null = null;
+  #hasWritten = false;
+  /** Since the last segment that it wrote. */
+  #isLossTold = false;
+  /** A chain that the store's logs cannot continue, or that has lost an object. */
+  #brokenChain: number | null = null;
+  #histories: StoreHistories | null = null;
+  /** The other writers after whose segments this one has written. */
+  #followed: string[] = [];
+  /** The newest segment of a copy that this writer gives way to, and when it was first seen. */
+  #awaited: { readonly number: number; readonly sinceMs: number } | null = null;
+  #isQuiet = false;
+  #isCutting = false;
+  /** A snapshot slows writes down, so it is kept only with large values, and to catch up. */
+  #keepsSnapshot = false;
+
+  constructor(deps: ArchiveWriterDeps) {
+    this.#deps = deps;
+    this.term = deps.term;
+    this.keeper = new BaseKeeper(deps);
+    this.#watch = new ChainWatch(deps.clock);
+  }
+
+  get head(): ArchiveSegment | null {
+    return this.#link?.shipper.head ?? null;
+  }
+
+  /** Whether the moments that it writes can be restored. */
+  get hasBase(): boolean {
+    return this.#link !== null && !this.isBroken && this.keeper.hasBase(this.#link.shipper.chain);
+  }
+
+  /** Whether its next round begins a new chain. */
+  get isBroken(): boolean {
+    return this.#link?.shipper.chain === this.#brokenChain;
+  }
+
+  /** Takes a cut for a later round, so that a slow or absent archive gets every second, too. */
+  cutAside(): void {
+    if (this.#isCutting || this.#link?.shipper.isBegun === false) return;
+    this.#cut().then(
+      (held) => held.release(),
+      () => undefined, // The next round reports why there is no cut.
+    );
+  }
+
+  /** Ships everything up to a new cut, and returns its time. */
+  async round(isLast: boolean): Promise<number> {
+    try {
+      if (this.#link !== null && !(await this.#isCurrent(this.#link))) this.#link = null;
+      this.#link ??= await this.#attach();
+      const timeMs = await this.#ship(this.#link, isLast);
+      this.#lookIfDue(this.#link);
+      return timeMs;
+    } catch (error) {
+      const chain = this.#link?.shipper.chain ?? null;
+      this.#link = null;
+      if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED') || chain === this.#brokenChain) {
+        throw error;
+      }
+      this.#brokenChain = chain;
+      this.#deps.gap(
+        'the log was truncated before it was shipped (snapshotLogBytes, or a full disk)',
+      );
+      return this.round(isLast);
+    }
+  }
+
+  #lookIfDue(link: ArchiveLink): void {
+    const { head, chain } = link.shipper;
+    const base = this.keeper.bases.at(-1);
+    if (this.looking !== null || !this.#watch.isDue || !this.hasBase) return;
+    if (head === null || base === undefined) return;
+    const ended = (found: ChainBreak | null): void => {
+      this.looking = null;
+      // After a newer base, the retention may have removed what was looked for.
+      if (found === null || this.keeper.bases.at(-1)?.segment !== base.segment) return;
+      if (this.#deps.leads()) this.#break(chain, found);
+    };
+    this.looking = this.#watch.look(link.archive, base, head.number).then(ended, () => {
+      this.looking = null;
+      // The next round attaches again, and reports a failure that lasts.
+      link.isDoubted = true;
+    });
+  }
+
+  #break(chain: number, found: ChainBreak): void {
+    if (chain === this.#brokenChain) return;
+    this.#brokenChain = chain;
+    this.keeper.hurry();
+    this.#deps.broken(found);
+    this.#deps.gap(found.why);
+  }
+
+  async #isCurrent(link: ArchiveLink): Promise<boolean> {
+    if (this.isBroken || link.isDoubted === true) return false;
+    const nowMs = this.#deps.clock.monotonicMs();
+    const { head } = link.shipper;
+    if (head === null || nowMs - link.seenMs < limits.archiveLookMs) return true;
+    link.seenMs = nowMs;
+    return link.archive.store.has(segmentName(head.number));
+  }
+
+  async #attach(): Promise<ArchiveLink> {
+    const { store, kernel, term, open, clock, shipped } = this.#deps;
+    const logs = logsOf(store);
+    const owner = must(logs.storeId, 'a store in this process has an id');
+    const archive = await open();
+    await this.keeper.load(archive);
+    this.#histories ??= new StoreHistories(logs, kernel, archive.id);
+    const histories = this.#histories;
+    await histories.load();
+    let head = await readHead(archive);
+    requireOwner(archive.location, head, owner);
+    const standing = head === null ? 'lacks' : await this.#standing(archive, head, histories);
+    const author = { owner, writer: this.#id, term };
+    const base = this.keeper.bases.at(-1);
+    if (base !== undefined && base.segment > (head?.number ?? 0)) {
+      if (head === null && !histories.isKnown) throw archiveCorrupt(archive.location, endIsLost);
+      head = standInFor(base, head, author);
+      this.#break(head.header.chain, { why: endIsLost, wholeMs: null });
+    } else this.#tellLosses(head, standing, histories);
+    const last = head?.header;
+    const continues = standing === 'continues' && last?.chain !== this.#brokenChain;
+    const sharesWrites = standing !== 'lacks';
+    this.#cuts = this.#cuts.filter(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
+    const { lacking } = this.keeper;
+    const deps = { archive, logs, lacking, histories, sharesWrites, author, shipped };
+    const shipper = new Shipper(deps, head, continues);
+    // An archive that has lost its end gives the number of a chain out again.
+    if (shipper.chain === this.#brokenChain) this.#brokenChain = null;
+    return { archive, shipper, seenMs: clock.monotonicMs() };
+  }
+
+  /** Those that need no new chain: the rounds ship the log again, or write the base. */
+  #tellLosses(head: ArchiveSegment | null, standing: Standing, histories: StoreHistories): void {
+    const { keeper } = this;
+    const hasBase = head !== null && keeper.hasBase(head.header.chain);
+    const isCut = histories.isPast(head?.number ?? 0);
+    const goesOn = standing === 'continues' && head?.header.chain !== this.#brokenChain;
+    const lacksBase = goesOn && !hasBase && keeper.running === null && keeper.problem === null;
+    if (!isCut && !lacksBase) return;
+    const why = isCut ? endIsLost : 'its log has no base';
+    this.#deps.broken({ why, wholeMs: hasBase ? head.header.timeMs : null });
+    if (this.#isLossTold || !(lacksBase || head === null)) return;
+    this.#isLossTold = true;
+    this.#deps.gap(why);
+  }
+
+  /** Throws THEMIS_ARCHIVE_FENCED if another copy's history must stay. */
+  async #standing(
+    { location }: ArchiveObjects,
+    head: ArchiveSegment,
+    histories: StoreHistories,
+  ): Promise<Standing> {
+    const { store, term, leads, gap } = this.#deps;
+    const last = head.header;
+    if (last.shards.length === 0) return 'lacks';
+    const isOwn = last.writer === this.#id;
+    if (isOwn && last.chain === this.#brokenChain) return 'lacks';
+    // A recovery that accepts a loss raises the floor: it chooses the history that goes on.
+    const floor = floorOf(await store.get(versionFloorKey));
+    const archived = floorOf(last.floor === null ? undefined : Buffer.from(last.floor, 'base64'));
+    if (floor < archived) throw fencedByCopy(location, 'belongs to a recovered copy of this store');
+    const standing = await histories.standingAt(head);
+    // A higher term alone proves nothing: a copy counts its own elections.
+    if (last.term > term && !leads()) throw archiveAway(location, 'the next leader writes to it');
+    if (standing === 'continues') return standing;
+    if (floor === archived && !isOwn) {
+      if (standing === 'lacks') throw fencedByCopy(location, 'has writes that this store lacks');
+      if (standing === 'equal' && this.#givesWay(head)) throw sharedWithCopy(location);
+    }
+    if (last.chain !== this.#brokenChain) {
+      const lost = 'the store has lost writes that the archive has';
+      gap(standing === 'lacks' ? lost : 'the log of this store does not continue its last entries');
+    }
+    this.#brokenChain = last.chain;
+    return standing;
+  }
+
+  /** Two idle copies must not write bases in turns: one that took the archive back keeps it. */
+  #givesWay({ number, header }: ArchiveSegment): boolean {
+    if (!this.#followed.includes(header.writer)) return false;
+    const nowMs = this.#deps.clock.monotonicMs();
+    if (this.#awaited?.number !== number) this.#awaited = { number, sinceMs: nowMs };
+    return nowMs - this.#awaited.sinceMs < limits.archiveSilenceMs;
+  }
+
+  async #ship(link: ArchiveLink, isLast: boolean): Promise<number> {
+    const { archive, shipper } = link;
+    const { keeper } = this;
+    const due = keeper.due(shipper.isBegun ? shipper.head : null, this.#isQuiet);
+    const job = isLast && this.hasBase ? null : due;
+    const held = await this.#cut();
+    const { cut } = held;
+    const kept = job !== null || this.#keepsSnapshot || this.#cuts.length > 2 ? held : null;
+    if (kept === null) held.release();
+    try {
+      const isMoment = await this.#add(shipper, cut, kept);
+      this.#keepsSnapshot ||= shipper.hasMetLarge;
+      if (!isMoment && kept === null && this.#keepsSnapshot) return await this.#ship(link, isLast);
+      if (!isMoment) throw archiveAway(archive.location, 'it is ahead of this node');
+      this.#isQuiet = !shipper.hasChanges;
+      const written = await this.#flushIfDue(shipper, isLast || job !== null);
+      this.#cuts = this.#cuts.slice(this.#cuts.indexOf(cut) + 1);
+      if (job !== null && written !== null) keeper.begin(job, archive, held.share(), written);
+      else if (!isLast) keeper.expireIfDue(archive);
+      return cut.timeMs;
+    } finally {
+      kept?.release();
+    }
+  }
+
+  /** Adds the waiting cuts and `cut`; returns whether that one is a moment. */
+  async #add(shipper: Shipper, cut: CutVersions, held: HeldCut | null): Promise<boolean> {
+    if (!shipper.isBegun) {
+      await shipper.begin(cut);
+      return true;
+    }
+    for (const earlier of this.#cuts.slice(0, Math.max(0, this.#cuts.indexOf(cut)))) {
+      await shipper.add(earlier, held);
+    }
+    return shipper.add(cut, held);
+  }
+
+  async #flushIfDue(shipper: Shipper, isForced: boolean): Promise<ArchiveSegment | null> {
+    const last = shipper.head?.header;
+    shipper.check = this.keeper.checkOf(shipper.chain) ?? shipper.check;
+    const isSame = last?.chain === shipper.chain && last.check === shipper.check;
+    const isRecent = isSame && shipper.timeMs - last.timeMs < limits.archiveIdleMs;
+    const isWhole = this.#hasWritten && (last?.moments.length ?? 0) > 0;
+    if (!isForced && !shipper.hasChanges && isRecent && isWhole) return null;
+    const written = await shipper.flush();
+    if (last !== undefined && last.writer !== this.#id && !this.#followed.includes(last.writer)) {
+      this.#followed = [...this.#followed, last.writer].slice(-followedMax);
+    }
+    this.#hasWritten = true;
+    this.#isLossTold = false;
+    return written;
+  }
+
+  #cut(): Promise<HeldCut> {
+    return this.#cutting.take(async () => {
+      this.#isCutting = true;
+      try {
+        const held = await HeldCut.take(this.#deps.store, this.#deps.clock);
+        this.#cuts = [...thinned(this.#cuts), held.cut];
+        return held;
+      } finally {
+        this.#isCutting = false;
+      }
+    });
+  }
+}
+
+/** Takes the place of the lost segment of a base, so that no number with a base is used again. */
+function standInFor(
+  { segment, timeMs }: BaseName,
+  head: ArchiveSegment | null,
+  author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>,
+): ArchiveSegment {
+  const header = {
+    ...{ fenced: [], floor: null, previous: '', ...head?.header, ...author },
+    ...{ chain: segment, timeMs, chainBytes: 0, moments: [], shards: [], check: null },
+  };
+  return { number: segment, header, fingerprint: '' };
+}
+
+/** Drops every second cut when there are too many, or when their transactions are too large. */
+function thinned(cuts: CutVersions[]): CutVersions[] {
+  let bytes = 0;
+  for (const { later } of cuts) for (const one of later) bytes += commandOperationBytes(one);
+  if (cuts.length < limits.archiveCutsMax && bytes < limits.archiveCutBytesMax) return cuts;
+  return cuts.filter((_, at) => at % 2 === 1);
+}

@@ -1,0 +1,186 @@
+/**
+ * Bases: the whole state at the moment that ends a segment. The descriptor is written last.
+ *
+ *   bases/<segment>-<time in ms>   in an envelope: JSON, BaseDescriptor
+ *   parts/<segment>-<index>        in an envelope: one command, with ascending keys
+ */
+
+import { type CommandOperation, nameOf } from '../../../protocols/transaction/index.js';
+import { inLanes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { partialFolder } from '../../../runtime/io/index.js';
+import type { ArchiveObjects } from './archive-objects.js';
+import type { LackingValues } from './lacking-values.js';
+import {
+  identityOfManifest,
+  largeAtOnce,
+  listNotes,
+  listValueParts,
+  manifestIn,
+  noteNameOf,
+  referenceOf,
+  valueNameOf,
+} from './large-values.js';
+import { MomentHash, type Run, readRun, type StoredRun, writeRun } from './runs.js';
+import { type ArchiveSegment, digitsOf, segmentName, segmentNumbers } from './segments.js';
+import type { HeldCut } from './store-cuts.js';
+import type { ReusedValue } from './value-scrub.js';
+
+export interface BaseName {
+  readonly segment: number;
+  readonly timeMs: number;
+}
+
+export interface BaseDescriptor extends BaseName {
+  /** Of its segment. */
+  readonly fingerprint: string;
+  readonly chainBytes: number;
+  readonly run: StoredRun;
+  /** See MomentHash. */
+  readonly hash: string;
+}
+
+const removalsAtOnce = 8;
+
+function objectNameOf({ segment, timeMs }: BaseName): string {
+  return `bases/${digitsOf(segment)}-${timeMs}`;
+}
+
+/** Oldest first. */
+export async function listBases({ store }: ArchiveObjects): Promise<BaseName[]> {
+  return (await store.list('bases')).flatMap((name) => {
+    const [, segment, timeMs] = /^(\d{12})-(\d{1,15})$/.exec(name) ?? [];
+    return segment === undefined ? [] : [{ segment: Number(segment), timeMs: Number(timeMs) }];
+  });
+}
+
+/** Throws THEMIS_ARCHIVE_CORRUPT. */
+export async function readBase(archive: ArchiveObjects, name: BaseName): Promise<BaseDescriptor> {
+  return JSON.parse((await archive.read(objectNameOf(name))).contents.toString());
+}
+
+/** The first part of a base that is not among the names in the folder `parts`. */
+export function missingPart({ run }: BaseDescriptor, listed: ReadonlySet<string>): string | null {
+  const names = run.firstKeys.map((_, at) => `${run.name}-${at}`);
+  return names.find((name) => !listed.has(name.slice('parts/'.length))) ?? null;
+}
+
+/** Whether the retention has removed a base that was listed, and so the log after it. */
+export async function hasExpired(archive: ArchiveObjects, base: BaseName): Promise<boolean> {
+  const [oldest] = await listBases(archive);
+  return oldest !== undefined && oldest.segment > base.segment;
+}
+
+/** The error of a read from `base` on. An object that has expired or is away is no damage. */
+export async function causeOfFailure(
+  archive: ArchiveObjects,
+  base: BaseName,
+  error: unknown,
+): Promise<unknown> {
+  if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return error;
+  await archive.requirePresent();
+  if (!(await hasExpired(archive, base))) return error;
+  const message =
+    `The retention of the archive ${archive.location} removed the moment while it was read. ` +
+    'Choose a later one; for a long read, raise the retention or stop the store first.';
+  return new ThemisError('THEMIS_ARCHIVE_SPAN', message);
+}
+
+/** `held` is the last moment of `segment`. Large values that the chain has are not copied again. */
+export async function writeBase(
+  archive: ArchiveObjects,
+  held: HeldCut,
+  { number, header, fingerprint }: ArchiveSegment,
+  lacking: LackingValues,
+): Promise<{ base: BaseDescriptor; reused: ReusedValue[] }> {
+  const { timeMs, chain, chainBytes } = header;
+  const parts = await listValueParts(archive);
+  const whole = parts.filter(({ index }) => index === 0);
+  const segmentsOf = (values: readonly { identity: string; segment: number }[]) => {
+    return new Map(values.map(({ identity, segment }) => [identity, segment]));
+  };
+  // A noted value keeps its name, so that one late copy completes every moment.
+  const named = [...(await listNotes(archive)), ...whole];
+  const known = segmentsOf(named.filter(({ segment }) => segment >= chain));
+  const copies = segmentsOf(whole);
+  const hash = new MomentHash(timeMs);
+  const reused: ReusedValue[] = [];
+  const archived = async (operation: CommandOperation): Promise<CommandOperation> => {
+    if (operation.type !== 'blob') return operation;
+    const identity = identityOfManifest(operation.value);
+    const segment = known.get(identity);
+    const value = referenceOf(segment ?? number, operation.value);
+    if (segment === undefined) {
+      const copy = copies.get(identity);
+      const earlier = copy === undefined ? copy : valueNameOf(referenceOf(copy, operation.value));
+      await lacking.copy(archive, held, { key: operation.key, value }, earlier);
+    } else reused.push({ key: nameOf(operation.key), name: valueNameOf(value) });
+    return { ...operation, value };
+  };
+  async function* entries(): Run {
+    for await (const read of held.entries()) {
+      const page = [...read];
+      if (page.some(({ type }) => type === 'blob')) {
+        await inLanes(page.length, largeAtOnce, async (at) => {
+          page[at] = await archived(must(page[at], 'an entry for each lane'));
+        });
+      }
+      hash.add(page);
+      yield page;
+    }
+  }
+  const run = await writeRun(archive, `parts/${digitsOf(number)}`, entries());
+  const base = { segment: number, timeMs, fingerprint, chainBytes, run, hash: hash.end() };
+  await archive.write(objectNameOf(base), [Buffer.from(JSON.stringify(base))]);
+  return { base, reused };
+}
+
+/** The hash of the store's own state at a moment. */
+export async function hashState(
+  held: HeldCut,
+  timeMs: number,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const hash = new MomentHash(timeMs);
+  for await (const page of held.entries()) {
+    if (signal.aborted) return null;
+    hash.add(page);
+  }
+  return hash.end();
+}
+
+/**
+ * Removes everything that only moments before `oldest` need. Descriptors go first, so an
+ * interruption leaves no base that lacks a piece, and the next call removes the rest.
+ */
+export async function expireBefore(archive: ArchiveObjects, oldest: BaseName): Promise<void> {
+  const { store } = archive;
+  const remove = (names: readonly string[]): Promise<void> => {
+    return inLanes(names.length, removalsAtOnce, (at) => store.remove(names[at] as string));
+  };
+  const isOld = (segment: number): boolean => segment < oldest.segment;
+  // Reading the base that stays also proves that it can replace the older ones.
+  const named = new Set<string>();
+  for await (const page of readRun(archive, (await readBase(archive, oldest)).run)) {
+    for (const one of page) {
+      if (one.type === 'blob') named.add(identityOfManifest(manifestIn(one.value)));
+    }
+  }
+  // Oldest first: see hasExpired.
+  for (const base of await listBases(archive)) {
+    if (isOld(base.segment)) await store.remove(objectNameOf(base));
+  }
+  for await (const numbers of segmentNumbers(archive, 'oldest first')) {
+    await remove(numbers.filter(isOld).map(segmentName));
+    if (!numbers.every(isOld)) break;
+  }
+  const parts = (await store.list('parts')).filter((name) => isOld(Number.parseInt(name, 10)));
+  await remove(parts.map((name) => `parts/${name}`));
+  const isUnnamed = ({ segment, identity }: { segment: number; identity: string }): boolean => {
+    return segment <= oldest.segment && !named.has(identity);
+  };
+  await remove((await listNotes(archive)).filter(isUnnamed).map(({ name }) => noteNameOf(name)));
+  const unnamed = (await listValueParts(archive)).filter(isUnnamed);
+  await remove(unnamed.filter(({ index }) => index === 0).map(({ objectName }) => objectName));
+  await remove(unnamed.filter(({ index }) => index > 0).map(({ objectName }) => objectName));
+  await remove((await store.list(partialFolder)).map((name) => `${partialFolder}/${name}`));
+}

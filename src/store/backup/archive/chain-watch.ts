@@ -1,0 +1,85 @@
+/** Finds by lists of names that the newest moment of an archive has lost an object. */
+import { isThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { Clock } from '../../../runtime/io/index.js';
+import type { ArchiveObjects } from './archive-objects.js';
+import { type BaseName, listBases, missingPart, readBase } from './bases.js';
+import { readSegment, segmentName, segmentsBetween } from './segments.js';
+
+export interface ChainBreak {
+  /** A sentence without its period. */
+  readonly why: string;
+  /** The newest moment that the base still leads to; null if the base itself is damaged. */
+  readonly wholeMs: number | null;
+}
+
+/** Looks at all that the moments from `base` to the segment `last` need, except large values. */
+export async function findBreak(
+  archive: ArchiveObjects,
+  base: BaseName,
+  last: number,
+): Promise<{ found: ChainBreak | null; names: number }> {
+  const broken = async (why: string, wholeMs: number | null) => {
+    await archive.requirePresent();
+    return { found: { why, wholeMs }, names: 0 };
+  };
+  const descriptor = await readBase(archive, base).catch(nullIfCorrupt);
+  if (descriptor === null) return broken('its newest base is missing or damaged', null);
+  const parts = await archive.store.list('parts');
+  const part = missingPart(descriptor, new Set(parts));
+  if (part !== null) return broken(`${part} is missing`, null);
+  const hole = await firstHole(archive, base.segment + 1, last);
+  if (hole === null) return { found: null, names: parts.length + last - base.segment };
+  const before = await readSegment(archive, hole - 1).catch(nullIfCorrupt);
+  return broken(`${segmentName(hole)} is missing`, before?.header.timeMs ?? base.timeMs);
+}
+
+/** Looks at the end of the chain often, and at all of it as rarely as its size demands. */
+export class ChainWatch {
+  readonly #clock: Clock;
+  #nextMs = Number.NEGATIVE_INFINITY;
+  /** The last look: its base, the newest segment then, and when all is listed again. */
+  #seen: { base: number; last: number; allAtMs: number } | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get isDue(): boolean {
+    return this.#clock.monotonicMs() >= this.#nextMs;
+  }
+
+  async look(archive: ArchiveObjects, base: BaseName, last: number): Promise<ChainBreak | null> {
+    const { archiveLookMs, archiveLookNames, archiveLookAllMsMax } = limits;
+    const nowMs = this.#clock.monotonicMs();
+    this.#nextMs = nowMs + archiveLookMs;
+    const seen = this.#seen;
+    if (seen?.base === base.segment && seen.last <= last && nowMs < seen.allAtMs) {
+      // A log that was cut back before the next segment was added lacks the last one seen, too.
+      const hole = await firstHole(archive, Math.max(seen.last, base.segment + 1), last);
+      const bases = await listBases(archive);
+      if (hole === null && bases.some(({ segment }) => segment === base.segment)) {
+        seen.last = last;
+        return null;
+      }
+    }
+    const { found, names } = await findBreak(archive, base, last);
+    const pauseMs = Math.min(archiveLookAllMsMax, (names / archiveLookNames) * archiveLookMs);
+    this.#seen = { base: base.segment, last, allAtMs: nowMs + pauseMs };
+    return found;
+  }
+}
+
+async function firstHole(archive: ArchiveObjects, first: number, last: number) {
+  let wanted = first;
+  for await (const number of segmentsBetween(archive, first, last)) {
+    if (number !== wanted) break;
+    wanted++;
+  }
+  return wanted <= last ? wanted : null;
+}
+
+function nullIfCorrupt(error: unknown): null {
+  if (isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return null;
+  throw error;
+}

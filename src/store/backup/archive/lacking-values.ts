@@ -1,0 +1,202 @@
+/**
+ * Large values that the store could not read when they were due. Their references are archived as
+ * usual, and a note stands in for each:
+ *
+ *   lacking/<name of the value>   in an envelope: one command, the key with its reference
+ *
+ * A failed read cannot tell a lost value from one whose nodes are away, so none is given up: it is
+ * tried while its key has it. Once it is copied, all moments that name it are whole.
+ */
+
+import {
+  type CommandOperation,
+  keyOf,
+  nameOf,
+  readCommand,
+} from '../../../protocols/transaction/index.js';
+import {
+  bufferOf,
+  inLanes,
+  isThemisError,
+  must,
+  ThemisError,
+} from '../../../runtime/base/index.js';
+import type { EventRecorder } from '../../../runtime/events/index.js';
+import type { Clock } from '../../../runtime/io/index.js';
+import type { ArchiveObjects } from './archive-objects.js';
+import {
+  isLacking,
+  largeAtOnce,
+  listNotes,
+  manifestIn,
+  noteNameOf,
+  readValue,
+  valueNameOf,
+  writeValue,
+} from './large-values.js';
+import { commandOf } from './runs.js';
+import type { HeldCut } from './store-cuts.js';
+
+/** The value is a reference. */
+export interface ArchivedBlob {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+export interface LackingValuesDeps {
+  readonly clock: Clock;
+  readonly events: EventRecorder;
+  readonly signal: AbortSignal;
+  readonly shipped: (bytes: number) => void;
+}
+
+const keysNamedMax = 20;
+/** Retries are this many milliseconds apart at least, and take one part in this many of the time. */
+const [retryMs, retryShare] = [10_000, 10];
+
+/** Copies large values, and keeps track of those that the store has and the archive lacks. */
+export class LackingValues {
+  readonly #deps: LackingValuesDeps;
+  /** The key of each, by the name of the value. */
+  readonly #keys = new Map<string, string>();
+  #retryAtMs = Infinity;
+
+  constructor(deps: LackingValuesDeps) {
+    this.#deps = deps;
+  }
+
+  get problem(): string | null {
+    if (this.#keys.size === 0) return null;
+    const keys = keysText([...new Set(this.#keys.values())].map(keyOf));
+    const advice = 'Bring back nodes or devices that are away, or write or delete these keys.';
+    return `The archive lacks large values that the store cannot read: ${keys}. ${advice}`;
+  }
+
+  get isDue(): boolean {
+    return this.#deps.clock.monotonicMs() >= this.#retryAtMs;
+  }
+
+  /** Takes up the notes of earlier writers. */
+  async load(archive: ArchiveObjects): Promise<void> {
+    if (this.#retryAtMs === Infinity && (await listNotes(archive)).length > 0) this.#retryAtMs = 0;
+  }
+
+  /** Copies a value, or else notes it. `earlier` names a copy of it in an earlier chain. */
+  async copy(
+    archive: ArchiveObjects,
+    held: HeldCut,
+    { key, value }: ArchivedBlob,
+    earlier?: string,
+  ): Promise<void> {
+    const { clock, events } = this.#deps;
+    if (await this.#copied(archive, value, held.readLarge(manifestIn(value)))) return;
+    // A snapshot that has expired no longer protects the value; this throws then.
+    await held.entry(key);
+    if (earlier !== undefined) {
+      const chunks = readValue(archive, earlier);
+      if (await this.#copied(archive, value, chunks, 'THEMIS_ARCHIVE_CORRUPT')) return;
+    }
+    const name = valueNameOf(value);
+    await archive.write(noteNameOf(name), [commandOf([{ type: 'blob', key, value }])]);
+    this.#keys.set(name, nameOf(key));
+    this.#retryAtMs = Math.min(this.#retryAtMs, clock.monotonicMs() + retryMs);
+    if (this.#keys.size > keysNamedMax) return;
+    const message = `The store cannot read ${keysText([key])}; the archive goes on without it.`;
+    events.record('warn', 'archive lacks value', message);
+  }
+
+  /** Tries the noted values that their keys still have. */
+  async retry(archive: ArchiveObjects, held: HeldCut): Promise<void> {
+    const { clock, signal } = this.#deps;
+    const beganMs = clock.monotonicMs();
+    const known = new Set(this.#keys.keys());
+    const notes = await listNotes(archive);
+    await inLanes(notes.length, largeAtOnce, async (at) => {
+      if (signal.aborted) return;
+      const { name } = must(notes[at], 'a note for each lane');
+      const { key, value } = await readNote(archive, name);
+      const entry = await held.entry(key);
+      const manifest = manifestIn(value);
+      if (entry.type !== 'blob' || !manifest.equals(entry.value)) return;
+      if (await this.#copied(archive, value, held.readLarge(manifest))) {
+        await archive.store.remove(noteNameOf(name));
+        this.#keys.delete(name);
+      } else {
+        this.#keys.set(name, nameOf(key));
+        known.delete(name);
+      }
+    });
+    for (const name of known) this.#keys.delete(name);
+    const nowMs = clock.monotonicMs();
+    const pauseMs = Math.max(retryMs, (nowMs - beganMs) * retryShare);
+    this.#retryAtMs = this.#keys.size === 0 ? Infinity : nowMs + pauseMs;
+  }
+
+  async #copied(
+    archive: ArchiveObjects,
+    reference: Uint8Array,
+    chunks: AsyncIterable<Buffer>,
+    unreadable: 'THEMIS_BLOB_LOST' | 'THEMIS_ARCHIVE_CORRUPT' = 'THEMIS_BLOB_LOST',
+  ): Promise<boolean> {
+    try {
+      this.#deps.shipped(await writeValue(archive, bufferOf(reference), chunks));
+      return true;
+    } catch (error) {
+      if (isThemisError(error, unreadable)) return false;
+      throw error;
+    }
+  }
+}
+
+async function readNote(archive: ArchiveObjects, name: string): Promise<ArchivedBlob> {
+  const [blob] = readCommand((await archive.read(noteNameOf(name))).contents, 0);
+  return must(blob?.type === 'blob' ? blob : undefined, 'a note has a reference');
+}
+
+/** The names of the values that some moment lacks. */
+export async function lackingNames(archive: ArchiveObjects): Promise<Set<string>> {
+  const notes = await listNotes(archive);
+  const names = new Set<string>();
+  await inLanes(notes.length, largeAtOnce, async (at) => {
+    const { name } = must(notes[at], 'a note for each lane');
+    if (await isLacking(archive, name)) names.add(name);
+  });
+  return names;
+}
+
+/** The keys whose value some moment lacks, in their order. */
+export async function lackingKeys(archive: ArchiveObjects): Promise<Uint8Array[]> {
+  const names = [...(await lackingNames(archive))];
+  const keys = new Set<string>();
+  await inLanes(names.length, largeAtOnce, async (at) => {
+    const name = must(names[at], 'a name for each lane');
+    try {
+      keys.add(nameOf((await readNote(archive, name)).key));
+    } catch (error) {
+      // The value may have come meanwhile, or its note has expired.
+      if (await isLacking(archive, name)) throw error;
+    }
+  });
+  return [...keys].sort().map(keyOf);
+}
+
+/** The keys of a page whose values are among `names`. */
+export function keysAmong(page: readonly CommandOperation[], names: ReadonlySet<string>): Buffer[] {
+  if (names.size === 0) return [];
+  const among = page.filter((one) => one.type === 'blob' && names.has(valueNameOf(one.value)));
+  return among.map(({ key }) => Buffer.from(key));
+}
+
+/** Adds the key to an error about a damaged value. */
+export function namingKey(error: unknown, key: Uint8Array): unknown {
+  if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return error;
+  const advice = 'A restore with --skip-lost leaves it out.';
+  const message = `${error.message} It is the large value of ${keysText([key])}. ${advice}`;
+  return new ThemisError(error.code, message);
+}
+
+export function keysText(keys: readonly Uint8Array[]): string {
+  const named = keys.slice(0, keysNamedMax).map((key) => JSON.stringify(bufferOf(key).toString()));
+  const more = keys.length - named.length;
+  return `${named.join(', ')}${more === 0 ? '' : ` and ${more} more`}`;
+}

@@ -1,0 +1,201 @@
+/** The state of a store at one moment of its archive: a base, and the log after it. */
+
+import { type CommandOperation, isInRange, nameOf } from '../../../protocols/transaction/index.js';
+import { assert, bufferOf, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import {
+  BlobReference,
+  type KeyRange,
+  type StoreCursor,
+  type StoreEntry,
+} from '../../../storage/state/index.js';
+import type { RestoreSource } from '../restore-source.js';
+import { type ArchiveObjects, archiveCorrupt, newBaseAdvice } from './archive-objects.js';
+import { type BaseDescriptor, type BaseName, causeOfFailure, readBase } from './bases.js';
+import { keysAmong, keysText, lackingNames, namingKey } from './lacking-values.js';
+import { manifestIn, readValue, valueNameOf } from './large-values.js';
+import { mergedRuns, type Run, readAhead, readRun } from './runs.js';
+import { readSegment, requireLink } from './segments.js';
+import { SortedLog } from './sorted-log.js';
+import { timeText } from './spans.js';
+
+export interface MomentChoice {
+  readonly base: BaseName;
+  /** The moment is the last one at or before this time, in the chain of the base. */
+  readonly atMs: number;
+  /** No later segment is read. */
+  readonly lastSegment: number;
+  /** Null for all keys. */
+  readonly range: KeyRange | null;
+  readonly sortBytes?: number | undefined;
+}
+
+/** Commands after the newest moment so far. Those that are not kept are read again. */
+interface OpenCommands {
+  readonly number: number;
+  readonly start: number;
+  readonly commands: Buffer | null;
+}
+
+const openBytesMax = 64 * MiB;
+const segmentsAhead = 12;
+
+export class ArchiveMoment {
+  timeMs: number;
+  readonly base: BaseDescriptor;
+  readonly #archive: ArchiveObjects;
+  readonly #log: SortedLog;
+
+  private constructor(archive: ArchiveObjects, base: BaseDescriptor, log: SortedLog) {
+    this.#archive = archive;
+    this.base = base;
+    this.#log = log;
+    this.timeMs = base.timeMs;
+  }
+
+  /** Reads and checks the log. Its reads throw THEMIS_ARCHIVE_CORRUPT, and _SPAN once it expires. */
+  static async read(archive: ArchiveObjects, choice: MomentChoice): Promise<ArchiveMoment> {
+    const base = await readBase(archive, choice.base).catch(async (error: unknown) => {
+      throw advised(archive, await causeOfFailure(archive, choice.base, error));
+    });
+    const log = new SortedLog(choice.range, choice.sortBytes ?? limits.archiveSortBytes);
+    const moment = new ArchiveMoment(archive, base, log);
+    try {
+      await moment.#replay(choice);
+      return moment;
+    } catch (failure) {
+      await log.close();
+      const error = await causeOfFailure(archive, base, failure);
+      if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
+      const message = `${error.message} The log is whole up to ${timeText(moment.timeMs)}.`;
+      throw advised(archive, new ThemisError(error.code, `${message} Give that time to --at.`));
+    }
+  }
+
+  /** Expired entries included. */
+  async *entries(range: KeyRange = {}): Run {
+    const base = this.#explained(readRun(this.#archive, this.base.run, range));
+    const isIn = ({ key }: CommandOperation): boolean => isInRange(nameOf(key), range);
+    for await (const page of mergedRuns([base, ...this.#log.runs(range)])) {
+      const [first, last] = [page[0], page.at(-1)] as [CommandOperation, CommandOperation];
+      const isWhole = isIn(first) && isIn(last);
+      const kept = page.filter((one) => one.type !== 'del' && (isWhole || isIn(one)));
+      if (kept.length > 0) yield kept;
+    }
+  }
+
+  /** `floor`: see ArchiveHeader. */
+  source(floor: string | null): RestoreSource {
+    return {
+      location: this.#archive.location,
+      iterate: (range) => cursorOver((from) => this.entries(from), range),
+      readLarge: (value) => {
+        assert(value instanceof ArchivedValue, 'the value is from this source');
+        return this.#explained(readValue(this.#archive, value.name), value.key);
+      },
+      requireWhole: (range) => this.#requireWhole(range),
+      floorRecord: async () => (floor === null ? undefined : Buffer.from(floor, 'base64')),
+    };
+  }
+
+  close(): Promise<void> {
+    return this.#log.close();
+  }
+
+  /** `key`: that of the large value which is read. */
+  async *#explained<T>(read: AsyncIterable<T>, key?: Uint8Array): AsyncGenerator<T> {
+    try {
+      yield* read;
+    } catch (failure) {
+      const error = await causeOfFailure(this.#archive, this.base, failure);
+      throw key === undefined ? advised(this.#archive, error) : namingKey(error, key);
+    }
+  }
+
+  async #requireWhole(range: KeyRange): Promise<void> {
+    const names = await lackingNames(this.#archive);
+    if (names.size === 0) return;
+    const keys: Buffer[] = [];
+    for await (const page of this.entries(range)) keys.push(...keysAmong(page, names));
+    if (keys.length === 0) return;
+    const message =
+      `At ${timeText(this.timeMs)} the archive lacks large values that its store could not ` +
+      `read: ${keysText(keys)}. Nothing was written; another time may have them.`;
+    throw new ThemisError('THEMIS_BLOB_LOST', message);
+  }
+
+  async #replay({ atMs, lastSegment }: MomentChoice): Promise<void> {
+    const archive = this.#archive;
+    const read = (number: number) => readSegment(archive, number);
+    let previous = this.base.fingerprint;
+    let open: OpenCommands[] = [];
+    let openBytes = 0;
+    if (this.timeMs >= atMs) return;
+    for await (const segment of readAhead(
+      this.base.segment + 1,
+      lastSegment,
+      segmentsAhead,
+      read,
+    )) {
+      requireLink(archive, previous, segment);
+      previous = segment.fingerprint;
+      const { number, header, commands } = segment;
+      const moment = header.moments.findLast(({ timeMs }) => timeMs <= atMs);
+      if (moment !== undefined) {
+        for (const one of open) {
+          await this.#log.add(
+            (one.commands ?? (await read(one.number)).commands).subarray(one.start),
+          );
+        }
+        await this.#log.add(commands.subarray(0, moment.end));
+        [open, openBytes, this.timeMs] = [[], 0, moment.timeMs];
+      }
+      if (header.timeMs >= atMs) return;
+      openBytes += commands.length;
+      const kept = openBytes <= openBytesMax ? commands : null;
+      open.push({ number, start: moment?.end ?? 0, commands: kept });
+    }
+    throw archiveCorrupt(archive.location, 'its log ends before the moment');
+  }
+}
+
+function advised({ location }: ArchiveObjects, error: unknown): unknown {
+  if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return error;
+  return new ThemisError(error.code, `${error.message} ${newBaseAdvice(location)}`);
+}
+
+function cursorOver(read: (range: KeyRange) => Run, range: KeyRange): StoreCursor {
+  let pages = read(range)[Symbol.asyncIterator]();
+  let page: readonly CommandOperation[] = [];
+  let at = 0;
+  return {
+    nextv: async (count) => {
+      if (at >= page.length) [page, at] = [(await pages.next()).value ?? [], 0];
+      at += count;
+      return page.slice(at - count, at).map(entryOf);
+    },
+    seek: (gte) => {
+      const { gt: _, ...others } = range;
+      [pages, page] = [read({ ...others, gte })[Symbol.asyncIterator](), []];
+    },
+    close: async () => void (await pages.return?.()),
+  };
+}
+
+class ArchivedValue extends BlobReference {
+  readonly key: Uint8Array;
+  readonly name: string;
+
+  constructor(key: Uint8Array, reference: Uint8Array) {
+    super(manifestIn(reference));
+    this.key = key;
+    this.name = valueNameOf(reference);
+  }
+}
+
+function entryOf(operation: CommandOperation): StoreEntry {
+  assert(operation.type !== 'del', 'a state has no deletion');
+  const { type, key, value: bytes, expiresMs } = operation;
+  const value = type === 'blob' ? new ArchivedValue(key, bytes) : bufferOf(bytes);
+  return expiresMs === undefined ? [key, value] : [key, value, expiresMs];
+}

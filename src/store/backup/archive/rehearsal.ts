@@ -1,0 +1,160 @@
+/**
+ * Rehearses restores without writing a store. The results are compared with hashes that were taken
+ * from the running store's own state, so they test the log as well as its checksums.
+ */
+
+import { type CommandOperation, readCommand } from '../../../protocols/transaction/index.js';
+import { inLanes, isThemisError, must } from '../../../runtime/base/index.js';
+import { isReserved } from '../../../storage/state/index.js';
+import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
+import { type BaseName, causeOfFailure, readBase } from './bases.js';
+import { keysAmong, namingKey } from './lacking-values.js';
+import { isReference, largeAtOnce, readValue, valueNameOf } from './large-values.js';
+import { ArchiveMoment } from './moment.js';
+import { commandsIn, MomentHash, readAhead } from './runs.js';
+import { readSegment, requireLink, type StateCheck } from './segments.js';
+import { type ArchiveContents, type ArchiveSpan, readContents, spanAt, timeText } from './spans.js';
+
+export interface RehearsalReport {
+  readonly spans: readonly ArchiveSpan[];
+  /** Restores whose state had the hash of the store's, and the time of the newest. */
+  readonly hashes: number;
+  readonly hashedMs: number;
+  /** At the newest moment. */
+  readonly entries: number;
+  readonly largeValues: number;
+  /** The keys whose values that moment lacks. */
+  readonly lacking: readonly Buffer[];
+}
+
+/** How often a rehearsal begins, if the retention removes all bases that it has listed. */
+const beginningsMax = 3;
+
+/**
+ * Reads everything that a restore may need, and leaves out the moments that expire meanwhile.
+ * Throws THEMIS_ARCHIVE_CORRUPT and _SPAN.
+ */
+export async function rehearse(
+  archive: ArchiveObjects,
+  onStep: (timeMs: number) => void,
+): Promise<RehearsalReport> {
+  const rehearsal = new Rehearsal(archive, onStep);
+  for (let beginnings = 1; ; beginnings++) {
+    const contents = await readContents(archive);
+    if (contents.spans.length === 0) spanAt(archive.location, contents, null);
+    const expired = await rehearsal.run(contents);
+    const spans = contents.spans.flatMap((span) => {
+      const bases = span.bases.filter(({ segment }) => segment > (expired?.segment ?? 0));
+      return bases[0] === undefined ? [] : [{ ...span, bases, fromMs: bases[0].timeMs }];
+    });
+    if (contents.damage !== null) throw contents.damage;
+    if (spans.length > 0) return { spans, ...rehearsal.report };
+    if (beginnings === beginningsMax) throw expired?.error;
+  }
+}
+
+class Rehearsal {
+  readonly report = { hashes: 0, hashedMs: 0, entries: 0, largeValues: 0, lacking: [] as Buffer[] };
+  readonly #archive: ArchiveObjects;
+  readonly #onStep: (timeMs: number) => void;
+  readonly #readValues = new Set<string>();
+  readonly #lacking = new Set<string>();
+
+  constructor(archive: ArchiveObjects, onStep: (timeMs: number) => void) {
+    this.#archive = archive;
+    this.#onStep = onStep;
+  }
+
+  /** Returns the segment of the newest base that has expired meanwhile. */
+  async run({ spans, newest }: ArchiveContents) {
+    const steps = spans.flatMap((span) => span.bases.map((base, at) => ({ span, base, at })));
+    let expired: { segment: number; error: unknown } | null = null;
+    for (const [index, { span, base, at }] of steps.entries()) {
+      try {
+        await this.#readLog(base.segment, steps[index + 1]?.base.segment ?? newest);
+        await this.#restoreFrom(span, base, span.bases[at + 1]);
+      } catch (failure) {
+        const error = await causeOfFailure(this.#archive, base, failure);
+        if (!isThemisError(error, 'THEMIS_ARCHIVE_SPAN')) throw error;
+        expired = { segment: base.segment, error };
+      }
+    }
+    return expired;
+  }
+
+  /** With the large values of the moments between those that are rehearsed. */
+  async #readLog(first: number, last: number): Promise<void> {
+    const read = (number: number) => readSegment(this.#archive, number);
+    let previous: string | null = null;
+    for await (const segment of readAhead(first, last, 8, read)) {
+      if (previous !== null) requireLink(this.#archive, previous, segment);
+      previous = segment.fingerprint;
+      this.#onStep(segment.header.timeMs);
+      if (segment.number === first) continue;
+      const commands = [...commandsIn(segment.commands)];
+      await this.#readLarge(commands.flatMap((command) => readCommand(command, 0)));
+    }
+  }
+
+  async #restoreFrom({ last, toMs }: ArchiveSpan, base: BaseName, next?: BaseName): Promise<void> {
+    const { check } = last.header;
+    const restore = (atMs: number, expected: StateCheck | null) => {
+      return this.#restore({ base, atMs, lastSegment: last.number }, expected);
+    };
+    await restore(base.timeMs, await readBase(this.#archive, base));
+    const isChecked = check !== null && check.timeMs > base.timeMs;
+    if (isChecked && check.timeMs < (next?.timeMs ?? Infinity)) await restore(check.timeMs, check);
+    await restore(next?.timeMs ?? toMs, next ? await readBase(this.#archive, next) : null);
+  }
+
+  async #restore(
+    choice: { base: BaseName; atMs: number; lastSegment: number },
+    expected: StateCheck | null,
+  ): Promise<void> {
+    const archive = this.#archive;
+    const { report } = this;
+    this.#onStep(choice.atMs);
+    const moment = await ArchiveMoment.read(archive, { ...choice, range: null });
+    const hash = new MomentHash(moment.timeMs);
+    [report.entries, report.largeValues, report.lacking] = [0, 0, []];
+    try {
+      for await (const page of moment.entries()) {
+        hash.add(page);
+        const live = page.filter(({ key, expiresMs = Infinity }) => {
+          return !isReserved(key) && expiresMs > moment.timeMs;
+        });
+        report.entries += live.length;
+        report.largeValues += live.filter(({ type }) => type === 'blob').length;
+        await this.#readLarge(page);
+        report.lacking.push(...keysAmong(page, this.#lacking));
+      }
+    } finally {
+      await moment.close();
+    }
+    if (expected === null) return;
+    if (hash.end() !== expected.hash) {
+      const what = `a restore to ${timeText(moment.timeMs)} differs from the state of the store then`;
+      throw archiveCorrupt(archive.location, what);
+    }
+    report.hashes++;
+    report.hashedMs = moment.timeMs;
+  }
+
+  async #readLarge(operations: readonly CommandOperation[]): Promise<void> {
+    const values = operations.flatMap((one) => {
+      if (one.type !== 'blob' || !isReference(one.value)) return [];
+      return [{ key: one.key, name: valueNameOf(one.value) }];
+    });
+    const unread = values.filter(({ name }) => !this.#readValues.has(name));
+    await inLanes(unread.length, largeAtOnce, async (at) => {
+      const { key, name } = must(unread[at], 'a value for each lane');
+      try {
+        for await (const _ of readValue(this.#archive, name));
+      } catch (error) {
+        if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw namingKey(error, key);
+        this.#lacking.add(name);
+      }
+      this.#readValues.add(name);
+    });
+  }
+}

@@ -1,0 +1,40 @@
+/** Memory that is filled again and again: a buffer for each segment would burden the collector. */
+import { limits } from '../../../runtime/config/index.js';
+
+export class ReusedBytes {
+  #memory = Buffer.alloc(0);
+  #length = 0;
+
+  get length(): number {
+    return this.#length;
+  }
+
+  /** A view, valid until `clear`. */
+  get bytes(): Buffer {
+    return this.#memory.subarray(0, this.#length);
+  }
+
+  add(part: Uint8Array): void {
+    const end = this.#length + part.length;
+    if (end > this.#memory.length) {
+      const larger = Buffer.allocUnsafeSlow(end + Math.min(end, limits.archiveObjectBytes));
+      larger.set(this.bytes);
+      this.#memory = larger;
+    }
+    this.#memory.set(part, this.#length);
+    this.#length = end;
+  }
+
+  /** Frees the memory that a very long command took. */
+  clear(): void {
+    this.#length = 0;
+    if (this.#memory.length > 3 * limits.archiveObjectBytes) this.#memory = Buffer.alloc(0);
+  }
+
+  /** Replaces the contents. */
+  join(parts: readonly Uint8Array[]): Buffer {
+    this.#length = 0;
+    for (const part of parts) this.add(part);
+    return this.bytes;
+  }
+}

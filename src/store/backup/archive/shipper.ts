@@ -1,0 +1,270 @@
+/**
+ * Appends the changes between cuts to one chain. After any failure it is dropped, and the next one
+ * continues from the newest moment in the archive: the commands after that moment are then there
+ * twice, which changes no later state.
+ */
+
+import {
+  type CommandOperation,
+  nameOf,
+  readCommand,
+} from '../../../protocols/transaction/index.js';
+import { bufferOf, inLanes, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import {
+  commandHeaderBytes,
+  commandOperations,
+  nextOperation,
+  operationKind,
+  operationKinds,
+} from '../../../storage/state/index.js';
+import type { WatchedLogs } from '../../contract/index.js';
+import { type ArchiveObjects, archiveAway } from './archive-objects.js';
+import type { StoreHistories } from './histories.js';
+import { type HistoryPoint, originPoint } from './history.js';
+import type { LackingValues } from './lacking-values.js';
+import { largeAtOnce, referenceOf } from './large-values.js';
+import { ReusedBytes } from './reused-bytes.js';
+import { commandOf } from './runs.js';
+import {
+  type ArchiveHeader,
+  type ArchiveSegment,
+  appendSegment,
+  type ShardProgress,
+  type StateCheck,
+} from './segments.js';
+import { type CutVersions, type HeldCut, ShardLogReader } from './store-cuts.js';
+
+export interface ShipperDeps {
+  readonly archive: ArchiveObjects;
+  readonly logs: WatchedLogs;
+  readonly lacking: LackingValues;
+  readonly histories: StoreHistories;
+  /** Whether the logs have the writes of the archive. */
+  readonly sharesWrites: boolean;
+  readonly author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>;
+  /** Called for each object that is durable. */
+  readonly shipped: (bytes: number) => void;
+}
+
+interface ShippedShard {
+  readonly reader: ShardLogReader;
+  marked: number | null;
+}
+
+export class Shipper {
+  head: ArchiveSegment | null;
+  readonly chain: number;
+  /** Of the newest moment, which may not be durable yet. */
+  timeMs: number;
+  /** Goes into the next segment. */
+  check: StateCheck | null;
+  /** Whether a large value was written; only a cut with its snapshot can ship one. */
+  hasMetLarge = false;
+  readonly #deps: ShipperDeps;
+  readonly #shards = new Map<number, ShippedShard>();
+  /** Keys whose newest operation names a manifest, and not a value in the archive. */
+  readonly #large = new Map<string, CommandOperation>();
+  /** One of those values was replaced before it could be read. */
+  #lostLarge: string | null = null;
+  #floor: string | null;
+  readonly #commands = new ReusedBytes();
+  readonly #sealed = new ReusedBytes();
+  #moments: { timeMs: number; end: number }[] = [];
+
+  /** Continues the chain of `head`, or else begins a new one after it. */
+  constructor(deps: ShipperDeps, head: ArchiveSegment | null, continues: boolean) {
+    const continued = continues ? head?.header : undefined;
+    this.#deps = deps;
+    this.head = head;
+    this.chain = continued?.chain ?? (head?.number ?? 0) + 1;
+    this.timeMs = head?.header.timeMs ?? 0;
+    this.check = continued?.check ?? null;
+    this.#floor = head?.header.floor ?? null;
+    for (const { group, marked, history } of continued?.shards ?? []) {
+      if (marked !== null) this.#addShard(group, marked, history).marked = marked;
+    }
+  }
+
+  get isBegun(): boolean {
+    return this.#shards.size > 0;
+  }
+
+  get hasChanges(): boolean {
+    return this.#commands.length > 0;
+  }
+
+  /** The first moment of a new chain. It has no commands: only a base gives its state. */
+  async begin(cut: CutVersions): Promise<void> {
+    const { histories, sharesWrites } = this.#deps;
+    const starts = Array.from(cut.versions, async ([group, version]) => {
+      return [group, await histories.startAt(group, version, sharesWrites)] as const;
+    });
+    for (const [group, start] of await Promise.all(starts)) {
+      this.#addShard(group, start.upTo, start).marked = start.upTo;
+    }
+    this.#mark(cut);
+  }
+
+  /**
+   * Adds the changes up to a cut. Returns false if the cut is no moment: the archive is past it, or
+   * one of its large values is not in `held`, a snapshot of this cut or a later one.
+   */
+  async add(cut: CutVersions, held: HeldCut | null): Promise<boolean> {
+    if (this.#isPast(cut)) return false;
+    for (const [group, version] of cut.versions) {
+      const shard = this.#shards.get(group) ?? (await this.#addSplit(group));
+      for (let span = await shard.reader.next(version); span !== null; ) {
+        await this.#append(span.memory, span.mayHaveLarge);
+        span = await shard.reader.next(version);
+      }
+    }
+    if (cut.later.length > 0) await this.#append(commandOf(cut.later), true);
+    if (this.#large.size > 0 && (held === null || !(await this.#shipLarge(cut, held)))) {
+      return false;
+    }
+    for (const shard of this.#shards.values()) shard.marked = shard.reader.version;
+    this.#mark(cut);
+    return true;
+  }
+
+  /** Writes a segment. Throws THEMIS_ARCHIVE_UNAVAILABLE if somebody else has written it. */
+  async flush(): Promise<ArchiveSegment> {
+    const { archive, author, histories, shipped } = this.#deps;
+    const { head, chain, timeMs, check } = this;
+    const floor = this.#floor;
+    const before = head?.header.chain === chain ? head.header.chainBytes : 0;
+    const header = {
+      ...{ ...author, fenced: head?.header.fenced ?? [], chain, timeMs, check, floor },
+      restored: head?.header.restored,
+      moments: this.#moments,
+      shards: this.#progress(),
+      chainBytes: before + this.#commands.length,
+    };
+    await histories.record(head?.number ?? 0, header.shards, head?.header.chain !== chain);
+    const written = await appendSegment(
+      archive,
+      head,
+      header,
+      [this.#commands.bytes],
+      this.#sealed,
+    );
+    if (written === null) throw archiveAway(archive.location, 'another writer has added to it');
+    this.head = written;
+    histories.shipped(written);
+    shipped(this.#commands.length);
+    this.#commands.clear();
+    this.#sealed.clear();
+    this.#moments = [];
+    return written;
+  }
+
+  #progress(): ShardProgress[] {
+    const own = Array.from(this.#shards, ([group, { reader, marked }]) => {
+      return { group, marked, history: reader.history.point };
+    });
+    return [...own, ...this.#archived.filter(({ group }) => !this.#shards.has(group))];
+  }
+
+  get #archived(): readonly ShardProgress[] {
+    return this.head?.header.chain === this.chain ? this.head.header.shards : [];
+  }
+
+  #isPast({ versions }: CutVersions): boolean {
+    return this.#progress().some(
+      ({ group, history }) => (versions.get(group) ?? -1) < history.upTo,
+    );
+  }
+
+  #mark({ timeMs, floor }: CutVersions): void {
+    this.#floor = floor;
+    // The wall clock may step back, and the next leader has another one.
+    this.timeMs = Math.max(timeMs, this.timeMs + 1);
+    this.#moments.push({ timeMs: this.timeMs, end: this.#commands.length });
+  }
+
+  #addShard(group: number, after: number, start: HistoryPoint): ShippedShard {
+    const { logs, histories } = this.#deps;
+    const reader = new ShardLogReader(logs, group, after, histories.follow(start));
+    const shard = { reader, marked: null };
+    this.#shards.set(group, shard);
+    return shard;
+  }
+
+  /** The log of a new shard begins with copies of entries, which its parent's log had first. */
+  async #addSplit(group: number): Promise<ShippedShard> {
+    const origin = await this.#deps.logs.originOf(group);
+    if (origin === null) {
+      throw new ThemisError('THEMIS_REVISION_COMPACTED', `Shard ${group} has no origin.`);
+    }
+    const found = this.#archived.find((shard) => shard.group === group);
+    return this.#addShard(group, origin, found?.history ?? originPoint(origin));
+  }
+
+  async #append(commands: Uint8Array, mayHaveLarge: boolean): Promise<void> {
+    if (mayHaveLarge || this.#large.size > 0) this.#trackLarge(commands);
+    await this.#push(commands);
+  }
+
+  async #push(commands: Uint8Array): Promise<void> {
+    if (this.#commands.length >= limits.archiveObjectBytes) await this.flush();
+    this.#commands.add(commands);
+  }
+
+  /** Decodes only commands that may concern a large value. */
+  #trackLarge(memory: Uint8Array): void {
+    for (let start = 0, at = 0; start < memory.length; start = at) {
+      let isConcerned = this.#large.size > 0;
+      at = start + commandHeaderBytes;
+      for (let left = commandOperations(memory, start); left > 0; left--) {
+        isConcerned ||= operationKind(memory, at) === operationKinds.blob;
+        at = nextOperation(memory, at);
+      }
+      if (!isConcerned) continue;
+      for (const operation of readCommand(memory, start)) {
+        // An expiry may concern an earlier value.
+        if (operation.type === 'del' && operation.expiresMs !== undefined) continue;
+        const name = nameOf(operation.key);
+        if (name === this.#lostLarge) this.#lostLarge = null;
+        if (operation.type !== 'blob') this.#large.delete(name);
+        else this.#large.set(name, copyOfBlob(operation.key, operation));
+        this.hasMetLarge ||= operation.type === 'blob';
+      }
+    }
+  }
+
+  /** Follows each manifest with an operation that names the value in the archive. */
+  async #shipLarge(cut: CutVersions, held: HeldCut): Promise<boolean> {
+    const { archive, lacking } = this.#deps;
+    if (this.#lostLarge !== null && held.cut !== cut) return false;
+    this.#lostLarge = null;
+    const waiting = [...this.#large];
+    const named: CommandOperation[] = [];
+    await inLanes(waiting.length, largeAtOnce, async (at) => {
+      const [name, logged] = must(waiting[at], 'a key for each lane');
+      let entry = await held.entry(logged.key);
+      if (held.cut !== cut && !isSameBlob(entry, logged)) {
+        this.#lostLarge = name;
+        return;
+      }
+      if (entry.type === 'blob') {
+        const value = referenceOf((this.head?.number ?? 0) + 1, entry.value);
+        await lacking.copy(archive, held, { key: entry.key, value });
+        entry = { ...entry, value };
+      }
+      named.push(entry);
+      this.#large.delete(name);
+    });
+    if (named.length > 0) await this.#push(commandOf(named));
+    return this.#large.size === 0;
+  }
+}
+
+/** A copy lets the page of the log go. */
+function copyOfBlob(key: Uint8Array, { value }: { readonly value: Uint8Array }): CommandOperation {
+  return { type: 'blob', key: Buffer.from(key), value: Buffer.from(value) };
+}
+
+function isSameBlob(a: CommandOperation, b: CommandOperation): boolean {
+  return a.type === 'blob' && b.type === 'blob' && bufferOf(a.value).equals(b.value);
+}

@@ -1,0 +1,202 @@
+/** A store as the archive reads it: cuts, the entries at a cut, and the commands of its logs. */
+
+import { groupOf } from '../../../protocols/metadata/index.js';
+import type { CommandOperation } from '../../../protocols/transaction/index.js';
+import { must, ThemisError } from '../../../runtime/base/index.js';
+import { type Clock, pause } from '../../../runtime/io/index.js';
+import {
+  asInternal,
+  BlobReference,
+  belongsToData,
+  type StoreEntry,
+  versionFloorKey,
+} from '../../../storage/state/index.js';
+import {
+  type ChangeFeed,
+  type ChangePage,
+  ChangePageBuilder,
+  type PublicStore,
+  refuseHalfRestored,
+  unfinishedRestore,
+  type WatchedLogs,
+} from '../../contract/index.js';
+import { EntryReader } from '../entry-reader.js';
+import { dataRange } from '../restore-source.js';
+import type { LogHistory } from './history.js';
+import type { Run } from './runs.js';
+
+export type ArchivedStore = Pick<
+  PublicStore,
+  'acquireSnapshot' | 'releaseSnapshot' | 'iterate' | 'get' | 'blobs' | 'watches'
+>;
+
+export function logsOf({ watches }: ArchivedStore): WatchedLogs {
+  return must(watches.logs, 'the store is in this process');
+}
+
+/** One version of each shard. It pins nothing. */
+export interface CutVersions {
+  /** The cut has no write that was called after this time. */
+  readonly timeMs: number;
+  /** By group, ascending: a shard comes after the one that it was split from. */
+  readonly versions: ReadonlyMap<number, number>;
+  /** Writes of committed transactions that their shards log after these versions. */
+  readonly later: readonly CommandOperation[];
+  /** See ArchiveHeader. */
+  readonly floor: string | null;
+}
+
+/** A cut with its snapshot, which keeps its entries and large values readable. */
+export class HeldCut {
+  readonly cut: CutVersions;
+  readonly #store: ArchivedStore;
+  readonly #snapshot: number;
+  #users = 1;
+
+  private constructor(store: ArchivedStore, snapshot: number, cut: CutVersions) {
+    this.#store = store;
+    this.#snapshot = snapshot;
+    this.cut = cut;
+  }
+
+  /** Throws THEMIS_RESTORE_UNFINISHED: such a state must not become a moment. */
+  static async take(store: ArchivedStore, clock: Clock): Promise<HeldCut> {
+    const snapshot = store.acquireSnapshot();
+    try {
+      const later: CommandOperation[] = [];
+      const shown = (key: Uint8Array, entry?: StoreEntry): void => {
+        later.push(entry === undefined ? { type: 'del', key } : operationOf(entry));
+      };
+      const start = { range: {}, snapshot, isWanted: () => true, shown };
+      const byShard = await logsOf(store).start(start);
+      const pairs = Array.from(byShard, ([shard, version]) => [groupOf(shard), version] as const);
+      const versions = new Map(pairs.sort(([a], [b]) => a - b));
+      const timeMs = Math.ceil(clock.wallMs());
+      const [record, restore] = await Promise.all([
+        store.get(versionFloorKey, snapshot),
+        unfinishedRestore(store, snapshot),
+      ]);
+      refuseHalfRestored(restore);
+      const floor = record?.toString('base64') ?? null;
+      return new HeldCut(store, snapshot, { timeMs, versions, later, floor });
+    } catch (error) {
+      store.releaseSnapshot(snapshot);
+      throw error;
+    }
+  }
+
+  /** Adds a user, who calls `release` once. */
+  share(): this {
+    this.#users++;
+    return this;
+  }
+
+  release(): void {
+    if (--this.#users === 0) this.#store.releaseSnapshot(this.#snapshot);
+  }
+
+  /** The value of a `blob` is its manifest. */
+  async *entries(range = dataRange): Run {
+    let page: CommandOperation[] = [];
+    const cursor = this.#store.iterate(asInternal(range), this.#snapshot);
+    const reader = new EntryReader(cursor, async (entries) => {
+      page = entries.filter(([key]) => belongsToData(key)).map(operationOf);
+    });
+    try {
+      while ((await reader.next()) !== null) {
+        while (reader.take() !== undefined);
+        if (page.length > 0) yield page;
+      }
+    } finally {
+      await reader.close();
+    }
+  }
+
+  /** The operation that gives a key its state at this cut. */
+  async entry(key: Uint8Array): Promise<CommandOperation> {
+    for await (const [found] of this.entries({ gte: key, lte: key })) if (found) return found;
+    return { type: 'del', key };
+  }
+
+  readLarge(manifest: Uint8Array): AsyncIterable<Buffer> {
+    return this.#store.blobs.readStream(new BlobReference(Buffer.from(manifest)), {});
+  }
+}
+
+function operationOf([key, value, expiresMs]: Readonly<StoreEntry>): CommandOperation {
+  return value instanceof BlobReference
+    ? { type: 'blob', key, value: value.manifest, expiresMs }
+    : { type: 'put', key, value, expiresMs };
+}
+
+/** Consecutive commands of one shard. Their memory is valid until the reader's next call. */
+export interface CommandSpan {
+  readonly memory: Uint8Array;
+  /** False if none of them puts a large value. */
+  readonly mayHaveLarge: boolean;
+}
+
+/** Reads without progress after which a shard counts as unavailable, and their interval. */
+const [stallsMax, stallMs] = [500, 10];
+
+/** Reads the log of a shard once, in steps that end at given versions. */
+export class ShardLogReader {
+  /** All commands up to this version were returned. */
+  version: number;
+  readonly #logs: WatchedLogs;
+  readonly #group: number;
+  readonly history: LogHistory;
+  #feed: ChangeFeed | null = null;
+  #page: ChangePage;
+  /** The first command of the page that was not returned. */
+  #next = 0;
+
+  /** `history` reaches `after` or further, and gets the commands that follow it. */
+  constructor(logs: WatchedLogs, group: number, after: number, history: LogHistory) {
+    this.history = history;
+    this.#logs = logs;
+    this.#group = group;
+    this.version = after;
+    this.#page = new ChangePageBuilder(dataRange, after).build(null);
+  }
+
+  /** Null when `upTo` is reached. Throws THEMIS_REVISION_COMPACTED. */
+  async next(upTo: number): Promise<CommandSpan | null> {
+    for (let stalls = 0; this.version < upTo; ) {
+      const span = this.#take(upTo);
+      if (span !== null) return span;
+      this.#reach(Math.min(upTo, this.#page.upTo));
+      if (this.version === upTo) break;
+      const { upTo: after, position } = this.#page;
+      this.#feed ??= await this.#logs.feedOf(this.#group);
+      const [feed, place, spent] = [this.#feed, { after, position }, this.#page];
+      this.#page = new ChangePageBuilder(dataRange, after).build(position);
+      this.#page = await (feed.consume?.(place, dataRange, spent) ?? feed.read(place, dataRange));
+      this.#next = this.#page.commands.countUpTo(after);
+      if (this.#page.upTo > after || this.#page.position !== position) continue;
+      if (++stalls === stallsMax) {
+        const message = `The log of shard ${this.#group} does not reach version ${upTo}.`;
+        throw new ThemisError('THEMIS_UNAVAILABLE', message);
+      }
+      await pause(this.#logs.timers, stallMs);
+    }
+    // The next step may find another leader.
+    this.#feed = null;
+    return null;
+  }
+
+  #take(upTo: number): CommandSpan | null {
+    const { memory, commands, hasLarge = true } = this.#page;
+    const count = commands.countUpTo(upTo);
+    if (count <= this.#next) return null;
+    const span = memory.subarray(commands.startAt(this.#next), commands.startAt(count));
+    this.#next = count;
+    this.#reach(commands.versionAt(count - 1));
+    return { memory: span, mayHaveLarge: hasLarge };
+  }
+
+  #reach(version: number): void {
+    this.version = version;
+    this.history.add(this.#page, version);
+  }
+}

@@ -1,0 +1,309 @@
+/**
+ * Copies a snapshot of a store into a folder that `open` reads. The copy is a store of its own: it
+ * is written, closed, reopened and verified before it gets its name. The next call continues an
+ * interrupted copy.
+ */
+import { isThemisError, ThemisError, untilAborted } from '../../runtime/base/index.js';
+import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
+import {
+  type Clock,
+  type FileSystem,
+  heldPause,
+  holdProcess,
+  systemFailure,
+  type Timers,
+} from '../../runtime/io/index.js';
+import {
+  type BlobReference,
+  belongsToData,
+  floorAbove,
+  versionFloorKey,
+} from '../../storage/state/index.js';
+import {
+  type ChangePlace,
+  commitsOf,
+  type OpenStore,
+  type PublicStore,
+  refuseHalfRestored,
+  type SnapshotLease,
+  unfinishedRestore,
+  writeVersionFloor,
+} from '../contract/index.js';
+import { BackupPlace, givingUp, workFolderOf } from './backup-place.js';
+import { backupName, CopiedValues } from './copied-values.js';
+import { EntryDigest } from './entry-digest.js';
+import { digestOf, isCopyOf, Mirror } from './mirror.js';
+import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
+import {
+  abortableSource,
+  type BeforeFinish,
+  type CopiedStore,
+  checkSource,
+  dataRange,
+  type RestoreProgress,
+  type RestoreSource,
+  sourceOfStore,
+  withoutLost,
+} from './restore-source.js';
+
+/** Result of a backup. `written` and `deleted` count the differences to the earlier one. */
+export interface BackupReport extends MirrorProgress {
+  readonly folder: string;
+  readonly durationMs: number;
+}
+
+export interface BackupPorts {
+  readonly openStore: OpenStore;
+  readonly fileSystem: FileSystem;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+export interface BackupSource {
+  readonly store: CopiedStore;
+  readonly location: string;
+}
+
+export interface BackupTarget {
+  readonly folder: string;
+  readonly options: ThemisOptions;
+  readonly beforeFinish?: BeforeFinish | undefined;
+}
+
+/** How often a copy restarts at another node of a cluster, and the delay in milliseconds. */
+const copiesMax = 5;
+const retryMs = 500;
+
+/**
+ * Copies the source into the folder of the target. When a node of a cluster stops, its snapshots
+ * are lost; the copy then continues from a snapshot at the next leader.
+ */
+export async function backUp(
+  ports: BackupPorts,
+  source: BackupSource,
+  target: BackupTarget,
+  options: BackupOptions,
+): Promise<BackupReport> {
+  const { clock, timers } = ports;
+  const beganMs = clock.monotonicMs();
+  for (let copies = 1; ; copies++) {
+    try {
+      const progress = await backUpOnce(ports, source, target, options);
+      return { ...progress, folder: target.folder, durationMs: clock.monotonicMs() - beganMs };
+    } catch (error) {
+      if (copies === copiesMax || !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+      const paused = heldPause({ timers, hold: holdProcess }, retryMs);
+      // The next copy throws the error of a signal.
+      await (options.signal ? untilAborted(options.signal, paused).catch(() => undefined) : paused);
+    }
+  }
+}
+
+async function backUpOnce(
+  ports: BackupPorts,
+  { store, location }: BackupSource,
+  target: BackupTarget,
+  options: BackupOptions,
+): Promise<MirrorProgress> {
+  const { onLost } = options;
+  const pace = new Pace(ports, options);
+  const held = new HeldSource(store);
+  try {
+    refuseHalfRestored(await pace.wait(unfinishedRestore(store, held.version)));
+    const source = abortableSource(sourceOfStore(store, location, held.version), pace);
+    return await copyTo(ports, { source, target, pace, onLost, isBackup: true }, () =>
+      held.release(),
+    );
+  } finally {
+    held.release();
+    pace.end();
+  }
+}
+
+/** Checks the whole source, then makes a store of it in a new or empty folder. */
+export async function restoreToFolder(
+  ports: BackupPorts,
+  source: RestoreSource,
+  target: BackupTarget,
+  pace: Pace,
+): Promise<RestoreProgress> {
+  const { expired } = await checkSource(source, dataRange, pace, ports.clock.wallMs());
+  const progress = await copyTo(ports, { source, target, pace, isBackup: false }, () => undefined);
+  return { ...progress, expired };
+}
+
+interface CopyPlan {
+  readonly source: RestoreSource;
+  readonly target: BackupTarget;
+  readonly pace: Pace;
+  readonly onLost?: BackupOptions['onLost'];
+  /** A restored store replaces nothing, and is no backup. */
+  readonly isBackup: boolean;
+}
+
+/** Calls `copied` after its last read of the source. */
+async function copyTo(
+  ports: BackupPorts,
+  plan: CopyPlan,
+  copied: () => void,
+): Promise<MirrorProgress> {
+  const { fileSystem } = ports;
+  const { source, target, isBackup: replaces } = plan;
+  const { folder } = target;
+  let place: BackupPlace | null = null;
+  try {
+    place = await BackupPlace.take({ fileSystem, source: source.location, folder, replaces });
+    const copy = new Copy(ports, place.store, target, plan.pace);
+    const progress = await copy.write(source, plan.onLost);
+    copied();
+    await copy.verify(progress);
+    if (!plan.isBackup) fileSystem.unlink(`${place.store}/${backupName}`);
+    await place.finish();
+    return progress;
+  } catch (error) {
+    const failure = systemFailure(`The copy to ${folder}`, error);
+    throw fileSystem.stat(workFolderOf(folder)) === null ? failure : unfinished(failure, folder);
+  } finally {
+    await place?.release();
+  }
+}
+
+/** The snapshot that is copied. */
+export class HeldSource {
+  readonly version: number;
+  readonly #store: CopiedStore;
+  readonly #lease: SnapshotLease;
+
+  constructor(store: CopiedStore) {
+    this.#store = store;
+    this.version = store.acquireForBackup?.() ?? store.acquireSnapshot();
+    this.#lease = store.leases.grant({ kind: 'backup' }, async () => undefined);
+  }
+
+  /** Call once, after the last read. */
+  release(): void {
+    if (this.#lease.close()) this.#store.releaseSnapshot(this.version);
+  }
+}
+
+/** The store that is being written. */
+class Copy {
+  readonly #ports: BackupPorts;
+  readonly #folder: string;
+  readonly #target: BackupTarget;
+  readonly #pace: Pace;
+  readonly #digest = new EntryDigest();
+
+  constructor(ports: BackupPorts, folder: string, target: BackupTarget, pace: Pace) {
+    this.#ports = ports;
+    this.#folder = folder;
+    this.#target = target;
+    this.#pace = pace;
+  }
+
+  write(whole: RestoreSource, onLost: BackupOptions['onLost']): Promise<MirrorProgress> {
+    return this.#opened(async (target, copied) => {
+      const isCopied = async (key: Uint8Array, value: BlobReference): Promise<boolean> => {
+        const cursor = target.iterate({ gte: key, lte: key });
+        const [entry] = await cursor.nextv(1).finally(() => cursor.close());
+        return isCopyOf(value, entry?.[1], { target, copied });
+      };
+      const source = onLost === undefined ? whole : withoutLost(whole, onLost, isCopied);
+      await this.#refuseOthersWrites(target, copied);
+      copied.complete(null);
+      const own = { record: await target.get(versionFloorKey), splits: false };
+      const floor = floorAbove(await source.floorRecord(), own, this.#ports.clock.wallMs());
+      await writeVersionFloor(target, floor);
+      const counts = { entries: 0, bytes: 0, written: 0, deleted: 0 };
+      await new Mirror({
+        ...{ source, target, range: dataRange, counts },
+        ...this.#pace.in('copy'),
+        readsWhole: this.#target.options.replicas !== undefined,
+        copy: { copied, digest: this.#digest },
+        writeBatch: (operations) => target.write(operations),
+      }).run();
+      return counts;
+    });
+  }
+
+  /** Reads every byte of the copy: small values against the digest, large ones by a scrub. */
+  verify(written: MirrorProgress): Promise<void> {
+    return this.#opened(async (target, copied) => {
+      const { pace, onProgress } = this.#pace.in('verify');
+      const report = (entries: number, bytes: number) => onProgress({ ...written, entries, bytes });
+      const digest = await digestOf({ target, copied, pace }, report);
+      if (digest !== this.#digest.end()) {
+        const message = 'What was written to the copy is not what is read from it. Check the disk.';
+        throw new ThemisError('THEMIS_STATE_CORRUPT', message);
+      }
+      await scrubLarge(target);
+      await this.#target.beforeFinish?.(target.watches.storeId);
+      copied.complete((await target.status()).committedIndex);
+    });
+  }
+
+  /** An earlier backup may have been opened and written to since. */
+  async #refuseOthersWrites(target: PublicStore, { completeAt }: CopiedValues): Promise<void> {
+    if (completeAt === null || !(await isWritten(target, completeAt))) return;
+    const { folder } = this.#target;
+    const message =
+      `${folder} was written to after it was backed up to. Choose another folder: those writes ` +
+      `may exist only there. This call has begun a copy; ${givingUp(folder, 'to free its space')}.`;
+    throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+  }
+
+  async #opened<T>(work: (store: PublicStore, copied: CopiedValues) => Promise<T>): Promise<T> {
+    const { openStore, fileSystem } = this.#ports;
+    const given = { ...this.#target.options, createIfMissing: true, errorIfExists: false };
+    const store = await openStore(validateOptions(this.#folder, given), { keepsExpired: true });
+    try {
+      return await work(store, CopiedValues.open(fileSystem, this.#folder));
+    } finally {
+      await store.close();
+    }
+  }
+}
+
+/** Whether any data but deletions of expired values was written after this version. */
+async function isWritten(store: PublicStore, version: number): Promise<boolean> {
+  const feed = await store.changes({});
+  let place: ChangePlace = { after: version, position: null };
+  try {
+    while (place.after < feed.version) {
+      const page = await feed.read(place, {});
+      for (const { changes } of commitsOf(page)) {
+        if (changes.some(({ kind, key }) => kind !== 'expire' && belongsToData(key))) return true;
+      }
+      place = { after: page.upTo, position: page.position };
+    }
+    return false;
+  } catch (error) {
+    // The log was truncated, so there were many writes.
+    if (isThemisError(error, 'THEMIS_REVISION_COMPACTED')) return true;
+    throw error;
+  }
+}
+
+/** Throws when a large value is lost; repairs those that are only degraded. */
+async function scrubLarge(store: PublicStore): Promise<void> {
+  if (!store.blobs.inUse) return;
+  const { success, errorMessage } = await store.blobs.repair({ kind: 'scrub' }, () => undefined);
+  if (success) return;
+  throw new ThemisError('THEMIS_BLOB_LOST', `Large values cannot be read back: ${errorMessage}`);
+}
+
+/** Adds to an error how the copy can be continued. */
+function unfinished(error: unknown, folder: string): unknown {
+  if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
+  // Another call may be working there.
+  if (error.code === 'LEVEL_LOCKED') return error;
+  if (error.code === 'THEMIS_BATCH_TOO_LARGE') {
+    const what = 'A value does not fit one file of the new log. Give a larger segmentBytes';
+    return new ThemisError(error.code, `${what}; ${givingUp(folder, 'before that')}.`);
+  }
+  const next = `The next call goes on from here; ${givingUp(folder, 'to give up')}.`;
+  const isFull = error.code === 'THEMIS_DISK_FULL' && error.message.includes(workFolderOf(folder));
+  const message = isFull ? `The disk of ${folder} is full; make room on it.` : error.message;
+  const cause = error.code === 'THEMIS_ABORTED' ? error.cause : error;
+  return new ThemisError(error.code, `${message} ${next}`, cause);
+}

@@ -1,0 +1,199 @@
+/**
+ * The folder in which a copy of a store is written, and its rename when the copy is complete.
+ *
+ *   <folder>                        the complete copy, never a partial one
+ *   <folder>.themis-new/lock        held by the running call
+ *   <folder>.themis-new/store       the copy in progress; the next call continues it
+ *   <folder>.themis-new/earlier     the previous copy, while the two are swapped
+ */
+import { basename, dirname, relative, sep } from 'node:path';
+import { codeOf, MiB, ThemisError } from '../../runtime/base/index.js';
+import { isUrl, limits } from '../../runtime/config/index.js';
+import {
+  copyFolder,
+  type FileSystem,
+  isIgnoredName,
+  makeFolder,
+  nodeFileSystem,
+  removeFolder,
+  wholePath,
+} from '../../runtime/io/index.js';
+import { acquireFolderLock, type FolderLock, identityName, isNameOfData } from '../core/index.js';
+import { backupName } from './copied-values.js';
+
+export interface PlaceOptions {
+  readonly fileSystem: FileSystem;
+  /** The folder of the source store; the copy must not be inside it. */
+  readonly source: string;
+  readonly folder: string;
+  /** Whether an earlier backup is replaced; otherwise the folder must be new or empty. */
+  readonly replaces: boolean;
+}
+
+export class BackupPlace {
+  readonly store: string;
+  readonly #options: PlaceOptions;
+  readonly #work: string;
+  readonly #earlier: string;
+  readonly #locks: FolderLock[] = [];
+
+  private constructor(options: PlaceOptions) {
+    this.#options = options;
+    this.#work = workFolderOf(options.folder);
+    this.store = `${this.#work}/store`;
+    this.#earlier = `${this.#work}/earlier`;
+  }
+
+  /**
+   * Throws THEMIS_FOLDER_INVALID for an unsuitable folder, before anything is written, and
+   * LEVEL_LOCKED while another call works there or the backup is open.
+   */
+  static async take(options: PlaceOptions): Promise<BackupPlace> {
+    checkFolder(options);
+    const place = new BackupPlace(options);
+    try {
+      await place.#take();
+      return place;
+    } catch (error) {
+      await place.release();
+      throw error;
+    }
+  }
+
+  /** Renames the complete copy, and removes the previous one. */
+  async finish(): Promise<void> {
+    const { fileSystem, folder } = this.#options;
+    if (fileSystem.stat(folder) !== null) fileSystem.rename(folder, this.#earlier);
+    fileSystem.rename(this.store, folder);
+    fileSystem.syncDirectory(dirname(folder));
+    if (fileSystem.stat(this.#earlier) !== null) await this.#removeEarlier();
+    await removeFolder(this.#work);
+  }
+
+  async release(): Promise<void> {
+    for (const lock of this.#locks.splice(0)) await lock.release();
+  }
+
+  async #take(): Promise<void> {
+    const { fileSystem, folder } = this.#options;
+    makeFolder(fileSystem, this.#work);
+    this.#locks.push(await acquireFolderLock(this.#work));
+    if (fileSystem.stat(this.#earlier) !== null) {
+      if (fileSystem.stat(folder) === null) fileSystem.rename(this.#earlier, folder);
+      else await this.#removeEarlier();
+    }
+    if (fileSystem.stat(`${folder}/${backupName}`) === null) return;
+    this.#locks.push(await acquireFolderLock(folder));
+    if (fileSystem.stat(`${this.store}/${backupName}`) === null) await this.#copyEarlier();
+  }
+
+  /** Moves the user's own files to the complete copy first. */
+  async #removeEarlier(): Promise<void> {
+    const { fileSystem, folder } = this.#options;
+    const taken = new Set(fileSystem.list(folder));
+    for (const name of fileSystem.list(this.#earlier)) {
+      if (isOfBackup(name) || taken.has(name)) continue;
+      fileSystem.rename(`${this.#earlier}/${name}`, `${folder}/${name}`);
+    }
+    fileSystem.syncDirectory(folder);
+    await removeFolder(this.#earlier);
+  }
+
+  /** Reuses the data of the earlier backup instead of reading it from the store. */
+  async #copyEarlier(): Promise<void> {
+    const copying = `${this.#work}/copying`;
+    await removeFolder(copying);
+    await removeFolder(this.store);
+    await copyFolder(this.#options.folder, copying, isNeverChanged, gapBytesOf, isOfBackup);
+    this.#options.fileSystem.rename(copying, this.store);
+  }
+}
+
+/** Throws THEMIS_FOLDER_INVALID, before the URL is taken for a path. */
+export function refuseUrl(folder: string): void {
+  if (!isUrl(folder)) return;
+  const advice = 'For S3 give the store an archive, which themis restore reads.';
+  const message = `${folder} is a URL, and a backup is a folder. ${advice}`;
+  throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+}
+
+export function workFolderOf(folder: string): string {
+  return `${folder}.themis-new`;
+}
+
+/** Advice on an unfinished copy. Between the renames of `finish`, `folder` has no backup. */
+export function givingUp(folder: string, purpose: string): string {
+  const work = workFolderOf(folder);
+  if (nodeFileSystem().stat(`${work}/earlier`) === null) return `${purpose}, remove ${work}`;
+  return `keep ${work}, which may hold the only backup`;
+}
+
+/**
+ * Call it before a store or a node is made in `location`. An empty one there would look like the
+ * finished copy, and keep that from its place. Throws THEMIS_RESTORE_UNFINISHED.
+ */
+export function refuseUnfinishedCopy(location: string): void {
+  const has = (path: string): boolean => nodeFileSystem().stat(path) !== null;
+  try {
+    const isBegun = has(`${workFolderOf(wholePath(location))}/store`);
+    if (!isBegun || has(`${location}/${identityName}`)) return;
+  } catch (error) {
+    // Opening reports a folder that cannot be read.
+    if (codeOf(error) !== undefined) return;
+    throw error;
+  }
+  const message =
+    `A restore or backup into ${location} is running or was interrupted. Wait for its end, or ` +
+    `run it again; ${givingUp(wholePath(location), 'to give it up')}.`;
+  throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
+}
+
+function isOfBackup(name: string): boolean {
+  return isNameOfData(name) || name === backupName || name === 'lock';
+}
+
+/** LevelDB writes its tables once, and removes them. */
+function isNeverChanged(name: string): boolean {
+  return name.endsWith('.ldb');
+}
+
+/**
+ * Fragments follow each other in a volume, and each has a header. A value that the copy lacks all
+ * the same comes from the store again, like one that has rotted.
+ */
+function gapBytesOf(name: string): number {
+  return name.endsWith('.volume') ? limits.fragmentBytesMax + MiB : Infinity;
+}
+
+function checkFolder({ fileSystem, source, folder, replaces }: PlaceOptions): void {
+  if (isWithin(source, folder)) throw invalid(folder, `is in the folder of the store, ${source}`);
+  if (isWithin(folder, source)) throw invalid(folder, `holds the store, ${source}`);
+  const parent = dirname(folder);
+  if (fileSystem.stat(parent)?.kind !== 'directory') {
+    throw invalid(folder, 'lies in a folder that does not exist');
+  }
+  const found = fileSystem.stat(folder);
+  if (found === null) {
+    if (!fileSystem.list(parent).includes(basename(folder))) return;
+    throw invalid(folder, 'is a link that leads nowhere, perhaps to a drive that is not mounted');
+  }
+  if (found.kind !== 'directory') throw invalid(folder, 'is not a folder');
+  if (fileSystem.space(folder).fileSystemId !== fileSystem.space(parent).fileSystemId) {
+    throw invalid(folder, 'is a drive of its own; a folder on the drive will do');
+  }
+  const first = fileSystem.list(folder).find((name) => !isIgnoredName(name));
+  if (first === undefined) return;
+  if (!replaces) throw invalid(folder, `is not empty: it has "${first}"`);
+  if (fileSystem.stat(`${folder}/${backupName}`) !== null) return;
+  throw invalid(folder, `has "${first}", and is no backup`);
+}
+
+function isWithin(folder: string, path: string): boolean {
+  const way = relative(folder, path);
+  return way !== '..' && !way.startsWith(`..${sep}`);
+}
+
+function invalid(folder: string, what: string): ThemisError {
+  const advice = 'Choose a new or an empty folder.';
+  return new ThemisError('THEMIS_FOLDER_INVALID', `${folder} ${what}. ${advice}`);
+}

@@ -1,0 +1,106 @@
+/** Entries of a cursor one by one, read many at a time. */
+import { MiB } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { chunksOfKey, lengthOf } from '../../storage/blob/index.js';
+import {
+  BlobReference,
+  isReserved,
+  readBy,
+  type StoreCursor,
+  type StoreEntry,
+} from '../../storage/state/index.js';
+
+export type BackupEntry = Readonly<StoreEntry>;
+
+/** Of the user's entries in a page, without the bytes of large values. */
+export interface PageSize {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+type PageListener = (entries: readonly BackupEntry[], size: PageSize) => Promise<void>;
+
+/** Target size of one read; the count is estimated from the previous entries. */
+const readBytes = 1 * MiB;
+const entriesMax = 1_000;
+const entriesAtFirst = 8;
+
+export class EntryReader {
+  readonly #cursor: StoreCursor;
+  readonly #read: PageListener;
+  #ahead: readonly BackupEntry[] = [];
+  #at = 0;
+  #count = entriesAtFirst;
+
+  /** `read` is called with each page of entries before the first of them is returned. */
+  constructor(cursor: StoreCursor, read: PageListener) {
+    this.#cursor = cursor;
+    this.#read = read;
+  }
+
+  /** The next entry if it was read already; `take() ?? await next()` saves a promise an entry. */
+  take(): BackupEntry | undefined {
+    return this.#at < this.#ahead.length ? this.#ahead[this.#at++] : undefined;
+  }
+
+  async next(): Promise<BackupEntry | null> {
+    if (this.#at === this.#ahead.length) await this.#readAhead();
+    return this.take() ?? null;
+  }
+
+  /** Passes all remaining pages to the listener, and closes the cursor. */
+  async readAll(): Promise<void> {
+    try {
+      do await this.#readAhead();
+      while (this.#ahead.length > 0);
+    } finally {
+      await this.close();
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#cursor.close();
+  }
+
+  async #readAhead(): Promise<void> {
+    this.#ahead = await this.#cursor.nextv(this.#count);
+    this.#at = 0;
+    if (this.#ahead.length === 0) return;
+    let [entries, bytes, allBytes] = [0, 0, 0];
+    for (const [key, value] of this.#ahead) {
+      const own = key.length + (value instanceof BlobReference ? 0 : value.length);
+      allBytes += own;
+      if (isReserved(key)) continue;
+      entries++;
+      bytes += own;
+    }
+    const fitting = Math.floor((readBytes * this.#ahead.length) / Math.max(1, allBytes));
+    this.#count = Math.min(entriesMax, Math.max(1, fitting));
+    await this.#read(this.#ahead, { entries, bytes });
+  }
+}
+
+/**
+ * Reads those large values whole that a log can carry, for a target that may store them inline. A
+ * page ends with such a value, because each may have the maximum size.
+ */
+export function wholeValues(
+  cursor: StoreCursor,
+  readLarge: (reference: BlobReference) => AsyncIterable<Buffer>,
+): StoreCursor {
+  let ahead: StoreEntry[] = [];
+  return readBy(cursor, async (count) => {
+    if (ahead.length === 0) ahead = await cursor.nextv(count);
+    const at = ahead.findIndex(([, value]) => {
+      return value instanceof BlobReference && lengthOf(value.manifest) <= limits.valueBytesMax;
+    });
+    const page = ahead.splice(0, at < 0 ? ahead.length : at + 1);
+    const entry = page[at];
+    if (entry?.[1] instanceof BlobReference) {
+      const chunks: Buffer[] = [];
+      for await (const chunk of chunksOfKey(entry[0], readLarge(entry[1]))) chunks.push(chunk);
+      entry[1] = Buffer.concat(chunks);
+    }
+    return page;
+  });
+}

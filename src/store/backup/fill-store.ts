@@ -1,0 +1,164 @@
+/**
+ * Restores into a store that is open, such as a cluster of nodes.
+ *
+ *   1  admit   the store is empty, or has an unfinished restore
+ *   2  check   read the whole source
+ *   3  claim   write the restore record, which refuses new clients and other restores
+ *   4  floor   raise the versions of all shards
+ *   5  copy    write the differences; after a lost leader, go on where they are known to end
+ *   6  finish  delete the record
+ *
+ * The restore of a range skips 1 and 4, and refuses no clients.
+ */
+import { randomUUID } from 'node:crypto';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { holdProcess } from '../../runtime/io/index.js';
+import {
+  asInternal,
+  floorAbove,
+  type KeyRange,
+  sagaKeysStart,
+  userRange,
+  versionFloorKey,
+} from '../../storage/state/index.js';
+import {
+  decodeRestore,
+  type PublicStore,
+  type RestoreRecord,
+  refuseHalfRestored,
+  restoreKey,
+} from '../contract/index.js';
+import { Mirror, type MirrorCounts } from './mirror.js';
+import { type OutageDeps, repeated } from './outages.js';
+import type { Pace, PacePorts } from './pace.js';
+import { RestoreClaim } from './restore-claim.js';
+import {
+  type BeforeFinish,
+  checkSource,
+  dataRange,
+  type RestoreProgress,
+  type RestoreSource,
+  withoutExpired,
+} from './restore-source.js';
+
+export interface FillDeps extends PacePorts {
+  readonly source: RestoreSource;
+  readonly store: PublicStore;
+  /** Names the store in messages. */
+  readonly location: string;
+  /** Null for the whole store. */
+  readonly range: KeyRange | null;
+  readonly pace: Pace;
+  readonly beforeFinish?: BeforeFinish | undefined;
+}
+
+export function fillStore(deps: FillDeps): Promise<RestoreProgress> {
+  const release = holdProcess();
+  return new Fill(deps).run().finally(release);
+}
+
+class Fill {
+  readonly #deps: FillDeps;
+  readonly #outages: OutageDeps;
+  readonly #counts: MirrorCounts = { entries: 0, bytes: 0, written: 0, deleted: 0 };
+  readonly #owner = randomUUID();
+  readonly #claim: RestoreClaim;
+
+  constructor(deps: FillDeps) {
+    const { store, source, range, clock, timers, pace } = deps;
+    this.#deps = deps;
+    this.#outages = { clock, timers, check: () => pace.in('copy').pace(0) };
+    const about = { source: source.location, startedMs: clock.wallMs(), isRange: range !== null };
+    const describe = () => ({ ...about, entries: this.#counts.entries });
+    this.#claim = new RestoreClaim({ store, clock, timers, owner: this.#owner, describe });
+  }
+
+  async run(): Promise<RestoreProgress> {
+    const { source, store, range, pace, clock, beforeFinish } = this.#deps;
+    const keys = range === null ? dataRange : userRange(range);
+    await repeated(this.#outages, () => this.#admit());
+    const nowMs = (store.expiryClock ?? clock).wallMs();
+    const { entries, expired } = await checkSource(source, keys, pace, nowMs);
+    const wasWhole = await repeated(this.#outages, async () => {
+      const found = await this.#admit();
+      await this.#claim.take(found, async () => this.#outages.check());
+      return found === null;
+    });
+    let isUntouched = wasWhole;
+    try {
+      if (range === null) await repeated(this.#outages, () => this.#raiseFloor());
+      isUntouched = false;
+      // A store in use has watches, to which an expired value would come as a put.
+      await this.#copy(range === null ? source : withoutExpired(source, nowMs), keys);
+      await beforeFinish?.(store.watches.storeId);
+      await repeated(this.#outages, () => this.#claim.finish());
+    } catch (error) {
+      // If this fails, too, the next restore waits for the claim to lapse.
+      await (isUntouched ? this.#claim.finish() : this.#claim.leave()).catch(() => undefined);
+      throw isUntouched ? error : unfinished(error);
+    }
+    return { ...this.#counts, entries, expired, written: Math.min(entries, this.#counts.written) };
+  }
+
+  /** Resolves with the record of an earlier restore. */
+  async #admit(): Promise<RestoreRecord | null> {
+    const { store, range, location } = this.#deps;
+    // Entries first: a restore that has written some of them has written its record before.
+    const isEmpty = range !== null || (await hasNoData(store));
+    const found = decodeRestore(await store.get(restoreKey));
+    if (range !== null) refuseHalfRestored(found);
+    if (isEmpty || found?.isRange === false) return found;
+    const message =
+      `${location} has entries or sagas, which a restore would replace; nothing was written. ` +
+      'Restore into a new cluster.';
+    throw new ThemisError('THEMIS_STORE_NOT_EMPTY', message);
+  }
+
+  async #raiseFloor(): Promise<void> {
+    const { source, store, clock } = this.#deps;
+    const record = await store.get(versionFloorKey);
+    const target = { record, splits: store.shardOf !== undefined };
+    const original = await source.floorRecord();
+    await this.#claim.writeFloor(floorAbove(original, target, clock.wallMs()));
+  }
+
+  #copy(source: RestoreSource, keys: KeyRange): Promise<void> {
+    const { store: target, pace } = this.#deps;
+    let range = keys;
+    let mirror: Mirror;
+    const hasAdvanced = (): boolean => {
+      const { equalUpTo } = mirror;
+      const { gte: _, ...others } = range;
+      if (equalUpTo !== null) range = { ...others, gt: equalUpTo };
+      return equalUpTo !== null;
+    };
+    return repeated({ ...this.#outages, hasAdvanced }, () => {
+      mirror = new Mirror({
+        ...{ source, target, range, readsWhole: true, copy: null, counts: this.#counts },
+        ...pace.in('copy'),
+        writeBatch: (operations) => this.#claim.write(operations),
+        restoreOwner: this.#owner,
+      });
+      return mirror.run();
+    });
+  }
+}
+
+async function hasNoData(store: PublicStore): Promise<boolean> {
+  const sagasEnd = Buffer.concat([sagaKeysStart, Buffer.from([0xff])]);
+  for (const range of [userRange({}), { gte: sagaKeysStart, lt: sagasEnd }]) {
+    const cursor = store.iterate(asInternal(range));
+    if ((await cursor.nextv(1).finally(() => cursor.close())).length > 0) return false;
+  }
+  return true;
+}
+
+function unfinished(error: unknown): unknown {
+  if (!isThemisError(error) || error.code === 'THEMIS_RESTORE_RUNNING') return error;
+  if (error.code === 'THEMIS_BATCH_TOO_LARGE') {
+    const advice = 'Restore into a new cluster with a larger segmentBytes.';
+    return new ThemisError(error.code, `A value does not fit one file of the log. ${advice}`);
+  }
+  const next = 'The restore is unfinished; the next one goes on from here.';
+  return new ThemisError(error.code, `${error.message} ${next}`, error);
+}

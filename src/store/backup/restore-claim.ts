@@ -1,0 +1,135 @@
+/**
+ * One restore at a time into a store. Its process rewrites the restore record every second, on the
+ * condition that the record is still its own. Another process takes the record over only after it
+ * has seen no change for `takeOverMs`. No wall clock takes part.
+ * Its writes are fenced: see RestoreFences.
+ */
+
+import {
+  type Attempt,
+  defaultBudget,
+  type TransactionOperation,
+} from '../../protocols/transaction/index.js';
+import { isThemisError, SerialQueue } from '../../runtime/base/index.js';
+import { type Clock, pause, type TimerHandle, type Timers } from '../../runtime/io/index.js';
+import {
+  decodeRestore,
+  type PublicStore,
+  RestoreFences,
+  type RestoreRecord,
+  restoreFenceKey,
+  restoreKey,
+  restoreRunning,
+  type UnfinishedRestore,
+} from '../contract/index.js';
+
+const renewMs = 1_000;
+const takeOverMs = 6_000;
+const pollMs = 200;
+/** Commits of one batch whose nodes may be lost, before the copy compares its keys again. */
+const commitsMax = 3;
+
+export interface RestoreClaimDeps {
+  readonly store: PublicStore;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Unique to this call. */
+  readonly owner: string;
+  readonly describe: () => UnfinishedRestore;
+}
+
+export class RestoreClaim {
+  readonly #deps: RestoreClaimDeps;
+  readonly #writes = new SerialQueue();
+  readonly #fences: RestoreFences;
+  #timer: TimerHandle | null = null;
+  #renewing: Promise<void> | null = null;
+  #beat = 0;
+  #isFinishing = false;
+  readonly #isOwn = (now: RestoreRecord | null): boolean => now?.owner === this.#deps.owner;
+
+  constructor(deps: RestoreClaimDeps) {
+    this.#deps = deps;
+    this.#fences = new RestoreFences(deps.store, deps.owner);
+  }
+
+  /**
+   * Replaces `found`, the record as the caller has read it. `wait` is called while an earlier owner
+   * may still run, and rejects to abort. Throws THEMIS_RESTORE_RUNNING.
+   */
+  async take(found: RestoreRecord | null, wait: () => Promise<void>): Promise<void> {
+    const { store, clock, timers, owner } = this.#deps;
+    const isFound = (now: RestoreRecord | null): boolean => {
+      return now?.owner === found?.owner && now?.beat === found?.beat;
+    };
+    const isHeld = found !== null && found.owner !== null && found.owner !== owner;
+    const endMs = clock.monotonicMs() + (isHeld ? takeOverMs : 0);
+    while (clock.monotonicMs() < endMs) {
+      await pause(timers, pollMs);
+      await wait();
+      const now = decodeRestore(await store.get(restoreKey));
+      if (!isFound(now)) throw restoreRunning(now);
+    }
+    await this.#write(isFound, owner);
+    // After a takeover, the next write gets the error.
+    this.#timer ??= timers.every(renewMs, () => void this.#renew().catch(() => undefined));
+  }
+
+  /** Writes a batch of one shard. Throws THEMIS_RESTORE_RUNNING after a takeover. */
+  async write(operations: readonly TransactionOperation[]): Promise<void> {
+    for (let commits = 1; ; commits++) {
+      try {
+        return await this.#fences.write(operations);
+      } catch (error) {
+        if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN') || commits === commitsMax) throw error;
+      }
+    }
+  }
+
+  /** Throws THEMIS_RESTORE_RUNNING after a takeover. */
+  writeFloor(record: Uint8Array): Promise<void> {
+    return this.#fences.writeFloor(record);
+  }
+
+  /** Deletes the record: the store is whole. */
+  finish(): Promise<void> {
+    this.#timer?.cancel();
+    const wasSent = this.#isFinishing;
+    this.#isFinishing = true;
+    // An earlier call may have deleted the record without an answer.
+    const isOwn = (now: RestoreRecord | null) => this.#isOwn(now) || (wasSent && now === null);
+    return this.#write(isOwn, undefined);
+  }
+
+  /** Keeps the record, and lets the next restore begin without a wait. */
+  leave(): Promise<void> {
+    this.#timer?.cancel();
+    return this.#write(this.#isOwn, null);
+  }
+
+  #renew(): Promise<void> {
+    this.#renewing ??= this.#write(this.#isOwn, this.#deps.owner).finally(() => {
+      this.#renewing = null;
+    });
+    return this.#renewing;
+  }
+
+  /** `owner` undefined deletes the record. */
+  #write(
+    isExpected: (now: RestoreRecord | null) => boolean,
+    owner: string | null | undefined,
+  ): Promise<void> {
+    const { store, describe } = this.#deps;
+    const run = async (attempt: Attempt): Promise<void> => {
+      const now = decodeRestore(await attempt.get(restoreKey));
+      if (!isExpected(now)) throw restoreRunning(now);
+      const [fences, ended] = owner === now?.owner ? [now?.fences] : [[], now?.fences];
+      attempt.write((ended ?? []).map((fence) => ({ type: 'del', key: restoreFenceKey(fence) })));
+      const record = { ...describe(), owner, beat: ++this.#beat, fences };
+      const [key, value] = [restoreKey, Buffer.from(JSON.stringify(record))];
+      attempt.write([owner === undefined ? { type: 'del', key } : { type: 'put', key, value }]);
+    };
+    const commit = (attempt: Attempt) => attempt.commit(attempt.operations);
+    return this.#writes.take(() => store.transactions.run({ run, commit }, defaultBudget));
+  }
+}

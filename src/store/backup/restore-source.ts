@@ -1,0 +1,220 @@
+/** The entries that a backup or a restore copies. */
+
+import { inLanes, isThemisError, must } from '../../runtime/base/index.js';
+import { nodeClock, nodeTimers } from '../../runtime/io/index.js';
+import { chunksOfKey } from '../../storage/blob/index.js';
+import {
+  asInternal,
+  BlobReference,
+  belongsToData,
+  filtered,
+  isReserved,
+  type KeyRange,
+  readBy,
+  type StoreCursor,
+  type StoreEntry,
+  transactionKeysStart,
+  userRange,
+  versionFloorKey,
+} from '../../storage/state/index.js';
+import type { PublicStore } from '../contract/index.js';
+import { identityOf } from './copied-values.js';
+import { EntryReader } from './entry-reader.js';
+import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
+
+/** Entries of one moment, which can be read several times. */
+export interface RestoreSource {
+  /** Its folder or URL. */
+  readonly location: string;
+  /** In ascending order, reserved keys included. */
+  iterate(range: KeyRange): StoreCursor;
+  readLarge(reference: BlobReference): AsyncIterable<Buffer>;
+  /** Throws THEMIS_BLOB_LOST with the keys of a range whose values it is known to lack. */
+  requireWhole?(range: KeyRange): Promise<void>;
+  /** The record under `versionFloorKey`. */
+  floorRecord(): Promise<Uint8Array | undefined>;
+}
+
+/** The methods by which a store is copied. */
+export type CopiedStore = Pick<
+  PublicStore,
+  | 'get'
+  | 'iterate'
+  | 'blobs'
+  | 'leases'
+  | 'acquireSnapshot'
+  | 'acquireForBackup'
+  | 'releaseSnapshot'
+>;
+
+/** Called with the id of the restored store after the last write, before it counts as whole. */
+export type BeforeFinish = (storeId: string | null) => Promise<void>;
+
+/** Includes every key that `belongsToData`. */
+export const dataRange: KeyRange = { lt: transactionKeysStart };
+
+/** Large values that are read at once. */
+const largeAtOnce = 8;
+
+/** Without a snapshot, nothing may write to the store meanwhile. */
+export function sourceOfStore(
+  store: CopiedStore,
+  location: string,
+  snapshot?: number,
+): RestoreSource {
+  return {
+    location,
+    iterate: (range) => store.iterate(asInternal(range), snapshot),
+    readLarge: (reference) => store.blobs.readStream(reference, {}),
+    floorRecord: () => store.get(versionFloorKey, snapshot),
+  };
+}
+
+/** No read of the result outlasts the signal, and neither does the release of a cursor. */
+export function abortableSource(source: RestoreSource, pace: Pace): RestoreSource {
+  const iterate = (range: KeyRange): StoreCursor => {
+    const cursor = source.iterate(range);
+    const close = () => pace.wait(cursor.close());
+    return { ...readBy(cursor, (count) => pace.wait(cursor.nextv(count))), close };
+  };
+  async function* readLarge(reference: BlobReference): AsyncGenerator<Buffer> {
+    const chunks = source.readLarge(reference)[Symbol.asyncIterator]();
+    try {
+      for (;;) {
+        const { done, value } = await pace.wait(chunks.next());
+        if (done === true) return;
+        yield value;
+      }
+    } finally {
+      await pace.wait(Promise.resolve(chunks.return?.()));
+    }
+  }
+  const floorRecord = () => pace.wait(source.floorRecord());
+  return { location: source.location, iterate, readLarge, floorRecord };
+}
+
+export function dataOf(cursor: StoreCursor): StoreCursor {
+  return filtered(cursor, ([key]) => belongsToData(key));
+}
+
+export function withoutExpired(source: RestoreSource, nowMs: number): RestoreSource {
+  const isAlive = ([, , expiresMs]: StoreEntry) => expiresMs === undefined || expiresMs > nowMs;
+  return {
+    location: source.location,
+    iterate: (range) => filtered(source.iterate(range), isAlive),
+    readLarge: (reference) => source.readLarge(reference),
+    floorRecord: () => source.floorRecord(),
+  };
+}
+
+/** Leaves out the large values that cannot be read and have no copy yet, and reports each once. */
+export function withoutLost(
+  source: RestoreSource,
+  onLost: (key: Buffer) => void,
+  isCopied?: (key: Uint8Array, value: BlobReference) => Promise<boolean>,
+): RestoreSource {
+  const known = new Map<string, boolean>();
+  const isReadable = async ([key, value]: StoreEntry): Promise<boolean> => {
+    if (!(value instanceof BlobReference)) return true;
+    const identity = identityOf(value);
+    if (!known.has(identity)) {
+      const isWhole = await readsWhole(source.readLarge(value));
+      known.set(identity, isWhole || (await isCopied?.(key, value)) === true);
+      if (!known.get(identity)) onLost(Buffer.from(key));
+    }
+    return known.get(identity) === true;
+  };
+  const iterate = (range: KeyRange): StoreCursor => {
+    const cursor = source.iterate(range);
+    return readBy(cursor, async (count) => {
+      for (;;) {
+        const entries = await cursor.nextv(count);
+        const left: StoreEntry[] = [];
+        for (const entry of entries) if (await isReadable(entry)) left.push(entry);
+        if (left.length > 0 || entries.length === 0) return left;
+      }
+    });
+  };
+  return {
+    location: source.location,
+    iterate,
+    readLarge: (reference) => source.readLarge(reference),
+    floorRecord: () => source.floorRecord(),
+  };
+}
+
+/** False for a large value that has too few fragments. */
+export async function readsWhole(chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
+  const read = async (): Promise<void> => {
+    for await (const _ of chunks);
+  };
+  return (await unlessLost(read())) !== null;
+}
+
+/** Null for a read of a large value that has too few fragments, or is damaged in an archive. */
+export function unlessLost<T>(read: Promise<T>): Promise<T | null> {
+  return read.catch((error: unknown) => {
+    if (isThemisError(error, 'THEMIS_BLOB_LOST')) return null;
+    if (isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return null;
+    throw error;
+  });
+}
+
+export interface RestoreProgress extends MirrorProgress {
+  /** Those of the entries whose time had passed. They read as absent. */
+  readonly expired: number;
+}
+
+/**
+ * Reads every value, which verifies its checksums, and counts the entries. Lost fragments are
+ * tolerated while enough remain.
+ */
+export async function checkSource(
+  source: RestoreSource,
+  range: KeyRange,
+  pace: Pace,
+  nowMs: number,
+): Promise<Pick<RestoreProgress, 'entries' | 'expired'>> {
+  let expired = 0;
+  const { pace: take, onProgress } = pace.in('check');
+  const progress = { entries: 0, bytes: 0, written: 0, deleted: 0 };
+  const count = async (bytes: number): Promise<void> => {
+    progress.bytes += bytes;
+    onProgress(progress);
+    await take(bytes);
+  };
+  const reader = new EntryReader(dataOf(source.iterate(range)), async (entries, size) => {
+    progress.entries += size.entries;
+    for (const [key, , expiresMs] of entries) {
+      if (expiresMs !== undefined && expiresMs <= nowMs && !isReserved(key)) expired++;
+    }
+    await count(size.bytes);
+    const large = entries.flatMap(([key, value]) =>
+      value instanceof BlobReference ? [{ key, value }] : [],
+    );
+    await inLanes(large.length, largeAtOnce, async (index) => {
+      const { key, value } = must(large[index], 'a large value');
+      const chunks = chunksOfKey(key, source.readLarge(value));
+      for await (const chunk of chunks) await count(chunk.length);
+    });
+  });
+  await reader.readAll();
+  return { entries: progress.entries, expired };
+}
+
+/** Reads every value, and counts the entries that can be read. */
+export async function countEntries(
+  source: RestoreSource,
+  options: BackupOptions & Required<Pick<BackupOptions, 'onLost'>>,
+): Promise<number> {
+  const pace = new Pace({ clock: nodeClock(), timers: nodeTimers() }, options);
+  const { pace: take } = pace.in('check');
+  let count = 0;
+  const cursor = withoutLost(source, options.onLost).iterate(userRange({}));
+  const reader = new EntryReader(cursor, (_, { entries, bytes }) => {
+    count += entries;
+    return take(bytes);
+  });
+  await reader.readAll().finally(() => pace.end());
+  return count;
+}

@@ -1,0 +1,52 @@
+/** The archive of a store, as its status, health and metrics show it. */
+
+import type { EventRecorder } from '../../runtime/events/index.js';
+import type { MetricsArena } from '../../runtime/telemetry/index.js';
+
+/** Times are milliseconds since 1970, and null until they are known. */
+export interface ArchiveStatus {
+  readonly location: string;
+  /**
+   * `starting`: no base is complete yet. `standby`: another node ships. `failing`: the last attempt
+   * failed. `fenced`: the archive was restored into another store, or has another copy's history.
+   */
+  readonly state: 'starting' | 'shipping' | 'standby' | 'failing' | 'fenced';
+  /** Writes of this many past milliseconds may be missing in a restore. */
+  readonly lagMs: number;
+  /** The oldest and the newest moment that can be restored, and the newest base. */
+  readonly earliestMs: number | null;
+  readonly archivedMs: number | null;
+  readonly baseMs: number | null;
+  /** A sentence if the archive needs an operator; it is also a finding of `health`. */
+  readonly problem: string | null;
+}
+
+export interface RunningArchive {
+  status(): ArchiveStatus;
+  /** In Prometheus' text format. */
+  metricsText(): Promise<string>;
+  /** The same, sampled now. */
+  metrics(): MetricsArena;
+  /** Ships the newest writes first, within a bounded time. */
+  close(): Promise<void>;
+}
+
+/** Connects an archive with its embedded store, which is opened first. */
+export class ArchiveSlot {
+  readonly events: EventRecorder;
+  running: RunningArchive | null = null;
+
+  constructor(events: EventRecorder) {
+    this.events = events;
+  }
+
+  /** To be spread into a status. */
+  get fields(): { readonly archive?: ArchiveStatus } {
+    return this.running === null ? {} : { archive: this.running.status() };
+  }
+
+  get findings(): string[] {
+    const problem = this.running?.status().problem ?? null;
+    return problem === null ? [] : [problem];
+  }
+}

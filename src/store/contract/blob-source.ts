@@ -1,0 +1,29 @@
+/** Values that lie on devices, as stores use them. */
+import type { ThemisError } from '../../runtime/base/index.js';
+import type { ByteRange, RepairJob, ShardHealthReport } from '../../storage/blob/index.js';
+import type { BlobReference } from '../../storage/state/index.js';
+import type { DeviceStatus, RepairRequest, ValueStat } from './status.js';
+
+export interface BlobSource {
+  /** False as long as there certainly are none. */
+  readonly inUse: boolean;
+  /** It neither surveys nor repairs them. */
+  readonly isReadOnly?: boolean;
+  read(reference: BlobReference): Promise<Buffer>;
+  readSync(reference: BlobReference): Buffer;
+  /** The value in chunks, or a part of it. */
+  readStream(reference: BlobReference, range: ByteRange): AsyncIterable<Buffer>;
+  stat(reference: BlobReference): Promise<ValueStat>;
+  readonly devices: readonly DeviceStatus[];
+  readonly reports: readonly ShardHealthReport[];
+  /** The last failure to delete unreferenced blobs, or null. */
+  readonly garbageFailure: ThemisError | null;
+  repair(what: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob>;
+  addDevice(path: string, isSpare: boolean): Promise<DeviceStatus>;
+  replaceDevice(device: number, path: string): Promise<DeviceStatus>;
+  removeDevice(device: number): Promise<void>;
+  /** No readable value names these any more. */
+  unreferenced(blobs: readonly BlobReference[]): void;
+  /** Rejects waiting writes, acknowledges durable ones, and writes nothing afterwards. */
+  close(): Promise<void>;
+}

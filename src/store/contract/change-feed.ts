@@ -1,0 +1,50 @@
+/** The log of one shard, as watches read it. */
+
+import type { KeySpan } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../storage/state/index.js';
+import type { ChangePage } from './change-page.js';
+
+/** Where a read continues: after a version, at the position that the previous page returned. */
+export interface ChangePlace {
+  readonly after: number;
+  readonly position: number | null;
+}
+
+export interface ChangeFeed {
+  /** The newest committed version; behind a connection, the one when the feed was opened. */
+  readonly version: number;
+  /** Commands of the range, in the order of the log. Throws THEMIS_REVISION_COMPACTED. */
+  read(place: ChangePlace, range: KeyRange): Promise<ChangePage>;
+  /**
+   * `read` for the archive, which reads everything once and always asks for the same range. The
+   * page may begin earlier. The memory of `spent`, the caller's previous page, is used again.
+   */
+  consume?(place: ChangePlace, range: KeyRange, spent: ChangePage): Promise<ChangePage>;
+  /** Which of the keys have no value now. */
+  areGone(keys: readonly Uint8Array[]): Promise<boolean[]>;
+  follow(): ChangeFollower;
+}
+
+/** Follows the end of a log, for a set of spans. Writes of other keys do not wake it. */
+export interface ChangeFollower {
+  /**
+   * Changes the spans, and waits for a command that writes in one. An empty page reports the
+   * progress of the log; the first page comes at once. One call at a time.
+   */
+  next(edit: SpanEdit): Promise<FollowedPage>;
+  /** Makes a pending `next` resolve. */
+  wake(): void;
+  close(): void;
+}
+
+/** The caller numbers its spans. */
+export interface SpanEdit {
+  readonly removed: number[];
+  readonly added: { readonly number: number; readonly span: KeySpan }[];
+}
+
+export interface FollowedPage {
+  /** The page begins after this version: the end of the previous one, unless the follower lagged. */
+  readonly after: number;
+  readonly page: ChangePage;
+}

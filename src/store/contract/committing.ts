@@ -1,0 +1,7 @@
+/** The refusal of a scan of one shard, while other shards decide a write in its range. */
+import { ThemisError } from '../../runtime/base/index.js';
+
+export function committing(): ThemisError {
+  const message = 'A transaction is committing in the range; read all shards at one moment.';
+  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
+}

@@ -1,0 +1,64 @@
+/**
+ * Fragments of large values at one node of a cluster, in this process or behind a connection: the
+ * cluster's counterpart of a device. Calls fail with a ThemisError when the node is unreachable.
+ */
+import type { BlobExtent, SharedSlab } from '../../storage/blob/index.js';
+import type { ExpectedFragment, FragmentMemory, FragmentName } from '../../storage/device/index.js';
+
+/** A sealed fragment in memory, as it lies on its device. */
+export interface SealedBytes {
+  readonly memory: FragmentMemory;
+  readonly offset: number;
+  readonly bytes: number;
+}
+
+/** Room for one, in memory that compute threads share. */
+export interface SealedRoom {
+  readonly slab: SharedSlab;
+  readonly offset: number;
+  readonly bytes: number;
+}
+
+/**
+ * The leadership under which fragments are repaired. A node that has seen a later ballot refuses an
+ * earlier one, so that two leaders never delete different copies as surplus.
+ */
+export interface RepairFence {
+  readonly group: number;
+  readonly ballot: number;
+}
+
+export interface FragmentNode {
+  readonly node: number;
+  /** Changes when it may have lost fragments: with a start, a failed device, or damage. */
+  readonly lossMark: string;
+  /** False while its heartbeats do not arrive. */
+  readonly isReachable: boolean;
+  /** The node is leaving the cluster, so its fragments must move elsewhere. */
+  readonly isLeaving: boolean;
+  /** Resolves when the fragment is durable; its memory stays as it is until then. */
+  append(name: FragmentName, sealed: SealedBytes): Promise<void>;
+  /** Copies a fragment to the room; false when the node has none that is sound. */
+  read(expected: ExpectedFragment, room: SealedRoom): Promise<boolean>;
+  /** For each manifest a byte for each of its fragments: 1 for one that lies here. */
+  find(manifests: readonly Uint8Array[], fence?: RepairFence): Promise<Uint8Array[]>;
+  /**
+   * Reads the fragments here of the stripes [first, end) of a value, and deletes damaged ones;
+   * resolves with the bytes that were read.
+   */
+  verify(first: number, end: number, manifest: Uint8Array): Promise<number>;
+  /** Deletes all fragments of these values. */
+  remove(blobs: readonly BlobExtent[]): Promise<void>;
+  /** Whether its replica of a shard has a snapshot that is in use, from when it led the shard. */
+  hasSnapshot(group: number): Promise<boolean>;
+  /** Deletes a fragment of which there is another copy. */
+  drop(name: FragmentName, fence: RepairFence): Promise<void>;
+}
+
+/** The fragments on a node's own devices, as other nodes call them. */
+export interface ServedFragments extends FragmentNode {
+  /** Verifies and appends a fragment that came over a connection. */
+  arrived(name: FragmentName, sealed: Uint8Array): Promise<void>;
+  /** A copy of a fragment; undefined when the node has no sound one. */
+  copied(expected: ExpectedFragment, bytes: number): Promise<Uint8Array | undefined>;
+}

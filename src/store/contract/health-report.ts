@@ -1,0 +1,120 @@
+/** The facts that a verdict is computed from, and the verdict. */
+
+import type { NodeRecord } from '../../protocols/metadata/index.js';
+import type { ShardHealthReport } from '../../storage/blob/index.js';
+import type { NodeAnswer } from './node-report.js';
+import type { DeviceStatus, ReplicaStatus } from './status.js';
+
+export type HealthReport = SingleReport | ClusterReport;
+
+/** Of a store without replicas. */
+export interface SingleReport {
+  readonly kind: 'single';
+  /** Its log or its state has ended. */
+  readonly isFailed: boolean;
+  readonly findings: readonly string[];
+  readonly caveats: readonly string[];
+  readonly devices: readonly DeviceStatus[];
+  readonly values: readonly ShardHealthReport[];
+}
+
+export interface ClusterReport {
+  readonly kind: 'cluster';
+  /** All nodes that have not left. */
+  readonly nodes: readonly ReportedNode[];
+  /** The directory's placement; it may lack the metadata shard. */
+  readonly shards: readonly PlacedShard[];
+  /** Only where all nodes are in one process; `notes` has the problems that its open found. */
+  readonly embedded?: { readonly notes: readonly string[]; readonly caveats: readonly string[] };
+}
+
+export type ReportedNode = NodeRecord & NodeAnswer;
+
+export interface PlacedShard {
+  readonly shard: number;
+  readonly nodes: readonly number[];
+  /** 0 for the metadata shard, and for a new shard until its split is done. */
+  readonly slots: number;
+}
+
+export interface Health {
+  readonly verdict: 'healthy' | 'degraded' | 'failed';
+  /** The verdict for people. */
+  readonly sentence: string;
+  /** Nodes that may fail while all data stays available; 0 without replicas. */
+  readonly mayFail: number;
+  /** One sentence for each problem; empty when healthy. */
+  readonly findings: readonly string[];
+  /** One sentence for each guarantee that is weaker here; they do not affect the verdict. */
+  readonly caveats: readonly string[];
+  /** As from `devices`: empty except in a plain store with large values. */
+  readonly devices: readonly DeviceStatus[];
+  /** The health of large values. */
+  readonly shards: readonly ShardHealthReport[];
+  /** Empty in a store without replicas. */
+  readonly nodes: readonly NodeHealth[];
+  readonly groups: readonly GroupHealth[];
+  readonly activities: readonly Activity[];
+}
+
+export interface NodeHealth extends NodeRecord {
+  /** Null for a silent node, and for one whose build is too old to report it. */
+  readonly version: string | null;
+  /** The first that applies, from `silent` on. `expired`: its certificate. */
+  readonly condition:
+    | 'silent'
+    | 'starting'
+    | 'expired'
+    | 'not storing'
+    | 'cut off'
+    | 'behind'
+    | 'draining'
+    | 'ok';
+  /** The condition as a sentence; empty for `ok` and `draining`. */
+  readonly why: string;
+  /** Shards of keys that it leads, and those that the directory places on it. */
+  readonly leads: readonly number[];
+  readonly holds: readonly number[];
+  /** Null if all data stays available when this node stops now, and it can start again. */
+  readonly whyNotStop: string | null;
+}
+
+export interface GroupHealth {
+  /** 0 is the metadata shard. */
+  readonly group: number;
+  readonly leader: number | null;
+  /** The nodes that should hold it. */
+  readonly nodes: readonly number[];
+  readonly slots: number;
+  readonly committed: number;
+  readonly isReadable: boolean;
+  readonly isWritable: boolean;
+  /** Replicas that count, beyond a majority of the voters; negative if they are fewer. */
+  readonly mayFail: number;
+  /** Lag of the slowest replica that answers, in entries. */
+  readonly behind: number;
+  readonly replicas: readonly ReplicaHealth[];
+}
+
+export interface ReplicaHealth extends Pick<ReplicaStatus, 'node' | 'role' | 'applied' | 'lag'> {
+  /** Its vote belongs to the quorum, whether it answers or not. */
+  readonly isVoter: boolean;
+  /** It votes, stores and has caught up. */
+  readonly counts: boolean;
+  /** Why it does not count. */
+  readonly problem: 'silent' | 'copying' | 'cut off' | 'behind' | 'not storing' | 'expired' | null;
+}
+
+/** Work that the cluster is doing. */
+export interface Activity {
+  readonly kind: 'catch-up' | 'move' | 'leave' | 'drain' | 'split' | 'repair';
+  readonly node: number | null;
+  readonly shard: number | null;
+  readonly done: number;
+  /** Null while it is unknown. */
+  readonly total: number | null;
+  readonly unit: 'entries' | 'shards' | 'keys' | 'values';
+  /** Null unless something holds it up. */
+  readonly waitsFor: string | null;
+  readonly sentence: string;
+}

@@ -1,0 +1,149 @@
+/** Judges each node: its condition, and whether it may stop now. */
+
+import { isPresent } from '../../../protocols/metadata/index.js';
+import type { ShardHealthReport } from '../../../storage/blob/index.js';
+import type {
+  ClusterReport,
+  GroupHealth,
+  NodeHealth,
+  ReplicaHealth,
+  ReportedNode,
+} from '../health-report.js';
+import { parityOf, withoutParity } from './blob-findings.js';
+import { majorityOf, usedGroups } from './group-health.js';
+import { capitalized, counted, groupsName, named } from './words.js';
+
+export function judgeNodes(
+  cluster: ClusterReport,
+  groups: readonly GroupHealth[],
+  values: readonly ShardHealthReport[],
+): NodeHealth[] {
+  const shards = groups.filter(({ group }) => group !== 0);
+  const used = usedGroups(groups);
+  const draining = drainingInOrder(cluster);
+  const valuesAtRisk = valueRisks(cluster, shards, values);
+  return cluster.nodes.map((reported) => {
+    const { report, why: _, ...record } = { why: '', ...reported };
+    const { node } = record;
+    const going = draining.includes(node) ? draining.slice(0, draining.indexOf(node)) : draining;
+    return {
+      ...record,
+      version: report?.version ?? null,
+      ...conditionOf(reported, used, cluster.embedded === undefined ? 'answer' : 'run'),
+      leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
+      holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
+      whyNotStop:
+        quorumAtRisk(node, going, groups) ?? startAtRisk(reported, cluster) ?? valuesAtRisk(report),
+    };
+  });
+}
+
+/**
+ * The node that drained first may have been told to stop, so it goes first. Without an order each
+ * would wait for the others.
+ */
+function drainingInOrder({ nodes }: ClusterReport): number[] {
+  const sinceMs = ({ report }: ReportedNode): number => report?.drainingSinceMs ?? 0;
+  return nodes
+    .filter(({ report }) => report?.phase === 'draining')
+    .sort((a, b) => sinceMs(a) - sinceMs(b) || a.node - b.node)
+    .map(({ node }) => node);
+}
+
+function conditionOf(
+  reported: ReportedNode,
+  groups: readonly GroupHealth[],
+  verb: string,
+): Pick<NodeHealth, 'condition' | 'why'> {
+  const { node, report } = reported;
+  const subject = `Node ${node}`;
+  if (report === null) {
+    return { condition: 'silent', why: `${subject} does not ${verb}: ${reported.why}` };
+  }
+  if (report.waitsFor !== undefined) {
+    return { condition: 'starting', why: `${subject} does not serve yet: ${report.waitsFor}.` };
+  }
+  if (report.isExpired === true) {
+    return { condition: 'expired', why: `The certificate of node ${node} has expired.` };
+  }
+  if (report.notStoring !== undefined) {
+    return { condition: 'not storing', why: `${subject}: ${report.notStoring}.` };
+  }
+  const having = (problem: ReplicaHealth['problem']): number[] => {
+    return groups
+      .filter(({ replicas }) =>
+        replicas.some((one) => one.node === node && one.problem === problem),
+      )
+      .map(({ group }) => group);
+  };
+  const [cutOff, behind] = [having('cut off'), having('behind')];
+  if (cutOff.length > 0) {
+    const why = `${subject} is cut off from the leader of ${groupsName(cutOff)}.`;
+    return { condition: 'cut off', why };
+  }
+  if (behind.length > 0) {
+    return { condition: 'behind', why: `${subject} has not caught up in ${groupsName(behind)}.` };
+  }
+  return { condition: report.phase === 'draining' ? 'draining' : 'ok', why: '' };
+}
+
+/** `going`: other nodes that are about to stop. */
+function quorumAtRisk(
+  node: number,
+  going: readonly number[],
+  groups: readonly GroupHealth[],
+): string | null {
+  const stays = (replica: ReplicaHealth): boolean => {
+    return replica.counts && replica.node !== node && !going.includes(replica.node);
+  };
+  const atRisk = groups.filter((group) => {
+    const isVoter = group.replicas.some((replica) => replica.node === node && replica.isVoter);
+    return isVoter && group.replicas.filter(stays).length < majorityOf(group);
+  });
+  if (atRisk.length === 0) return null;
+  const others = atRisk.flatMap(({ replicas }) => replicas).filter((one) => one.node !== node);
+  const reasons = new Map(
+    others.filter((one) => !stays(one)).map((one) => [one.node, one.problem ?? 'draining']),
+  );
+  const texts = [...reasons].map(([other, problem]) => `${named('node', [other])}: ${problem}`);
+  const subject = capitalized(groupsName(atRisk.map(({ group }) => group)));
+  return `${subject} would have no majority (${texts.join(', ') || 'too few replicas'}).`;
+}
+
+/** A start needs a majority of the nodes, also of those without replicas: see handshake.ts. */
+function startAtRisk(own: ReportedNode, { nodes }: ClusterReport): string | null {
+  const present = nodes.filter(isPresent);
+  const silent = present.flatMap(({ node, report }) => (report === null ? node : []));
+  if (own.report === null || 2 * silent.length < present.length) return null;
+  const absent = named('node', silent);
+  return `It could not start again: that needs a majority of all nodes (${absent}: silent).`;
+}
+
+/** Returns why the large values need a node with this report, or null. */
+function valueRisks(
+  cluster: ClusterReport,
+  shards: readonly GroupHealth[],
+  values: readonly ShardHealthReport[],
+): (report: ReportedNode['report']) => string | null {
+  // Between two leaders nobody reports the values of a shard. Earlier releases have no `isServing`.
+  const replicas = cluster.nodes.flatMap(({ report }) => report?.groups ?? []);
+  const led = new Set(
+    replicas.flatMap(({ group, role, isServing = role === 'leader' }) => (isServing ? group : [])),
+  );
+  const hasValues = cluster.nodes.some(({ report }) => (report?.fragments ?? 0) > 0);
+  const isUnsurveyed =
+    values.some(({ lastScan }) => lastScan === null) ||
+    (hasValues && shards.some(({ group, slots }) => slots > 0 && !led.has(group)));
+  const exposed = values.filter(({ redundancyLeft }) => redundancyLeft === 0);
+  const count = exposed.reduce((sum, { documentsDegraded }) => sum + documentsDegraded, 0);
+  const hasLost = values.some(({ documentsUnrecoverable }) => documentsUnrecoverable > 0);
+  const parity = parityOf(cluster);
+  return (report) => {
+    if (report?.isDeviceFailed === true) return null;
+    if (parity === 0) return withoutParity;
+    if (count > 0) return `The repair of ${counted(count, 'large value')} has not ended.`;
+    // No survey has asked a node that starts, which may have what counts as lost.
+    const isAwaited = isUnsurveyed || (hasLost && report?.waitsFor !== undefined);
+    return isAwaited ? 'The survey of large values has not ended.' : null;
+  };
+}

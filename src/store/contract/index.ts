@@ -1,0 +1,163 @@
+/**
+ * contract: the parts common to every form of store: interfaces, operations, cursors, status.
+ * Invariants: no file here opens a folder, a thread or a connection.
+ */
+
+export { ArchiveSlot, type ArchiveStatus, type RunningArchive } from './archive-status.js';
+export type { BlobSource } from './blob-source.js';
+export { caveatsOf, neverSurveyed } from './caveats.js';
+export type {
+  ChangeFeed,
+  ChangeFollower,
+  ChangePlace,
+  FollowedPage,
+  SpanEdit,
+} from './change-feed.js';
+export {
+  type ChangePage,
+  ChangePageBuilder,
+  changesGone,
+  changesIn,
+  commitsOf,
+  isChangeOf,
+  isOfTerritory,
+  type LoggedChange,
+  type PackedPage,
+  packPage,
+  putsLarge,
+  unpackPage,
+} from './change-page.js';
+export type { ChangeStream, RawCommit } from './change-stream.js';
+export { committing } from './committing.js';
+export type {
+  CommitOutcome,
+  Cut,
+  CutPlace,
+  NodeCoordinator,
+  TransactionCommit,
+} from './coordinator.js';
+export { foreignCause } from './foreign-cause.js';
+export type {
+  FragmentNode,
+  RepairFence,
+  SealedBytes,
+  SealedRoom,
+  ServedFragments,
+} from './fragment-node.js';
+export { durabilityOf } from './health/durability.js';
+export { judge, verdictCodes } from './health/judge.js';
+export { groupName } from './health/words.js';
+export type {
+  Activity,
+  ClusterReport,
+  GroupHealth,
+  Health,
+  NodeHealth,
+  PlacedShard,
+  ReplicaHealth,
+  ReportedNode,
+} from './health-report.js';
+export { LeasedCursor } from './leased-cursor.js';
+export { noDevices } from './no-devices.js';
+export type { NodeAnswer, NodeReport, SplitReport } from './node-report.js';
+export { notLeader } from './not-leader.js';
+export { orInline } from './or-inline.js';
+export { PageCommands } from './page-commands.js';
+export {
+  type OpenStore,
+  type PublicStore,
+  type RemoteClock,
+  type StoreUse,
+  skipLostVersions,
+  writeVersionFloor,
+} from './public-store.js';
+export type { OpenedRange, RangeRequest, ReplicaPromise } from './range-read.js';
+export { RemoteTransactions } from './remote-transactions.js';
+export {
+  nothingRepaired,
+  type RepairPlace,
+  type RepairStep,
+  type RepairStepReport,
+  repairStart,
+  repairSteps,
+} from './repair-step.js';
+export { RestoreFences } from './restore-fences.js';
+export {
+  decodeRestore,
+  type RestoreRecord,
+  refuseHalfRestored,
+  restoreFenceKey,
+  restoreKey,
+  restoreRunning,
+  type UnfinishedRestore,
+  unfinishedRestore,
+} from './restore-record.js';
+export type {
+  PausedShard,
+  PendingVersion,
+  ReadPoint,
+  ScanPoint,
+  SessionPlace,
+  SessionWrite,
+  ShardService,
+  SlotMoves,
+  SlotPage,
+} from './shard-service.js';
+export type { LeaderTransaction, ShardTransactions, TrackedValues } from './shard-transactions.js';
+export {
+  createLeases,
+  type LeaseHolder,
+  type LeaseKind,
+  leasedChunks,
+  leaseKinds,
+  type OldestSnapshot,
+  SnapshotLease,
+  SnapshotLeases,
+} from './snapshot-leases.js';
+export { SpanIndex } from './span-index.js';
+export type {
+  DeviceStatus,
+  GroupStatus,
+  RecoveryReport,
+  RepairRequest,
+  ReplicaStatus,
+  StateRebuildReport,
+  StoreStatus,
+  ValueStat,
+} from './status.js';
+export { HoldingCursor, ListCursor, WaitingCursor } from './store-cursor.js';
+export type { KeyTotals, StoreContents, StoreSpace } from './store-space.js';
+export { type SourceOptions, StreamSource } from './stream-source.js';
+export type { RawChange } from './subscription.js';
+export {
+  checkTtl,
+  expiryOf,
+  isTime,
+  type Lifetime,
+  stoppedClock,
+} from './time-to-live.js';
+export { lostBeforeWrite, type ValueChunks, type ValueService } from './value-service.js';
+export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';
+export { WaitingWrites } from './waiting-writes.js';
+export { positionInvalid, readPosition, shardSplit, type Versions } from './watch-position.js';
+export {
+  logsOfOne,
+  type StartVersions,
+  type WatchedLogs,
+  type WatchStart,
+} from './watched-logs.js';
+export { type StoreWatches, Watches, type WatchSince } from './watches.js';
+export {
+  checkedBytes,
+  checkKey,
+  checkValueBytes,
+  copyOf,
+  inFittingBatches,
+  notFound,
+  payloadBytes,
+  sizeOf,
+  tooLarge,
+  type WriteOperation,
+  type WriteSize,
+} from './write-operation.js';
+export { WriteOrder } from './write-order.js';

@@ -1,0 +1,47 @@
+/** A cursor with a lease: if its user leaves it open, it closes when the lease expires. */
+import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import type { LeaseHolder, SnapshotLease, SnapshotLeases } from './snapshot-leases.js';
+
+const done = Promise.resolve();
+
+export class LeasedCursor implements StoreCursor {
+  readonly #cursor: StoreCursor;
+  readonly #lease: SnapshotLease;
+  #reading: Promise<unknown> = done;
+
+  constructor(cursor: StoreCursor, leases: SnapshotLeases, holder: LeaseHolder) {
+    this.#cursor = cursor;
+    this.#lease = leases.grant(holder, async () => {
+      await this.#reading.catch(() => undefined); // Its caller gets it.
+      await cursor.close();
+    });
+    if (cursor.onClose !== undefined) cursor.onClose = () => this.#lease.close();
+  }
+
+  get hasExpired(): boolean {
+    return this.#lease.hasExpired;
+  }
+
+  /** One call at a time. */
+  nextv(count: number): Promise<StoreEntry[]> {
+    this.#lease.check();
+    const entries = this.#cursor.nextv(count);
+    this.#reading = entries;
+    return entries;
+  }
+
+  /** Reads an entry's large value while the cursor keeps it from being deleted. */
+  use<T>(read: () => Promise<T>): Promise<T> {
+    return this.#lease.use(read);
+  }
+
+  seek(target: Uint8Array): void {
+    if (!this.#lease.hasExpired) this.#cursor.seek(target);
+  }
+
+  async close(): Promise<void> {
+    // The collector would otherwise move the last page to its old generation.
+    this.#reading = done;
+    if (this.#lease.close()) await this.#cursor.close();
+  }
+}

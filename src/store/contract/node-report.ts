@@ -1,0 +1,86 @@
+/** A node's status report for clients. Version 0.1 leaves out the optional fields. */
+
+import type { NodeRecord } from '../../protocols/metadata/index.js';
+import type { ShardHealthReport } from '../../storage/blob/index.js';
+import type { ArchiveStatus } from './archive-status.js';
+import type { OldestSnapshot } from './snapshot-leases.js';
+import type { ReplicaStatus } from './status.js';
+
+export interface NodeReport {
+  readonly kernel: string;
+  /** One sentence for each problem. */
+  readonly findings: readonly string[];
+  readonly groups: readonly ReplicaReport[];
+  /**
+   * Replicas that the directory has taken from this node. They vote until their leader removes
+   * them, of which they are not told.
+   */
+  readonly outgoing?: readonly ReplicaReport[];
+  /** Large values of the shards that it leads. */
+  readonly shards?: readonly ShardHealthReport[];
+  /** The oldest lease of the node's callers. */
+  readonly oldestSnapshot?: OldestSnapshot | null;
+  /** Its versions count from the floor that a restore sets. Earlier releases leave it out. */
+  readonly hasVersionFloors?: boolean;
+  readonly version?: string;
+  readonly phase?: 'starting' | 'ready' | 'draining' | 'stopped';
+  /** Wall time of its first report in the phase `draining`. */
+  readonly drainingSinceMs?: number | undefined;
+  /** Present while it starts. */
+  readonly waitsFor?: string | undefined;
+  /** Present while its log accepts no records: the reason, as a phrase. */
+  readonly notStoring?: string | undefined;
+  /** Its certificate has expired. */
+  readonly isExpired?: boolean;
+  /** Nodes whose heartbeats arrive. */
+  readonly hears?: readonly number[];
+  /** Fragments of large values on its devices. */
+  readonly fragments?: number;
+  /** None of its fragments can be read. */
+  readonly isDeviceFailed?: boolean;
+  /** Most fragments that a stripe has in the shards that it leads, as of their last surveys. */
+  readonly stripeWidthMax?: number;
+  /** Fragments that every whole value of those shards can lose; absent without large values. */
+  readonly parityMin?: number;
+  /** Size of the files of its log. */
+  readonly segmentBytes?: number | undefined;
+  readonly directory?: ReportedDirectory | undefined;
+  /** Present while a shard is split. `keys`: those that this node has copied. */
+  readonly split?: SplitReport | undefined;
+  /** Absent at a node without an archive. */
+  readonly archive?: ArchiveStatus;
+}
+
+/** The part of a node's copy of the directory that changes while replicas move. */
+export interface ReportedDirectory {
+  readonly revision: number;
+  /** Nodes that leave, or are lost or fenced. */
+  readonly departing: readonly NodeRecord[];
+  /** For each shard its number, and then its nodes. */
+  readonly placed: readonly (readonly number[])[];
+}
+
+export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
+  readonly group: number;
+  readonly leader: number | null;
+  readonly voters?: readonly number[];
+  /** Whether it has all that its leader had committed some seconds ago. */
+  readonly isCaughtUp?: boolean | undefined;
+  /** It has stopped following a leader, or leading, within `leaderChangeMs`. */
+  readonly hasLeftLeader?: boolean;
+  /** It leads and takes calls, and so reports the large values of its shard, if there are any. */
+  readonly isServing?: boolean;
+}
+
+export interface SplitReport {
+  readonly from: number;
+  readonly to: number;
+  readonly phase: 'copying' | 'clearing';
+  readonly keys: number;
+  /** Why the last attempt failed. */
+  readonly failure: string | null;
+}
+
+export type NodeAnswer =
+  | { readonly node: number; readonly report: NodeReport }
+  | { readonly node: number; readonly report: null; readonly why: string };

@@ -1,0 +1,122 @@
+/** The store behind `Themis`: one log, a cluster, or a connection to another process. */
+
+import type { LeaseArbitration } from '../../protocols/leases/index.js';
+import type { SagaMeter } from '../../protocols/saga/index.js';
+import type { Transactions, UnfinishedTransactions } from '../../protocols/transaction/index.js';
+import type { ValidatedOptions } from '../../runtime/config/index.js';
+import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import type { CallTimer, Observable } from '../../runtime/slo/index.js';
+import type { Scrape } from '../../runtime/telemetry/index.js';
+import type { ByteRange } from '../../storage/blob/index.js';
+import {
+  type BlobReference,
+  floorAbove,
+  type KeyRange,
+  type StoreCursor,
+  versionFloorKey,
+} from '../../storage/state/index.js';
+import type { BlobSource } from './blob-source.js';
+import type { ChangeFeed } from './change-feed.js';
+import type { Health } from './health-report.js';
+import type { SnapshotLeases } from './snapshot-leases.js';
+import type { StoreStatus, ValueStat } from './status.js';
+import type { StoreSpace } from './store-space.js';
+import type { StreamSource } from './stream-source.js';
+import type { StoreWatches } from './watches.js';
+import type { WriteOperation } from './write-operation.js';
+
+/** `snapshot` is a number from `acquireSnapshot`; without one, a read sees every acknowledged write. */
+export interface PublicStore extends Observable {
+  put(key: Uint8Array, value: Uint8Array): Promise<void>;
+  delete(key: Uint8Array): Promise<void>;
+  /** Writes an atomic batch. */
+  write(operations: readonly WriteOperation[]): Promise<void>;
+  /**
+   * Calls `write` when transactions see the earlier writes and clears of these keys, streams apart.
+   * The caller holds back its later writes of the keys.
+   */
+  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void>;
+  putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void>;
+  /** Deletes up to `limit` keys of a range in several atomic rounds. Later writes stay. */
+  clear(range: KeyRange, limit: number, snapshot?: number): Promise<void>;
+  getSync(key: Uint8Array, snapshot?: number): Buffer | undefined;
+  get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined>;
+  getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]>;
+  /** Throws THEMIS_KEY_NOT_FOUND. */
+  getStream(
+    key: Uint8Array,
+    range: ByteRange,
+    snapshot?: number,
+  ): AsyncGenerator<Buffer, void, undefined>;
+  has(key: Uint8Array, snapshot?: number): Promise<boolean>;
+  hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]>;
+  stat(key: Uint8Array): Promise<ValueStat | undefined>;
+  iterate(range: KeyRange, snapshot?: number): StoreCursor;
+  /** Reads a large value that a cursor returned as a reference. */
+  whole(reference: BlobReference): Promise<Buffer>;
+  acquireSnapshot(): number;
+  /** A snapshot that does not expire; absent where `acquireSnapshot` gives such a one. */
+  acquireForBackup?(): number;
+  releaseSnapshot(snapshot: number): void;
+  /** The shard that has a key; absent where there is one. */
+  shardOf?(key: Uint8Array): number;
+  /** Gives every shard this record of its version floor, or calls `writeAt`; absent with one shard. */
+  writeFloor?(record: Uint8Array, writeAt?: (shard: number) => Promise<void>): Promise<void>;
+  /** Takes a checkpoint of the state, which shortens the log. */
+  takeSnapshot(): Promise<void>;
+  /** The log that has the keys of a range. Throws THEMIS_ACROSS_SHARDS where several have. */
+  changes(range: KeyRange): Promise<ChangeFeed>;
+  readonly watches: StoreWatches;
+  readonly blobs: BlobSource;
+  readonly space: StoreSpace;
+  /** Of the snapshots, iterators and streams that callers have open. */
+  readonly leases: SnapshotLeases;
+  readonly transactions: Transactions;
+  /** Of the leases that users take by name. */
+  readonly arbitration: LeaseArbitration;
+  /** The clock by which values expire; absent where it is that of this machine. */
+  readonly expiryClock?: RemoteClock;
+  /** Transactions over several shards; absent where there is one. */
+  readonly unfinished?: UnfinishedTransactions;
+  /** Sagas run where their functions are; the metrics of the store count them. */
+  readonly sagaMeter: SagaMeter;
+  status(): StoreStatus | Promise<StoreStatus>;
+  health(): Health | Promise<Health>;
+  /** Recent events, oldest first. Takes a checked query. */
+  events(query: EventQuery): Promise<ThemisEvent[]>;
+  /** In Prometheus' text format. */
+  metrics(): Promise<string>;
+  /** The same for a registry; absent where another process has the store. */
+  scrape?(): Promise<Scrape>;
+  /** The database counts its calls here; absent where another process has the store. */
+  readonly calls?: CallTimer | undefined;
+  /** Ends the wait for a call after the `timeoutMs` of a client; absent in other forms. */
+  bounded?<T>(call: Promise<T>, kind: 'read' | 'write'): Promise<T>;
+  /** Resolves when the earlier writes have an outcome; absent where `close` waits for all. */
+  drain?(): Promise<void>;
+  close(): Promise<void>;
+}
+export function writeVersionFloor(store: PublicStore, value: Uint8Array): Promise<void> {
+  return store.writeFloor?.(value) ?? store.write([{ type: 'put', key: versionFloorKey, value }]);
+}
+
+/** After the end of a log was given up: its versions must not be handed out again. */
+export async function skipLostVersions(store: PublicStore, wallMs: number): Promise<void> {
+  const record = await store.get(versionFloorKey);
+  const target = { record, splits: false, logIndex: (await store.status()).committedIndex };
+  await writeVersionFloor(store, floorAbove(record, { ...target, isAfterLoss: true }, wallMs));
+}
+
+/** The wall clock of other machines, as this one estimates it. */
+export interface RemoteClock extends Pick<Clock, 'wallMs'> {
+  /** Null while the estimate is good; otherwise resolves when it is, or cannot be renewed. */
+  whenSet(): Promise<void> | null;
+}
+
+export interface StoreUse {
+  /** No value expires: none is read as absent, and none is deleted. Default false. */
+  readonly keepsExpired?: boolean | undefined;
+}
+
+export type OpenStore = (options: ValidatedOptions, use?: StoreUse) => Promise<PublicStore>;

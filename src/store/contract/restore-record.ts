@@ -1,0 +1,62 @@
+/** The record that a store has from the first write of a restore into it until the last one. */
+import { ThemisError } from '../../runtime/base/index.js';
+import { localKeysStart } from '../../storage/state/index.js';
+import type { PublicStore } from './public-store.js';
+
+export const restoreKey: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('restore')]);
+
+export interface UnfinishedRestore {
+  /** The backup or archive, as the restoring process named it. */
+  readonly source: string;
+  readonly startedMs: number;
+  /** Entries of the source that it has read. */
+  readonly entries: number;
+  /** It replaces a range of a store that is in use; otherwise it fills the whole store. */
+  readonly isRange: boolean;
+}
+
+/** Stored as JSON. */
+export interface RestoreRecord extends UnfinishedRestore {
+  /** The process that restores; null after it has stopped in an orderly way. */
+  readonly owner: string | null;
+  /** Rises while the owner runs. */
+  readonly beat: number;
+  /** Numbers of the keys that fence the owner's writes; absent in records of earlier versions. */
+  readonly fences?: readonly number[];
+}
+
+export function decodeRestore(value: Buffer | undefined): RestoreRecord | null {
+  return value === undefined ? null : (JSON.parse(value.toString()) as RestoreRecord);
+}
+
+export async function unfinishedRestore(
+  store: Pick<PublicStore, 'get'>,
+  snapshot?: number,
+): Promise<UnfinishedRestore | null> {
+  return decodeRestore(await store.get(restoreKey, snapshot));
+}
+
+function restoreText({ source, startedMs, isRange }: UnfinishedRestore): string {
+  const what = isRange ? 'restore of a range' : 'restore';
+  return `The ${what} from ${source}, begun at ${new Date(startedMs).toISOString()}, is unfinished`;
+}
+
+/** Throws THEMIS_RESTORE_UNFINISHED for a store that has only a part of its entries. */
+export function refuseHalfRestored(restore: UnfinishedRestore | null): void {
+  if (restore === null || restore.isRange) return;
+  const advice = 'Wait for its end; if it was interrupted, run it again.';
+  throw new ThemisError('THEMIS_RESTORE_UNFINISHED', `${restoreText(restore)}. ${advice}`);
+}
+
+export function restoreFenceKey(fence: number): Uint8Array {
+  return Buffer.concat([restoreKey, Buffer.from(`/${fence}`)]);
+}
+
+export function restoreRunning(other: RestoreRecord | null): ThemisError {
+  const message =
+    other === null
+      ? 'Another restore into this store has just finished; this one writes nothing more.'
+      : `Another restore into this store is running, from ${other.source}. Wait for its end, or ` +
+        'stop it first.';
+  return new ThemisError('THEMIS_RESTORE_RUNNING', message);
+}

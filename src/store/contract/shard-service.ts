@@ -1,0 +1,176 @@
+/**
+ * One group at one node, in this process or behind a connection: a router's only interface to
+ * nodes.
+ *
+ * Calls take effect in their order: a write that is called after a read or a `hold` is not in it.
+ * They reject with THEMIS_NOT_LEADER where only the leader may answer (its hints name that one),
+ * and with THEMIS_SLOT_MOVED where the shard has given slots away since it had this number.
+ */
+
+import type { ShardCommits, TransactionShard } from '../../protocols/transaction/index.js';
+import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import type { ChangeFeed } from './change-feed.js';
+import type { ChangePage } from './change-page.js';
+import type { NodeCoordinator } from './coordinator.js';
+import type { OpenedRange, RangeRequest, ReplicaPromise } from './range-read.js';
+import type { RepairPlace, RepairStep, RepairStepReport } from './repair-step.js';
+import type { ValueStat } from './status.js';
+import type { StoreSpace } from './store-space.js';
+import type { ValueService } from './value-service.js';
+import type { WriteOperation } from './write-operation.js';
+
+/** Which version a read sees. */
+export type ReadPoint =
+  /** The newest one, after the node has confirmed its leadership: reads are linearizable. */
+  | { readonly kind: 'newest' }
+  /** That of `hold`, at the node that holds it. */
+  | { readonly kind: 'held'; readonly version: number }
+  /**
+   * The node's applied state, whether or not it leads. Rejects with THEMIS_NOT_LEADER unless that
+   * state has reached `from`, a result of `confirm`.
+   */
+  | { readonly kind: 'applied'; readonly from: number };
+
+/** Which version a scan sees. */
+export type ScanPoint =
+  | ReadPoint
+  /**
+   * The newest, for a caller in another process than some writers. A transaction may be committed
+   * at another shard and not here: then it rejects with THEMIS_TRANSACTION_CONFLICT.
+   */
+  | { readonly kind: 'settled' };
+
+/** A write with the numbers that make its retries harmless. */
+export interface SessionWrite {
+  /** Of `attachSession`. */
+  readonly client: number;
+  /** Rises with each write of the session, from 1. */
+  readonly sequence: number;
+  /**
+   * Sequence of the write before this one; refused writes do not count. A leader whose newest write
+   * of the session is another one refuses this one with THEMIS_SESSION_GAP: so nothing is written
+   * after a refusal that the caller has not seen.
+   */
+  readonly after: number;
+  readonly operations: readonly WriteOperation[];
+}
+
+/** Where a session of writes stands in the log. */
+export interface SessionPlace {
+  readonly client: number;
+  /** Every write up to this sequence is committed, and no later one is in the log. */
+  readonly newest: number;
+}
+
+/** A shard whose newest version is held, while it acknowledges and serves no later write. */
+export interface PausedShard {
+  readonly version: number;
+  /** Whether transactions over several shards were committing there. */
+  readonly hasTransactions: boolean;
+  /**
+   * Ends the pause, and resolves when the version is committed. Rejects with THEMIS_NOT_LEADER or
+   * THEMIS_UNAVAILABLE unless the pause has lasted, at the leader, until this call.
+   */
+  resume(): Promise<void>;
+  /** Ends the pause, and releases the version. */
+  close(): void;
+}
+
+/** Entries of some slots, as they are when they are read. */
+export interface SlotPage {
+  readonly entries: readonly StoreEntry[];
+  /** Everything up to this key was read; null at the end. */
+  readonly upTo: Uint8Array | null;
+}
+
+/** A move of slots from or to a shard: see ShardTerritory. */
+export interface SlotMoves {
+  /**
+   * Begins a generation of the shard, without some of its slots, and refuses earlier ones. Resolves
+   * with a version that includes all writes to those slots.
+   */
+  end(generation: number, slots: readonly number[]): Promise<number>;
+  /** Entries of slots after a key. */
+  entries(after: Uint8Array | null, slots: readonly number[]): Promise<SlotPage>;
+  /** Commands of the log after a version; null: none, and the newest version. */
+  changes(after: number | null): Promise<ChangePage>;
+  /**
+   * Deletes one page of the entries that the shard has given away, after a key; resolves with its
+   * end.
+   */
+  clear(after: Uint8Array | null): Promise<Uint8Array | null>;
+}
+
+export interface ShardService {
+  /** Number of the shard, which may have a later generation at the node. */
+  readonly group: number;
+  readonly node: number;
+  /** The node is remote, so two shards cannot be called within one tick. */
+  readonly isRemote: boolean;
+  /** The newest committed version where that is known without a call, or null. */
+  readonly version: number | null;
+  /**
+   * Opens a session of writes (`null`), or continues one at this leader. Resolves when everything
+   * of the session that is in the log is committed. Rejects with THEMIS_SESSION_EXPIRED.
+   */
+  attachSession(client: number | null): Promise<SessionPlace>;
+  /**
+   * Writes an atomic batch, once: a sequence that is in the log already is answered when it is
+   * committed. The bytes may change when the call has returned. Rejects with THEMIS_NOT_LEADER or
+   * THEMIS_OUTCOME_UNKNOWN when the leader is lost: attach the session to the next one then.
+   */
+  write(write: SessionWrite): Promise<void>;
+  getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]>;
+  /**
+   * Confirms leadership; resolves with a version that has all writes acknowledged before the call.
+   */
+  confirm(): Promise<number>;
+  /** Reads the node's state, at a held version or the newest; only within a process. */
+  getSync(key: Uint8Array, held: number | null): Buffer | undefined;
+  iterate(range: KeyRange, at: ScanPoint): StoreCursor;
+  openRange(request: RangeRequest): Promise<OpenedRange>;
+  /** Whether or not this replica leads. */
+  promised(): Promise<ReplicaPromise>;
+  /**
+   * Keeps the newest version readable at this node; returns it, or resolves with it. Versions of
+   * all shards of a process that are held in one tick are those of one moment.
+   */
+  hold(): number | PendingVersion;
+  release(version: number): void;
+  /**
+   * Holds the newest version, and pauses for `limitMs` at most. Versions of shards that paused at
+   * the same time are those of one moment. With `range`, transactions elsewhere need not count.
+   */
+  pause(limitMs: number, range?: KeyRange): Promise<PausedShard>;
+  /** A version that includes all earlier calls and no later ones. */
+  mark(): Promise<number>;
+  /**
+   * Deletes those keys, of a range or of a list, that were not written after the version `upTo`;
+   * resolves with how many.
+   */
+  clear(upTo: number, what: KeyRange | readonly Uint8Array[]): Promise<number>;
+  stat(key: Uint8Array): Promise<ValueStat | undefined>;
+  /** Large values at the node. A write names them by their manifests. */
+  readonly values: ValueService;
+  /** Those of the large values that the shard does not name, and no write will. */
+  unnamedValues(values: readonly number[]): Promise<number[]>;
+  /** The next step of a repair of its large values. */
+  repairValues(step: RepairStep, at: RepairPlace): Promise<RepairStepReport>;
+  readonly space: StoreSpace;
+  changes(range: KeyRange): Promise<ChangeFeed>;
+  /** Committed commands of a range after a version, whether or not this replica leads. */
+  history(after: number, range: KeyRange): Promise<ChangePage>;
+  /** The version at which the shard took over its keys; null unless it came from a split. */
+  origin(): Promise<number | null>;
+  /** Its part in transactions over several shards. */
+  readonly commits: ShardCommits;
+  /** For calls of any generation. */
+  readonly moves: SlotMoves;
+  /** The node as a coordinator; null within a process. */
+  readonly coordinator: NodeCoordinator | null;
+  /** The shard as transactions read and write it; only within a process. */
+  transactionShard(): TransactionShard;
+}
+
+/** Resolves when a held version is committed. Within a process its number is known at once. */
+export type PendingVersion = Promise<number> & { readonly proposed?: number };

@@ -1,0 +1,110 @@
+/** Cursors that hold a version, that open later, or that read a list. */
+
+import { isInRange, nameOf } from '../../protocols/transaction/index.js';
+import { compareBytes, isThemisError } from '../../runtime/base/index.js';
+import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
+
+/** A cursor whose version is held until it is closed. */
+export class HoldingCursor implements StoreCursor {
+  readonly #cursor: StoreCursor;
+  readonly #release: () => void;
+
+  constructor(cursor: StoreCursor, release: () => void) {
+    this.#cursor = cursor;
+    this.#release = release;
+  }
+
+  nextv(count: number): Promise<StoreEntry[]> {
+    return this.#cursor.nextv(count);
+  }
+
+  seek(target: Uint8Array): void {
+    this.#cursor.seek(target);
+  }
+
+  async close(): Promise<void> {
+    try {
+      await this.#cursor.close();
+    } finally {
+      this.#release();
+    }
+  }
+}
+
+/** A cursor that opens later: when the state has applied enough, or a version is known. */
+export class WaitingCursor implements StoreCursor {
+  readonly #opened: Promise<StoreCursor>;
+  readonly #failed: (error: unknown) => void;
+  #target: Uint8Array | null = null;
+
+  constructor(opened: Promise<StoreCursor>, failed: (error: unknown) => void = () => undefined) {
+    this.#opened = opened;
+    this.#failed = failed;
+    // A cursor that is closed unread must not leave a rejection behind; readers see it in nextv.
+    opened.catch(ignoreClosed);
+  }
+
+  async nextv(count: number): Promise<StoreEntry[]> {
+    const cursor = await this.#opened.catch((error: unknown) => {
+      this.#failed(error);
+      throw error;
+    });
+    if (this.#target !== null) cursor.seek(this.#target);
+    this.#target = null;
+    return cursor.nextv(count);
+  }
+
+  seek(target: Uint8Array): void {
+    this.#target = target;
+  }
+
+  async close(): Promise<void> {
+    const cursor = await this.#opened.catch(ignoreClosed);
+    await cursor?.close();
+  }
+}
+
+/** A cursor over the entries of a range, which are in its order. */
+export class ListCursor implements StoreCursor {
+  readonly #entries: readonly StoreEntry[];
+  readonly #range: KeyRange;
+  #at = 0;
+
+  constructor(entries: readonly StoreEntry[], range: KeyRange) {
+    this.#entries = entries;
+    this.#range = range;
+  }
+
+  async nextv(count: number): Promise<StoreEntry[]> {
+    const page = this.#entries.slice(this.#at, this.#at + count);
+    this.#at += page.length;
+    // Iterators blank a part of each entry that they get, and their callers own its bytes.
+    return page.map(([key, value, ...expiry]): StoreEntry => {
+      return [
+        Buffer.from(key),
+        value instanceof Uint8Array ? Buffer.from(value) : value,
+        ...expiry,
+      ];
+    });
+  }
+
+  seek(target: Uint8Array): void {
+    const from = this.#entries.findIndex(([key]) => {
+      const order = compareBytes(key, target);
+      return this.#range.reverse === true ? order <= 0 : order >= 0;
+    });
+    // As in Level, a target outside of the range ends the cursor.
+    const isEnd = from < 0 || !isInRange(nameOf(target), this.#range);
+    this.#at = isEnd ? this.#entries.length : from;
+  }
+
+  async close(): Promise<void> {
+    this.#at = this.#entries.length;
+  }
+}
+
+/** For waits that a failure or a close ends: the error reaches the callers that use the result. */
+function ignoreClosed(error: unknown): undefined {
+  if (isThemisError(error)) return undefined;
+  throw error;
+}

@@ -1,0 +1,185 @@
+/**
+ * The caller's stream behind a value, read chunk by chunk. It ends early when the caller's signal
+ * fires, when it exceeds its size limit, and when it stalls while the store closes: one stalled
+ * upload does not keep the store open.
+ */
+import { Readable } from 'node:stream';
+import { bufferOf, ThemisError } from '../../runtime/base/index.js';
+import { abortedStream } from '../../storage/blob/index.js';
+
+type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
+type ChunkIterator = AsyncIterator<unknown> | Iterator<unknown>;
+
+export interface SourceOptions {
+  /** Aborts the write: THEMIS_ABORTED, or THEMIS_OUTCOME_UNKNOWN once all of it was read. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Longest value that is taken, in bytes: THEMIS_VALUE_TOO_LARGE. Default: the store's own limit.
+   */
+  readonly bytesMax?: number | undefined;
+}
+
+/** Iterators that were read: a generator is its own, and has nothing for a second reader. */
+const readBefore = new WeakSet<ChunkIterator>();
+
+export class StreamSource {
+  /** The value is written only while this restore has the store: see RestoreFences. */
+  readonly restoreOwner: string | undefined;
+  /** Called at the end of the stream, before the value is written. Throws to prevent that. */
+  onEnd: (() => void) | null = null;
+  readonly #source: Chunks;
+  readonly #iterator: ChunkIterator;
+  readonly #signal: AbortSignal | undefined;
+  readonly #bytesMax: number;
+  /** True when the stream was read before, perhaps to its end. */
+  readonly #wasRead: boolean;
+  #bytes = 0;
+  #isEmpty = true;
+  /** Ends the pending read; null while there is none. */
+  #reject: ((error: ThemisError) => void) | null = null;
+  /** True when `failIfStalled` was called since the read began. */
+  #isSuspected = false;
+
+  /** Throws THEMIS_CONFIG_INVALID for an invalid source or invalid options. */
+  constructor(source: Chunks, { signal, bytesMax }: SourceOptions = {}, restoreOwner?: string) {
+    checkOptions(signal, bytesMax);
+    this.restoreOwner = restoreOwner;
+    // Its iterator listens for errors only while it reads. One that comes before or later, when
+    // a client goes away, would end the process.
+    if (source instanceof Readable) source.on('error', () => undefined);
+    this.#source = source;
+    this.#iterator = iteratorOf(source);
+    this.#signal = signal;
+    this.#bytesMax = bytesMax ?? Number.POSITIVE_INFINITY;
+    this.#wasRead = Readable.isDisturbed(source as Readable) || readBefore.has(this.#iterator);
+    readBefore.add(this.#iterator);
+  }
+
+  /** The caller's; fires when the value is aborted. */
+  get signal(): AbortSignal | undefined {
+    return this.#signal;
+  }
+
+  /**
+   * The next chunk, or null at the end. Throws the stream's own error, and THEMIS_CONFIG_INVALID
+   * for a chunk that is neither bytes nor text, or for a stream that was already consumed: a value
+   * must not be replaced by nothing because a parser had the request first.
+   */
+  async next(): Promise<Uint8Array | null> {
+    const result = await this.#read();
+    if (result.done === true) {
+      if (this.#isEmpty && this.#wasRead) {
+        throw invalid('The stream was read to its end before; give one that nobody has read.');
+      }
+      this.onEnd?.();
+      return null;
+    }
+    this.#isEmpty = false;
+    const chunk = bytesOf(result.value);
+    this.#bytes += chunk.length;
+    if (this.#bytes > this.#bytesMax) {
+      const message = `The stream has more than the ${this.#bytesMax} bytes of bytesMax.`;
+      throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
+    }
+    return chunk;
+  }
+
+  /**
+   * Ends a stream early. The rest of an upload is read and dropped instead: a request that is
+   * destroyed takes its connection with it, and a part of a form that is destroyed stops the
+   * parser, so that the client would get no answer.
+   */
+  cancel(): void {
+    const source = this.#source;
+    const isStream = source instanceof Readable;
+    if (isStream && !isUpload(source)) {
+      source.destroy();
+      return;
+    }
+    // A stalled stream answers late, or never.
+    const returned = new Promise((resolve) => resolve(this.#iterator.return?.()));
+    const drop = (): unknown => isStream && source.resume();
+    returned.then(drop, drop);
+  }
+
+  /** Called at intervals: fails a read that took a whole interval. */
+  failIfStalled(): void {
+    if (this.#isSuspected) {
+      const message =
+        'The database closed while the stream of a value was stalled; write it again.';
+      this.#reject?.(new ThemisError('THEMIS_CLOSED', message));
+    }
+    this.#isSuspected = this.#reject !== null;
+  }
+
+  async #read(): Promise<IteratorResult<unknown>> {
+    this.#isSuspected = false;
+    const signal = this.#signal;
+    if (signal?.aborted) throw abortedStream(signal);
+    const abort = (): void => this.#reject?.(abortedStream(signal));
+    signal?.addEventListener('abort', abort);
+    try {
+      return await new Promise((resolve, reject) => {
+        this.#reject = reject;
+        Promise.resolve(this.#iterator.next()).then(resolve, reject);
+      });
+    } finally {
+      this.#reject = null;
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+}
+
+function checkOptions(signal: unknown, bytesMax: unknown): void {
+  if (signal !== undefined && !(signal instanceof AbortSignal)) {
+    throw invalid('The signal of a stream is that of an AbortController.');
+  }
+  if (bytesMax !== undefined && !(Number.isSafeInteger(bytesMax) && Number(bytesMax) >= 0)) {
+    throw invalid(`bytesMax is ${String(bytesMax)}; it must be a number of bytes from 0.`);
+  }
+}
+
+function iteratorOf(source: unknown): ChunkIterator {
+  if (typeof source === 'string' || source instanceof Uint8Array) {
+    throw invalid('A stream is needed, not its bytes; write those with put.');
+  }
+  // Only `cancel` may destroy the stream.
+  if (source instanceof Readable) return source.iterator({ destroyOnReturn: false });
+  if (source instanceof ReadableStream) return chunksOf(source.getReader());
+  if (isIterable<AsyncIterable<unknown>>(source, Symbol.asyncIterator)) {
+    return source[Symbol.asyncIterator]();
+  }
+  if (isIterable<Iterable<unknown>>(source, Symbol.iterator)) return source[Symbol.iterator]();
+  throw invalid(`A stream is needed, not ${source === null ? 'null' : typeof source}.`);
+}
+
+/** The stream's own iterator cancels only after the pending read, which may never end. */
+function chunksOf(reader: ReadableStreamDefaultReader): AsyncIterator<unknown> {
+  const ended = (): IteratorResult<unknown> => {
+    reader.releaseLock();
+    return { done: true, value: undefined };
+  };
+  return {
+    next: () => reader.read().then((result) => (result.done ? ended() : result)),
+    return: () => reader.cancel().then(ended),
+  };
+}
+
+/** A request of node:http, or a file of a form that busboy parses. */
+function isUpload(source: Readable): boolean {
+  return 'httpVersion' in source || 'truncated' in source;
+}
+
+function isIterable<T>(source: unknown, method: symbol): source is T {
+  return typeof source === 'object' && source !== null && method in source;
+}
+
+function bytesOf(chunk: unknown): Uint8Array {
+  if (chunk instanceof Uint8Array) return chunk;
+  if (typeof chunk === 'string') return bufferOf(new TextEncoder().encode(chunk));
+  throw invalid(`A stream gave a chunk of type ${typeof chunk}; give bytes or text.`);
+}
+
+function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

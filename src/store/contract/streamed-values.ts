@@ -1,0 +1,80 @@
+/**
+ * Values that are read from streams. A stream may last for hours, so no write waits for one. A
+ * later write of the same key replaces the streamed value instead: when the stream ends and a later
+ * write has succeeded, the value would have been overwritten already, so it is dropped and its
+ * `putStream` resolves.
+ */
+
+import { keyOf, nameOf } from '../../protocols/transaction/index.js';
+import { Waiters } from '../../runtime/base/index.js';
+
+export class StreamedValue {
+  /** Later writes of the key without an outcome. */
+  #undecided = 0;
+  #isReplaced = false;
+  readonly #decisions = new Waiters();
+
+  /** True when a later write of the key succeeded. */
+  get isReplaced(): boolean {
+    return this.#isReplaced;
+  }
+
+  /** Resolves when the pending later writes have an outcome; null when all have one. */
+  decided(): Promise<void> | null {
+    if (this.#undecided === 0 || this.#isReplaced) return null;
+    return this.#decisions.wait();
+  }
+
+  laterWrite(written: Promise<unknown>): void {
+    this.#undecided += 1;
+    const end = (isReplaced: boolean): void => {
+      this.#undecided -= 1;
+      this.#isReplaced ||= isReplaced;
+      if (this.#undecided === 0 || isReplaced) this.#decisions.wake();
+    };
+    written.then(
+      () => end(true),
+      () => end(false),
+    );
+  }
+}
+
+export class StreamedValues {
+  /** In the order of their calls, by key. */
+  readonly #values = new Map<string, StreamedValue[]>();
+
+  get isEmpty(): boolean {
+    return this.#values.size === 0;
+  }
+
+  keys(): Buffer[] {
+    return Array.from(this.#values.keys(), keyOf);
+  }
+
+  begin(key: Uint8Array): StreamedValue {
+    const value = new StreamedValue();
+    const name = nameOf(key);
+    const others = this.#values.get(name);
+    if (others === undefined) this.#values.set(name, [value]);
+    else others.push(value);
+    return value;
+  }
+
+  end(key: Uint8Array, value: StreamedValue): void {
+    const name = nameOf(key);
+    const left = (this.#values.get(name) ?? []).filter((one) => one !== value);
+    if (left.length === 0) this.#values.delete(name);
+    else this.#values.set(name, left);
+  }
+
+  /** A write of these keys was called: it comes after all streams, or after those before `until`. */
+  written(keys: readonly Uint8Array[], written: Promise<unknown>, until?: StreamedValue): void {
+    if (this.#values.size === 0) return;
+    for (const key of keys) {
+      for (const value of this.#values.get(nameOf(key)) ?? []) {
+        if (value === until) break;
+        value.laterWrite(written);
+      }
+    }
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * The option `ttlMs` of writes: checked once, and converted to an expiry time. The log stores that
+ * time, so every replica deletes the same values.
+ */
+import { inspect } from 'node:util';
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { expiresMsMax } from '../../storage/state/index.js';
+
+export interface Lifetime {
+  /** Milliseconds until the value is gone: above 0, up to 100 years. Default: it stays. */
+  readonly ttlMs?: number | undefined;
+  /** The same as a time: milliseconds since 1970, as `getEntry` gives it. */
+  readonly expiresMs?: number | undefined;
+}
+
+interface WriteOptions extends Lifetime {
+  /** Has no effect: `durability` says when a write resolves. Programs for classic-level pass it. */
+  readonly sync?: boolean | undefined;
+}
+
+declare module 'abstract-level' {
+  interface AbstractPutOptions<K, V> extends WriteOptions {}
+  interface AbstractDelOptions<K> extends Pick<WriteOptions, 'sync'> {}
+  interface AbstractBatchPutOperation<TDatabase, K, V> extends Lifetime {}
+  interface AbstractBatchOptions<K, V> extends WriteOptions {}
+  interface AbstractChainedBatchPutOptions<TDatabase, K, V> extends Lifetime {}
+  interface AbstractChainedBatchWriteOptions extends Pick<WriteOptions, 'sync'> {}
+  interface AbstractSublevelOptions<K, V> extends Pick<Lifetime, 'ttlMs'> {}
+}
+
+/** In 1973. A time in seconds is below this, and would make a value vanish at once. */
+const expiresMsMin = 1e11;
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function checkTtl(ttlMs: unknown): asserts ttlMs is number | undefined {
+  if (ttlMs === undefined) return;
+  if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= limits.ttlMsMax) return;
+  const message =
+    `ttlMs is ${shown(ttlMs)}; it must be a number of milliseconds above 0 and up to ` +
+    `${limits.ttlMsMax}. Leave it out for a value that does not expire.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** When a value expires that is written now; undefined for never. Throws THEMIS_CONFIG_INVALID. */
+export function expiryOf(
+  { ttlMs, expiresMs }: Lifetime,
+  clock: Pick<Clock, 'wallMs'>,
+): number | undefined {
+  checkTtl(ttlMs);
+  if (expiresMs === undefined) {
+    return ttlMs === undefined ? undefined : Math.ceil(clock.wallMs() + ttlMs);
+  }
+  // The faked clock of a test may begin in 1970, and `update` passes on the times that it gave.
+  const isValid = isTime(expiresMs) || (isTime(expiresMs, 1) && clock.wallMs() < expiresMsMin);
+  if (isValid && ttlMs === undefined) return expiresMs;
+  const message = isValid
+    ? 'Both ttlMs and expiresMs are given; leave one of them out.'
+    : `expiresMs is ${shown(expiresMs)}; it must be a whole number of milliseconds since 1970, ` +
+      'such as date.getTime(), and not before 1973.';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** A clock that stays at its first reading, so that the values of one write expire together. */
+export function stoppedClock(clock: Pick<Clock, 'wallMs'>): Pick<Clock, 'wallMs'> {
+  let nowMs: number | undefined;
+  return { wallMs: () => (nowMs ??= clock.wallMs()) };
+}
+
+/** Whether `expiresMs` may be this. */
+export function isTime(value: unknown, min = expiresMsMin): value is number {
+  if (typeof value !== 'number' || !Number.isSafeInteger(value)) return false;
+  return value >= min && value <= expiresMsMax;
+}
+
+function shown(value: unknown): string {
+  return inspect(value, { depth: 0, maxStringLength: 40 });
+}

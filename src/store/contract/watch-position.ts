@@ -1,0 +1,135 @@
+/**
+ * Where a watch continues, as text: the version of each shard that it reads, and the store's tag.
+ * Versions of different shards cannot be compared.
+ *
+ *   "1:52,2:17,999999999:4711"   shards 1 and 2 of the store with the tag 4711
+ *   "1:52,2:17"                  the same without a tag
+ *   "52"                         the only shard of the range, without a tag
+ *
+ * The part 999999998 has the era (version-floor.ts), unless that is 0. Parts from 900000000 on have
+ * the marks of keys whose next change is left out, because the snapshot of the start had it. Tag,
+ * era and marks have the form of a shard, so that earlier releases accept them.
+ */
+import { createHash } from 'node:crypto';
+import { ThemisError } from '../../runtime/base/index.js';
+
+/** By the number of the shard. */
+export type Versions = ReadonlyMap<number, number>;
+
+/** Stands for the only shard of a range, whichever number that has. */
+export const soleShard = 0;
+
+const tagShard = 999_999_999;
+const eraShard = 999_999_998;
+const firstMarkShard = 900_000_000;
+const advice = 'Read the entries at a snapshot, and watch since that snapshot.';
+const versionPattern = /^[0-9]{1,16}$/;
+const partPattern = /^([0-9]{1,9}):([0-9]{1,16})$/;
+
+/** `storeId` is hexadecimal, or null where it is unknown. */
+export function positionOf(versions: Versions, storeId: string | null, era = 0): string {
+  const parts = Array.from(versions, ([shard, version]) => `${shard}:${version}`);
+  if (storeId !== null) parts.push(`${tagShard}:${tagOf(storeId)}`);
+  if (era !== 0) parts.push(`${eraShard}:${era}`);
+  return parts.join(',');
+}
+
+/** 48 bits that stand for a key. */
+export function markOf(key: Uint8Array): number {
+  return createHash('sha256').update(key).digest().readUIntBE(0, 6);
+}
+
+/** The end of a position with these marks. */
+export function marksText(marks: Iterable<number>): string {
+  return Array.from(marks, (mark, at) => `,${firstMarkShard + at}:${mark}`).join('');
+}
+
+/** A caller's position. */
+export interface GivenPosition {
+  readonly text: string;
+  readonly versions: Versions;
+  readonly marks: readonly number[];
+  readonly era: number;
+  /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: of an earlier release. */
+  readonly kind: 'own' | 'foreign' | 'untagged' | 'version';
+}
+
+/** Null for text that is no position. */
+export function readPosition(position: string, storeId: string | null): GivenPosition | null {
+  const whole = versionPattern.test(position) ? `${soleShard}:${position}` : position;
+  const versions = new Map<number, number>();
+  for (const part of whole.split(',')) {
+    const [, shard, version] = partPattern.exec(part) ?? [];
+    if (!Number.isSafeInteger(Number(version))) return null;
+    versions.set(Number(shard), Number(version));
+  }
+  const tag = versions.get(tagShard);
+  const era = versions.get(eraShard) ?? 0;
+  versions.delete(tagShard);
+  versions.delete(eraShard);
+  const marked = [...versions].filter(([shard]) => shard >= firstMarkShard);
+  for (const [shard] of marked) versions.delete(shard);
+  if (versions.size === 0) return null;
+  const given = { text: position, versions, era, marks: marked.map(([, mark]) => mark) };
+  if (tag === undefined) return { ...given, kind: whole === position ? 'untagged' : 'version' };
+  return { ...given, kind: storeId === null || tag === tagOf(storeId) ? 'own' : 'foreign' };
+}
+
+/**
+ * The log indexes of a position in a store with this version floor. Throws THEMIS_POSITION_FOREIGN,
+ * and THEMIS_REVISION_COMPACTED for one that may be from before a restore.
+ */
+export function indexesOf({ text, versions, kind }: GivenPosition, floor: number): Versions {
+  if (kind === 'own' || (floor === 0 && kind !== 'foreign')) return versions;
+  if (floor === 0) {
+    const message = `The position ${text} is of another store or cluster than this one. ${advice}`;
+    throw new ThemisError('THEMIS_POSITION_FOREIGN', message);
+  }
+  if (kind === 'version' && Number(text) >= floor) {
+    return new Map(Array.from(versions, ([shard, version]) => [shard, version - floor]));
+  }
+  const message = `The store was restored, and has no changes since the position ${text}. ${advice}`;
+  throw new ThemisError('THEMIS_REVISION_COMPACTED', message);
+}
+
+/** Throws THEMIS_REVISION_COMPACTED unless the position counts in a log of one of these eras. */
+export function checkEra({ text, kind, era }: GivenPosition, eras: readonly number[]): void {
+  // The floor decides for the others: only a store without one accepts an untagged position.
+  if ((kind !== 'own' && era === 0) || eras.includes(era)) return;
+  const message =
+    `The position ${text} may name writes that the store does not have: it is from before a ` +
+    `recovery that gave up writes, or of another open with readOnly and replicas. ${advice}`;
+  throw new ThemisError('THEMIS_REVISION_COMPACTED', message);
+}
+
+export function eraEnded(): ThemisError {
+  const message = `The store was recovered while the watch ran, and gave up writes. ${advice}`;
+  return new ThemisError('THEMIS_REVISION_COMPACTED', message);
+}
+
+/** The first 48 bits of the id, which is random. */
+function tagOf(storeId: string): number {
+  return Number.parseInt(storeId.slice(0, 12), 16);
+}
+
+export function positionInvalid(since: unknown): ThemisError {
+  const message =
+    `since is ${String(since)}; give a position that a watch of this range had, or an open ` +
+    'snapshot.';
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** A version does not say in which of the logs of a split it counts. */
+export function versionAmbiguous({ text }: GivenPosition): ThemisError {
+  const message =
+    `since is ${text}, and a version names no commit of a shard that was ever split. ${advice} ` +
+    'Save positions from then on.';
+  return new ThemisError('THEMIS_REVISION_COMPACTED', message);
+}
+
+export function shardSplit(cause?: unknown): ThemisError {
+  const message =
+    'A shard of the watched range was split since. Read the entries at a snapshot, and watch ' +
+    'since that snapshot.';
+  return new ThemisError('THEMIS_REVISION_COMPACTED', message, cause);
+}

@@ -1,0 +1,238 @@
+/**
+ * A backend that runs in one thread over injected files and states. Tests and the simulator use it
+ * in memory, where a seed repeats the same steps in the same order. Read-only stores use parts of
+ * it (read-only-backend.ts).
+ *
+ * No timer drives the log: `tick` does the idle work of its thread (marks, spare segments, checks
+ * for space on a full disk).
+ */
+
+import { KiB, ThemisError } from '../../../runtime/base/index.js';
+import type { MemoryPlan } from '../../../runtime/config/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { EventLog } from '../../../runtime/events/index.js';
+import {
+  alignedBytes,
+  type Clock,
+  type FileSystem,
+  isTransient,
+  queueMicrotask,
+  type Random,
+  type Timers,
+} from '../../../runtime/io/index.js';
+import {
+  type LoadedCodingKernel,
+  type LoadedKernel,
+  loadCodingKernel,
+} from '../../../runtime/kernel/index.js';
+import { outcomeOf, outcomeValue } from '../../../runtime/pool/index.js';
+import { attachLane } from '../../../runtime/telemetry/index.js';
+import { type BlobCompute, inlineCompute, TaskContext } from '../../../storage/blob/index.js';
+import {
+  type DeviceTasks,
+  deviceTaskDeps,
+  runDeviceTaskOn,
+} from '../../../storage/device/index.js';
+import type { AuditResult, BlobReference, KeyValueStores } from '../../../storage/state/index.js';
+import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/index.js';
+import type { Backend, RenewState, StateMemory } from './backend.js';
+import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.js';
+import { EventLoopDelay, punctualLoop } from './event-loop-delay.js';
+import { logMeter } from './log-meter.js';
+import { startLog } from './log-service.js';
+import { startState } from './start-state.js';
+import { StateInlineDriver } from './state-inline-driver.js';
+import { type StateServe, serveState } from './state-service.js';
+
+/** Stores whose files can be checked before they are opened. */
+export type RepairableStores = KeyValueStores & {
+  repair(statePath: string): AuditResult;
+};
+
+export interface MemoryBackendOptions {
+  /** A MemoryFileSystem, or a FaultyFileSystem over one. */
+  readonly fileSystem: FileSystem;
+  readonly stores: RepairableStores;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  /** Schedules the steps of the log and the state. Default: the next microtask. */
+  readonly defer?: (task: () => void) => void;
+  /** Loaded once for many stores: its self-test costs more than opening a small one. */
+  readonly kernel: LoadedKernel;
+  /** Size of one file of fragments. Default limits.volumeBytes. */
+  readonly volumeBytes?: number;
+  /** The coding kernel. Default: the best, loaded when a large value needs it. */
+  readonly coding?: LoadedCodingKernel;
+}
+
+export interface MemoryBackend extends Backend {
+  /** Does the log's idle work: see LogInlineDriver.background. */
+  tick(): void;
+}
+
+/** Small enough that records are evicted. */
+const memoryCacheBytes = 32 * KiB;
+/** So small that the groups of a node compete for it all the time. */
+const memoryPlan: MemoryPlan = {
+  cacheBytes: 2 * memoryCacheBytes,
+  blockCacheBytes: 0,
+  memtablesBytes: 128 * KiB,
+  memtableBytes: 64 * KiB,
+  ringsBytes: 64 * KiB,
+  logRingBytes: 64 * KiB,
+  entriesBytes: 1024 * KiB,
+  settledBytes: 16 * KiB,
+};
+
+/** The locked folders of each simulated disk. */
+const locked = new WeakMap<RepairableStores, Set<string>>();
+
+export function createMemoryBackend(options: MemoryBackendOptions): MemoryBackend {
+  const { fileSystem, stores, clock, random } = options;
+  const defer = options.defer ?? queueMicrotask;
+  const { kernel } = options.kernel;
+  const deps: ComputeTaskDeps = {
+    fileSystem,
+    stores,
+    kernel,
+    repair: (statePath) => stores.repair(statePath),
+  };
+  let logDriver: LogInlineDriver | null = null;
+  return {
+    fileSystem,
+    clock,
+    expiryClock: clock,
+    events: new EventLog(clock),
+    timers: options.timers,
+    random,
+    kernel: options.kernel,
+    ...blobDepsOf(options),
+    computeQueued: 0,
+    defer,
+    endOfTurn: queueMicrotask,
+    hold: () => () => undefined,
+    eventLoopDelay: () => new EventLoopDelay(punctualLoop),
+    lock: async (directory) => lock(stores, directory),
+    startLog: async (start, shared) => {
+      const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
+      const logDeps = {
+        fileSystem,
+        kernel,
+        clock,
+        staging: stagingFor(start.segmentBytes ?? start.newSegmentBytes ?? limits.segmentBytes),
+        memory: shared.ring,
+        control,
+        meter: logMeter(attachLane(shared.metrics.layout(), 'log')),
+      };
+      // Errors are converted as they are between threads.
+      const { loop, writer, report } = outcomeValue(
+        await outcomeOf(() => startLog(start, logDeps)),
+        'log',
+      );
+      logDriver = new LogInlineDriver(loop, writer, defer);
+      return { log: new Log(shared.ring, control, logDriver), report };
+    },
+    cacheBytes: memoryCacheBytes,
+    memory: memoryPlan,
+    // Records lie at the start. Filling a whole ring would stall the event loop.
+    discard: (bytes) => void bytes.fill(0xdd, 0, 256 * KiB),
+    openReadHandle: (statePath) => stores.open(statePath),
+    startState: (serve, shared, renew) => {
+      const start = (started: StateServe) => startStateInline(started, shared, deps, defer);
+      return startState(serve, shared.stateControl, start, renew && rebuildOnly(renew));
+    },
+    compute: async <T extends keyof ComputeTasks>(task: T, argument: ComputeTasks[T]['argument']) =>
+      outcomeValue(await runTask({ task, argument }, deps), task) as ComputeTasks[T]['result'],
+    tick: () => logDriver?.background(),
+    close: async () => undefined,
+  };
+}
+
+/** Tasks of large values run in this thread, one after the other. */
+function blobDepsOf(
+  options: MemoryBackendOptions,
+): Pick<Backend, 'coding' | 'fragmentReads' | 'deviceThreads' | 'volumeBytes' | 'blobCompute'> {
+  const { fileSystem, volumeBytes = limits.volumeBytes } = options;
+  const { kernel } = options.kernel;
+  const deps = deviceTaskDeps(fileSystem, kernel);
+  let loaded = options.coding ?? null;
+  let tasks: BlobCompute | null = null;
+  const coding = (): LoadedCodingKernel => {
+    loaded ??= loadCodingKernel();
+    return loaded;
+  };
+  return {
+    coding,
+    fragmentReads: () => null,
+    volumeBytes,
+    deviceThreads: {
+      run: async (task, argument) => {
+        const outcome = await runDeviceTaskOn({ task, argument }, deps);
+        return outcomeValue(outcome, task) as DeviceTasks[typeof task]['result'];
+      },
+    },
+    blobCompute: {
+      threads: 1,
+      run: (task, argument) => {
+        tasks ??= inlineCompute(new TaskContext({ fileSystem, kernel, coding: coding().kernel }));
+        return tasks.run(task, argument);
+      },
+    },
+  };
+}
+
+/** Copying a state needs hard links, which only a real disk has. */
+function rebuildOnly(renew: RenewState): RenewState {
+  return async (why, ...wanted) => {
+    if (isTransient(why)) throw why;
+    return renew(why, ...wanted);
+  };
+}
+
+async function startStateInline(
+  serve: StateServe,
+  shared: StateMemory,
+  deps: ComputeTaskDeps,
+  defer: (task: () => void) => void,
+): Promise<StateInlineDriver> {
+  const { ring, stateControl: control, liveSnapshots } = shared;
+  let driver: StateInlineDriver | null = null;
+  const unreferenced = (blobs: readonly BlobReference[]) =>
+    defer(() => driver?.unreferenced(blobs));
+  const serving = outcomeValue(
+    await outcomeOf(() =>
+      serveState(serve, {
+        ...deps,
+        ring,
+        control,
+        liveSnapshots,
+        staging: stagingFor,
+        unreferenced,
+      }),
+    ),
+    'state',
+  );
+  const { loop, store } = serving;
+  driver = new StateInlineDriver({ loop, store, control, defer });
+  driver.wake();
+  return driver;
+}
+
+/** A batch never exceeds its segment. */
+function stagingFor(segmentBytes: number): Uint8Array {
+  return alignedBytes(segmentBytes);
+}
+
+function lock(stores: RepairableStores, directory: string): () => Promise<void> {
+  const folders = locked.get(stores) ?? new Set<string>();
+  locked.set(stores, folders);
+  if (folders.has(directory)) {
+    const message = `${directory} is open already; close it there first, or use that handle.`;
+    throw new ThemisError('LEVEL_LOCKED', message);
+  }
+  folders.add(directory);
+  return async () => {
+    folders.delete(directory);
+  };
+}

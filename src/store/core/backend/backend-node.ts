@@ -1,0 +1,230 @@
+/** The production backend: a log thread, a state thread, compute threads, real files. */
+
+import { limits, type MemoryPlan, planMemory } from '../../../runtime/config/index.js';
+import { EventLog } from '../../../runtime/events/index.js';
+import {
+  alignedTimers,
+  atEndOfTick,
+  type BackgroundFiles,
+  type Clock,
+  holdProcess,
+  MemoryNetwork,
+  type Network,
+  nodeBackgroundFiles,
+  nodeClock,
+  nodeHostMeter,
+  nodeTimers,
+  setImmediate,
+  systemRandom,
+} from '../../../runtime/io/index.js';
+import {
+  type LoadedCodingKernel,
+  loadCodingKernel,
+  loadDiscard,
+  loadFileSystem,
+  loadFragmentReads,
+  loadKernel,
+} from '../../../runtime/kernel/index.js';
+import {
+  createThreadPool,
+  PoolShare,
+  SharedThread,
+  type ThreadPool,
+  type ThreadUser,
+  workerUrls,
+} from '../../../runtime/pool/index.js';
+import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device/index.js';
+import { openLevelStore } from '../../../storage/state/index.js';
+import { createPreparationPool } from '../../../storage/wal/index.js';
+import type { Backend, StateMemory } from './backend.js';
+import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
+import { acquireFolderLock } from './folder-lock.js';
+import { LogStarter } from './log-starter.js';
+import { startState } from './start-state.js';
+import type { StateServe } from './state-service.js';
+import { StateThreadDriver } from './state-thread-driver.js';
+import type { StateThreadArgument } from './state-thread-start.js';
+
+export interface NodeBackendOptions {
+  /** The kernel tier to force, or undefined for the best. */
+  readonly kernel: string | undefined;
+  /** The coding kernel to force, or undefined for the best. */
+  readonly coder: string | undefined;
+  readonly computeThreads: number;
+  readonly deviceThreads: number;
+  /** Size of the read cache, in bytes. */
+  readonly cacheBytes: number;
+  /** Absent for a plain store. */
+  readonly memory?: MemoryPlan;
+  /** No value expires: none is read as absent, and none is deleted. Default false. */
+  readonly keepsExpired?: boolean | undefined;
+  /** Threads that the nodes of one cluster share; the caller closes them. */
+  readonly shared?: SharedThreads;
+}
+
+/** Tasks that may wait for the threads of all databases together; each has a bound of its own. */
+const sharedQueueMax = 64 * limits.computeQueueMax;
+
+interface SharedThreads {
+  readonly compute: ThreadPool;
+}
+
+const beforeAllExpiries: Clock = { ...nodeClock(), wallMs: () => 0 };
+
+const stateThread = new SharedThread({ name: 'state', url: workerUrls.state }, nodeTimers());
+const deviceThreads = new SharedDeviceThreads({
+  start: () => {
+    const queueMax = limits.computeQueueMax;
+    return createThreadPool({ name: 'device', url: workerUrls.device, threads: 1, queueMax });
+  },
+  clock: nodeClock(),
+  timers: nodeTimers(),
+});
+/** Compute pools by thread count, shared by all databases of the process. */
+const computePools = new Map<number, ThreadPool>();
+
+export function createNodeBackend(options: NodeBackendOptions): Backend {
+  const { kernel, shared: threads } = options;
+  const isAlone = threads === undefined;
+  const compute = threads?.compute ?? shareOfCompute(options.computeThreads);
+  const preparation = createPreparationPool();
+  const logs = new LogStarter({ kernel, isNode: !isAlone, prepare: preparation.prepare });
+  const devices = deviceThreads.use(options.deviceThreads);
+  const states = stateThread.use();
+  let isOpening = isAlone;
+  const fileSystem = loadFileSystem(kernel);
+  return {
+    fileSystem,
+    clock: nodeClock(),
+    expiryClock: options.keepsExpired === true ? beforeAllExpiries : nodeClock(),
+    timers: nodeTimers(),
+    events: new EventLog(nodeClock()),
+    random: systemRandom(),
+    kernel: loadKernel({ force: kernel }),
+    ...blobDepsOf(options, compute, devices),
+    defer: setImmediate,
+    endOfTurn: atEndOfTick,
+    hold: holdProcess,
+    host: nodeHostMeter(),
+    eventLoopDelay: () => new EventLoopDelay(monitorEventLoop()),
+    lock: async (directory) => {
+      const lock = await acquireFolderLock(directory, kernel);
+      // The data folder is the first to be locked.
+      logs.warm(directory);
+      return () => lock.release();
+    },
+    warmNodeLog: (directory) => logs.warmAlone(directory),
+    startLog: (start, shared) => logs.start(start, shared),
+    cacheBytes: options.cacheBytes,
+    memory: options.memory ?? planMemory({ ...options, ringBytes: limits.ringBytes }),
+    discard: loadDiscard(kernel),
+    openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options.memory),
+    startState: (serve, shared, renew) => {
+      isOpening = false;
+      const start = (started: StateServe) => startStateIn(states, kernel, started, shared);
+      return startState(serve, shared.stateControl, start, renew);
+    },
+    // The state thread is idle while its only store opens, which saves starting a compute thread.
+    compute: (task, argument) =>
+      isOpening && states.isAlone
+        ? states.run('compute', { task, argument })
+        : compute.run(task, argument),
+    get computeQueued() {
+      return compute.queued;
+    },
+    close: async () => {
+      isOpening = false;
+      states.leave();
+      logs.leave();
+      await preparation.close();
+      if (isAlone) await compute.close();
+      await devices.close();
+    },
+  };
+}
+
+async function startStateIn(
+  user: ThreadUser,
+  kernel: string | undefined,
+  serve: StateServe,
+  shared: StateMemory,
+): Promise<StateThreadDriver> {
+  const { stateControl: control } = shared;
+  const part = user.part();
+  const driver = new StateThreadDriver(part, control, nodeTimers());
+  const argument: StateThreadArgument = {
+    serve,
+    kernel,
+    ring: shared.ring,
+    control: control.buffer,
+    liveSnapshots: shared.liveSnapshots.buffer,
+  };
+  await user.open(part, () => part.request('open', argument));
+  return driver;
+}
+
+/** The backends of a cluster in one process: its own, and one for each node. */
+export function createClusterBackends(
+  options: Omit<NodeBackendOptions, 'shared' | 'cacheBytes'> & { readonly memory: MemoryPlan },
+): ClusterBackends {
+  const compute = shareOfCompute(options.computeThreads);
+  const { cacheBytes } = options.memory;
+  const member = (): Backend => {
+    const backend = createNodeBackend({ ...options, cacheBytes, shared: { compute } });
+    return Object.assign(backend, { timers: alignedTimers(backend.timers, backend.clock) });
+  };
+  const own = member();
+  const close = async (): Promise<void> => {
+    await own.close();
+    await compute.close();
+  };
+  const network = new MemoryNetwork({ defer: own.defer });
+  return { own: { ...own, close }, member, network, files: nodeBackgroundFiles() };
+}
+
+export interface ClusterBackends {
+  readonly own: Backend;
+  readonly network: Network;
+  /** Default: the file system of `own`, on the calling thread. */
+  readonly files?: BackgroundFiles;
+  member(): Backend;
+}
+
+function shareOfCompute(threads: number): ThreadPool {
+  let pool = computePools.get(threads);
+  if (pool === undefined) {
+    pool = createThreadPool({
+      name: 'compute',
+      url: workerUrls.compute,
+      // One spare thread, so that other reads proceed while some hang on a slow device.
+      threads: threads + 1,
+      queueMax: sharedQueueMax,
+    });
+    computePools.set(threads, pool);
+  }
+  return new PoolShare(pool, threads + 1 + limits.computeQueueMax);
+}
+
+function blobDepsOf(
+  { kernel, coder, computeThreads }: NodeBackendOptions,
+  compute: ThreadPool,
+  deviceThreads: DeviceThreads,
+): Pick<Backend, 'coding' | 'fragmentReads' | 'deviceThreads' | 'volumeBytes' | 'blobCompute'> {
+  const names = { kernel, coder };
+  let loaded: LoadedCodingKernel | null = null;
+  const coding = (): LoadedCodingKernel => {
+    loaded ??= loadCodingKernel({ force: coder });
+    return loaded;
+  };
+  return {
+    coding,
+    fragmentReads: () =>
+      loadFragmentReads(loadKernel({ force: kernel }).kernel.name, coding().kernel.name),
+    deviceThreads,
+    volumeBytes: limits.volumeBytes,
+    blobCompute: {
+      threads: computeThreads,
+      run: (task, argument) => compute.run(task, { names, argument }),
+    },
+  };
+}

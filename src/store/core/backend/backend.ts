@@ -1,0 +1,112 @@
+/**
+ * The environment of a store: threads and files in production, in-memory versions in one thread in
+ * tests and in the simulator. open-store.ts runs the same steps on both.
+ */
+
+import type { ThemisError } from '../../../runtime/base/index.js';
+import type { MemoryPlan } from '../../../runtime/config/index.js';
+import type { EventLog } from '../../../runtime/events/index.js';
+import type { Clock, FileSystem, HostMeter, Random, Timers } from '../../../runtime/io/index.js';
+import type {
+  FragmentReads,
+  LoadedCodingKernel,
+  LoadedKernel,
+} from '../../../runtime/kernel/index.js';
+import type { MetricsArena } from '../../../runtime/telemetry/index.js';
+import type { BlobCompute } from '../../../storage/blob/index.js';
+import type { DeviceThreads } from '../../../storage/device/index.js';
+import type { KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
+import type { Log } from '../../../storage/wal/index.js';
+import type { ComputeTasks } from './compute-tasks.js';
+import type { EventLoopDelay } from './event-loop-delay.js';
+import type { LogReport, LogStart } from './log-service.js';
+import type { StateClient } from './state-client.js';
+import type { StateServe } from './state-service.js';
+
+export interface Backend {
+  readonly fileSystem: FileSystem;
+  readonly clock: Clock;
+  /** Values expire by the wall time of this clock. */
+  readonly expiryClock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  /** Of the store, or of the node that the backend belongs to. */
+  readonly events: EventLog;
+  readonly kernel: LoadedKernel;
+  /** Loaded at the first call: only large values need it. */
+  coding(): LoadedCodingKernel;
+  /** Direct reads of fragments; null where the addon does not offer them. */
+  fragmentReads(): FragmentReads | null;
+  /** Threads that write to devices; started when they are needed. */
+  readonly deviceThreads: DeviceThreads;
+  /** Size of one file of fragments on a device, in bytes. */
+  readonly volumeBytes: number;
+  /** Runs the tasks of large values in compute threads. */
+  readonly blobCompute: BlobCompute;
+  /**
+   * Locks the folder of a store or device; the returned function unlocks it. Throws LEVEL_LOCKED
+   * when another process, or another handle of this one, holds the lock.
+   */
+  lock(directory: string): Promise<() => Promise<void>>;
+  /** Runs a task in a later tick. */
+  defer(task: () => void): void;
+  /** Runs a task at the end of this tick. */
+  endOfTurn(task: () => void): void;
+  /** Keeps the process alive until the returned function is called. */
+  hold(): () => void;
+  /** Measures the delay of the event loop until it is stopped. */
+  eventLoopDelay(): EventLoopDelay;
+  /** Measures the machine, and keeps the history of objectives. Absent in simulations. */
+  readonly host?: HostMeter;
+  /** Starts the thread of a node's log, which loads its code while the states are examined. */
+  warmNodeLog?(directory: string): void;
+  /** Recovers the log and starts its loop. */
+  startLog(
+    start: LogStart,
+    shared: Pick<SharedDeps, 'ring' | 'metrics'>,
+  ): Promise<StartedLogClient>;
+  /** Size of the read cache of a store, or of all those of a node, in bytes. */
+  readonly cacheBytes: number;
+  /** Of a node; a plain store does not use it. */
+  readonly memory: MemoryPlan;
+  /** Frees the pages of a view, if it can; its contents are undefined afterwards. */
+  readonly discard: (bytes: Uint8Array) => void;
+  /** Opens the handle that the main loop reads through; before `startState`. */
+  openReadHandle(statePath: string): Promise<KeyValueStore>;
+  /** Starts the loop that applies committed records to a prepared state. */
+  startState(start: StateServe, shared: StateMemory, renew?: RenewState): Promise<StateClient>;
+  /** Runs a task off the main loop. */
+  compute<T extends keyof ComputeTasks>(
+    task: T,
+    argument: ComputeTasks[T]['argument'],
+  ): Promise<ComputeTasks[T]['result']>;
+  /** Tasks that wait for a compute thread. */
+  readonly computeQueued: number;
+  close(): Promise<void>;
+}
+
+/** Memory and words that the main loop, the log and the state share. */
+export interface SharedDeps {
+  readonly ring: Uint8Array;
+  readonly stateControl: StateControl;
+  readonly liveSnapshots: LiveSnapshots;
+  readonly metrics: MetricsArena;
+}
+
+/** The part that a state's loop uses. */
+export type StateMemory = Omit<SharedDeps, 'metrics'>;
+
+/** A state that has moved to another folder. */
+export type RenewedState = Pick<StateServe, 'statePath' | 'meta'>;
+
+/** Moves the state to another folder; see StateRenewal. */
+export type RenewState = (
+  why: ThemisError,
+  isWanted: () => boolean,
+  canStay: boolean,
+) => Promise<RenewedState>;
+
+export interface StartedLogClient {
+  readonly log: Log;
+  readonly report: LogReport;
+}

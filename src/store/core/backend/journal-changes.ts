@@ -1,0 +1,177 @@
+/**
+ * Reads the changes of a replicated shard from the files of its node's log, retired ones included.
+ * It runs in a compute thread.
+ *
+ * A journal also has entries that a later leader replaced. So a block counts only once a later
+ * record has it committed, or it leads to an entry that the caller knows to be.
+ */
+
+import {
+  type EntryBlock,
+  type EntryName,
+  entryKinds,
+  type JournalRecord,
+  readRecord,
+} from '../../../protocols/consensus/index.js';
+import { isThemisError } from '../../../runtime/base/index.js';
+import {
+  historySequence,
+  LogReader,
+  type LogRecord,
+  segmentSequence,
+} from '../../../storage/wal/index.js';
+import { type ChangePage, ChangePageBuilder, changesGone } from '../../contract/index.js';
+import { type ChangeQuery, readAheadBytes, scannedBytesMax, startOf } from './log-changes.js';
+import type { LogFiles } from './log-service.js';
+
+/** Plain data. */
+export interface JournalQuery extends Omit<ChangeQuery, 'upTo'> {
+  /** A committed entry, at which the page ends at the latest. */
+  readonly last: EntryName;
+}
+
+/** The page ends after `query.after`. Throws THEMIS_REVISION_COMPACTED. */
+export function readJournalChanges(query: JournalQuery, deps: LogFiles): ChangePage {
+  const namesNow = () => deps.fileSystem.list(`${query.log.directory}/log`).toSorted();
+  for (let names = namesNow(); ; ) {
+    const sequences = unbrokenSequences(names);
+    const { position, log, after } = query;
+    const isKept = position !== null && position >= (sequences[0] ?? 0) * log.segmentBytes;
+    try {
+      const firstIn = (sequence: number) => firstAcceptedIn(sequence, query, deps);
+      return readPage(query, deps, isKept ? position : startOf(query, sequences, firstIn));
+    } catch (error) {
+      // Truncation renames segments and reuses their files, which may look like damage.
+      const before = names.filter(isSegment).join();
+      names = namesNow();
+      if (names.filter(isSegment).join() !== before) continue;
+      // Other replicas have their own copies.
+      throw isThemisError(error, 'THEMIS_LOG_CORRUPT')
+        ? changesGone(after, query.last.index)
+        : error;
+    }
+  }
+}
+
+function sequenceOf(name: string): number | null {
+  return segmentSequence(name) ?? historySequence(name);
+}
+
+function isSegment(name: string): boolean {
+  return sequenceOf(name) !== null;
+}
+
+/** The segments after the last one that is missing, ascending. */
+function unbrokenSequences(sortedNames: readonly string[]): number[] {
+  const all = sortedNames.flatMap((name) => sequenceOf(name) ?? []);
+  return all.slice(all.findLastIndex((sequence, at) => all[at - 1] !== sequence - 1));
+}
+
+function readerAt(position: number, { log }: JournalQuery, deps: LogFiles): LogReader {
+  return new LogReader({ ...deps, ...log, readAheadBytes, readsHistory: true }, position);
+}
+
+/** A block replaces all entries from its first on, so the journal has every later one after it. */
+function firstAcceptedIn(sequence: number, query: JournalQuery, deps: LogFiles): number | null {
+  const { log, stream } = query;
+  const end = Math.min(log.limit, (sequence + 1) * log.segmentBytes);
+  const reader = readerAt(sequence * log.segmentBytes, query, deps);
+  let first: number | null = null;
+  const look = ({ stream: own, payload }: LogRecord): void => {
+    const record = first === null && own === stream ? readRecord(payload, deps.kernel) : null;
+    if (record?.type === 'accept') first = record.block.firstIndex;
+  };
+  try {
+    for (let isMore = true; isMore && first === null; ) isMore = reader.next(end, look);
+    return first;
+  } finally {
+    reader.close();
+  }
+}
+
+function readPage(query: JournalQuery, deps: LogFiles, position: number): ChangePage {
+  const { log, stream, after, last } = query;
+  const fold = new JournalFold(query);
+  const { page } = fold;
+  const reader = readerAt(position, query, deps);
+  const add = (record: LogRecord): void => {
+    if (record.stream !== stream) return;
+    // Blocks are views, and the reader reuses its memory.
+    fold.add(readRecord(new Uint8Array(record.payload), deps.kernel), record.batchPosition);
+  };
+  try {
+    while (!fold.isOver && !page.isFull && reader.next(log.limit, add)) {
+      if (page.upTo > after && reader.position - position > scannedBytesMax) break;
+    }
+    if (page.upTo === after) throw changesGone(after, fold.nextKept ?? last.index);
+    return page.build(fold.position ?? reader.position);
+  } finally {
+    reader.close();
+  }
+}
+
+class JournalFold {
+  readonly page: ChangePageBuilder;
+  readonly #last: EntryName;
+  /** Blocks after the end of the page that are not known to be committed; each continues the last. */
+  #open: { readonly block: EntryBlock; readonly position: number }[] = [];
+  /** Set when the entry after the page is missing: the journal continues after this one. */
+  nextKept: number | null = null;
+
+  constructor({ range, after, last }: JournalQuery) {
+    this.page = new ChangePageBuilder(range, after);
+    this.#last = last;
+  }
+
+  get isOver(): boolean {
+    return this.nextKept !== null || this.page.upTo >= this.#last.index;
+  }
+
+  /** Of the first record that the next page needs, if that was read already. */
+  get position(): number | undefined {
+    return this.#open[0]?.position;
+  }
+
+  add(record: JournalRecord, position: number): void {
+    if (record.type === 'repair' || (record.type === 'base' && record.replaces)) this.#open = [];
+    if (record.type !== 'accept') return;
+    const { block, commitIndex } = record;
+    this.#cutTo(block.previous);
+    if (block.lastIndex > this.page.upTo) this.#open.push({ block, position });
+    const last = this.#last;
+    const hasLast = block.firstIndex <= last.index && last.index <= block.lastIndex;
+    const isProved = hasLast && block.nameAt(last.index).chain === last.chain;
+    this.#commit(isProved ? last.index : Math.min(commitIndex, last.index));
+  }
+
+  #cutTo({ index, chain }: EntryName): void {
+    const open = this.#open;
+    while ((open.at(-1)?.block.firstIndex ?? 0) > index) open.pop();
+    const end = open.pop();
+    if (end === undefined) return;
+    const block = end.block.part(end.block.firstIndex, Math.min(index, end.block.lastIndex));
+    if (block.lastIndex === index && block.lastChain === chain) open.push({ ...end, block });
+    else this.#open = [];
+  }
+
+  #commit(upTo: number): void {
+    const { page } = this;
+    for (let [first] = this.#open; first !== undefined && !this.isOver; [first] = this.#open) {
+      const { block } = first;
+      if (block.firstIndex > upTo) return;
+      if (block.firstIndex > page.upTo + 1) this.nextKept = block.firstIndex - 1;
+      else addEntries(page, block, upTo);
+      if (block.lastIndex > page.upTo) return;
+      this.#open.shift();
+    }
+  }
+}
+
+/** Adds the entries of a block that follow the page, up to a version. */
+export function addEntries(page: ChangePageBuilder, block: EntryBlock, upTo: number): void {
+  for (const { kind, index, payload } of block.entries()) {
+    if (index > upTo) return;
+    if (kind === entryKinds.command) page.add(index, payload);
+    else page.skipTo(index);
+  }
+}

@@ -1,0 +1,426 @@
+/**
+ * Starts the log: recovers it, raises the ballot, and builds its loop. Runs in the log thread in
+ * production (workers/log.ts), and inline over the memory file system in tests.
+ */
+
+import { ceilingFor } from '../../../protocols/consensus/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type Clock, type FileSystem, systemFailure } from '../../../runtime/io/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import { outcomeOf } from '../../../runtime/pool/index.js';
+import { BacklogBuilder, type BacklogData } from '../../../storage/state/index.js';
+import {
+  type Damage,
+  type Identity,
+  LogLoop,
+  type LogMeter,
+  type LogRecord,
+  type LogTail,
+  LogWriter,
+  type RecoveredLog,
+  raiseFirstSequence,
+  raiseLogPosition,
+  readSuperblock,
+  recordHeaderBytes,
+  recoverLog,
+  type Superblock,
+  type SyncMode,
+  segmentBytesOf,
+  superblockPath,
+  writeSuperblock,
+} from '../../../storage/wal/index.js';
+import { type JournalFound, type JournalOptions, JournalRecovery } from './journal-recovery.js';
+import { type BatchLocation, commandStream, isNeeded } from './needed-damage.js';
+
+export { commandStream };
+
+/** Plain data, sent to the log thread. */
+export interface LogStart {
+  /** The folder shows that it had a log; without that, its creation may have been interrupted. */
+  readonly hasRun?: boolean;
+  readonly directory: string;
+  readonly identity: Identity;
+  readonly syncMode: SyncMode;
+  /** Default: that of the log, `newSegmentBytes` for one without a file. */
+  readonly segmentBytes?: number | undefined;
+  /** Default limits.segmentBytes. */
+  readonly newSegmentBytes?: number | undefined;
+  /** See SegmentStoreDeps. */
+  readonly historyBytes?: number;
+  /** Least size of the file that keeps space for the next open. Default 0. */
+  readonly reserveBytes?: number;
+  readonly acceptLoss: boolean;
+  /** Records after this index go into the backlog. */
+  readonly appliedIndex: number;
+  /** Of the state's last record; a log that has another record there is refused. 0: unknown. */
+  readonly appliedBallot?: number;
+  /** By how much the ballot rises. Default 1; by chance, it tells copies of a folder apart. */
+  readonly ballotStep?: number;
+  /** A snapshot can bring the state up to this index. Default 0. */
+  readonly snapshotIndex?: number;
+  /** Index of the newest snapshot; see `grownBytes`. Default 0. */
+  readonly checkpointIndex?: number;
+  /** Streams are journals of groups: they are folded, and there is no backlog. */
+  readonly journals?: JournalOptions;
+}
+
+export interface LogReport {
+  /** The ballot of this run, higher than that of any earlier run. */
+  readonly ballot: number;
+  readonly incarnation: number;
+  /** No replica of this node promised a ballot at or above this before this start. */
+  readonly ceilingBefore: number;
+  /** Ballots below this may be promised in this run; Log.raiseBallotCeiling for more. */
+  readonly ballotCeiling: number;
+  readonly superblockRepaired: number;
+  /** Higher at every start of this node. */
+  readonly boot: number;
+  /** First and last index of the command stream in the log; both 0 when it is empty. */
+  readonly firstIndex: number;
+  readonly lastIndex: number;
+  readonly segmentBytes: number;
+  readonly tail: LogTail;
+  readonly damages: readonly Damage[];
+  readonly missing: RecoveredLog['missing'];
+  readonly torn: RecoveredLog['torn'];
+  readonly cut: RecoveredLog['cut'];
+  readonly repairedBlocks: number;
+  /** The sync mode in force. */
+  readonly mode: SyncMode;
+  /** Most bytes of records that one batch can carry. */
+  readonly batchBytesMax: number;
+  readonly records: number;
+  readonly bytes: number;
+  /** Bytes of the records after the newest snapshot. */
+  readonly grownBytes: number;
+  /** The records that the state lacks, or null. */
+  readonly backlog: BacklogData | null;
+  /** The first batch with a record that the state does not have, or null. */
+  readonly replayFrom: BatchLocation | null;
+  /** The recovered replicas of this node; empty for a plain store. */
+  readonly journals: readonly JournalFound[];
+}
+
+export interface LogFiles {
+  readonly fileSystem: FileSystem;
+  readonly kernel: Kernel;
+  /** Page-aligned buffer in which batches are read and assembled. */
+  readonly staging: Uint8Array;
+}
+
+export interface LogDeps extends LogFiles {
+  readonly clock: Clock;
+  readonly memory: Uint8Array;
+  readonly control: Int32Array;
+  readonly meter: LogMeter;
+}
+
+export interface StartedLog {
+  readonly report: LogReport;
+  readonly loop: LogLoop;
+  readonly writer: LogWriter;
+}
+
+/** Bytes of staging memory that any batch fits in. */
+export const stagingBytes = limits.commandBytesMax + limits.batchBytesMax + 64 * 1024;
+
+/** Recovers the log and makes it ready to write. Errors are those of recoverLog and superblock. */
+export function startLog(start: LogStart, deps: LogDeps): StartedLog {
+  const { options, recovered, reportOf, isWanting } = readUsable(start, deps);
+  const writer = new LogWriter(options, recovered.tail);
+  const promised = beginRun(start, deps, writer, recovered, isWanting);
+  const loop = new LogLoop({
+    memory: deps.memory,
+    control: deps.control,
+    writer,
+    monotonicMs: () => deps.clock.monotonicMs(),
+    meter: deps.meter,
+  });
+  const { batchBytesMax } = writer;
+  return {
+    report: reportOf({ ...promised, mode: writer.status().mode, batchBytesMax }),
+    loop,
+    writer,
+  };
+}
+
+/** Reads a log without writing to it: its file system drops the changes of recovery. */
+export function examineLog(start: LogStart, deps: LogFiles): LogReport {
+  const { before, reportOf } = readUsable(start, deps);
+  const batchBytesMax = limits.commandBytesMax;
+  return reportOf({ ...promisesOf(before, before), mode: start.syncMode, batchBytesMax });
+}
+
+/** Only a log that can be written reports these. */
+type RunReport = Pick<LogReport, keyof Promises | 'mode' | 'batchBytesMax'>;
+
+/** Where a log is cut if its loss is accepted; see RecoverLogDeps. */
+type LogCut = { readonly keptDamages: number } | { readonly dropsAll: true };
+
+/**
+ * Reads the log. If loss is accepted, reads it again to cut it before the first record that the
+ * state needs and cannot get: damage to applied records costs nothing.
+ */
+function readUsable(start: LogStart, deps: LogFiles) {
+  const whole = readLog(start, deps, { keptDamages: Number.POSITIVE_INFINITY });
+  if (!start.acceptLoss) return whole;
+  const { appliedIndex, snapshotIndex = 0 } = start;
+  const { damages, streams, isEndLost } = whole.recovered;
+  const firstIndex = streams.get(commandStream)?.firstIndex ?? 0;
+  if (firstIndex > Math.max(appliedIndex, snapshotIndex) + 1) {
+    return readLog(start, deps, { dropsAll: true });
+  }
+  // A lost end leaves nothing to cut.
+  const inside = isEndLost ? damages.slice(0, -1) : damages;
+  const keptDamages = inside.findIndex((one) => isNeeded(one, appliedIndex, whole.replayFrom));
+  return keptDamages < 0 ? whole : readLog(start, deps, { keptDamages });
+}
+
+const adviceWithoutFiles = {
+  store: ", or open with recovery: 'accept-loss'",
+  node: ' or mount their drive, and start again',
+} as const;
+
+function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
+  const { fileSystem, kernel } = deps;
+  const { superblock: before, repaired } = typed(start, () => superblockOf(start, deps));
+  const reading = readingOf(start, kernel);
+  const segmentBytes = segmentBytesFor(start, deps);
+  let replayFrom: LogReport['replayFrom'] = null;
+  let grownBytes = 0;
+  // Shared by recovery and by the writer that continues the log.
+  const options = {
+    fileSystem,
+    kernel,
+    directory: start.directory,
+    identity: { ...start.identity, incarnation: before.incarnation },
+    syncMode: start.syncMode,
+    segmentBytes,
+    staging: deps.staging,
+    ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
+    // Any record may need a whole segment, and votes wait behind it.
+    reserveBytes: Math.min(start.reserveBytes ?? 0, limits.nodeReserveParts * segmentBytes),
+    // Leaders refuse deletes early, and a node without a log takes part in no election.
+    keptShare: start.journals === undefined ? undefined : 1 / limits.nodeReserveParts,
+    historyBytes: start.historyBytes,
+    ...positionKeeping(start, deps),
+    acceptLoss: start.acceptLoss,
+    ...cut,
+    adviceWithoutFiles: adviceWithoutFiles[start.journals === undefined ? 'store' : 'node'],
+    reachedPosition: before.logPosition,
+    firstSequence: before.firstSequence,
+    isOfNode: start.journals !== undefined,
+    onRecord: (record: LogRecord) => {
+      if (reading.kind === 'commands') {
+        requireOwnState(start, record);
+        const needed = record.stream === commandStream && record.index > start.appliedIndex;
+        if (needed) replayFrom ??= placeOf(record.batchPosition, segmentBytes);
+        const isLater = record.index > (start.checkpointIndex ?? 0);
+        if (isLater) grownBytes += recordHeaderBytes + record.payloadLength;
+      }
+      reading.builder.add(record);
+    },
+  };
+  const recovered = recoverLog(options);
+  const stream = recovered.streams.get(commandStream);
+  const journals =
+    reading.kind === 'journals'
+      ? reading.builder.finish(recovered.damages, before.ballotCeiling)
+      : [];
+  const reportOf = (run: RunReport): LogReport => ({
+    ...run,
+    superblockRepaired: repaired,
+    firstIndex: stream?.firstIndex ?? 0,
+    lastIndex: stream?.lastIndex ?? 0,
+    segmentBytes,
+    tail: recovered.tail,
+    damages: recovered.damages,
+    missing: recovered.missing,
+    torn: recovered.torn,
+    cut: recovered.cut,
+    repairedBlocks: recovered.repaired.length,
+    records: recovered.records,
+    bytes: recovered.bytes,
+    grownBytes,
+    backlog: reading.kind === 'commands' ? reading.builder.finish() : null,
+    replayFrom,
+    journals,
+  });
+  // With a mark, a new log beside a state would pass for one that a snapshot has emptied.
+  const isNewBesideState = recovered.tail.batchNumber === 1 && start.appliedIndex > 0;
+  const isWanting = isNewBesideState || lacksStart(start, stream?.firstIndex ?? 0, journals);
+  return { before, options, recovered, reportOf, replayFrom, isWanting };
+}
+
+/** Whether the log begins later than its state or a journal needs. */
+function lacksStart(
+  start: LogStart,
+  firstIndex: number,
+  journals: readonly JournalFound[],
+): boolean {
+  const known = start.journals?.groups;
+  if (known === undefined) return firstIndex > start.appliedIndex + 1;
+  return journals.some(({ group, lost, recovered }) => {
+    const appliedIndex = known.find((one) => one.group === group)?.appliedIndex ?? 0;
+    return lost !== null || (appliedIndex === 0 && (recovered?.baseIndex ?? 0) > 0);
+  });
+}
+
+/** Before the run begins, which would note the end of the wrong log in the superblock. */
+function requireOwnState(start: LogStart, { stream, index, ballot }: LogRecord): void {
+  const { directory, appliedIndex, appliedBallot = 0 } = start;
+  if (index !== appliedIndex || stream !== commandStream) return;
+  if (appliedBallot === 0 || ballot === appliedBallot) return;
+  throw new ThemisError(
+    'THEMIS_FOLDER_FOREIGN',
+    `The state and the log of ${directory} have different records ${index}: they are of copies ` +
+      "of one store that were written separately. Is a link or mount wrong? Put the store's own " +
+      'folders state, snapshots and log back. If log and snapshots are its own, move the state ' +
+      'away: it is then rebuilt from them.',
+  );
+}
+
+/** A node goes on after a loss, because others have its records. */
+function refusesLoss({ acceptLoss, journals }: LogStart): boolean {
+  return !acceptLoss && journals === undefined;
+}
+
+/** The superblock keeps where the log begins and how far it has come, so that a loss is detected. */
+function positionKeeping(start: LogStart, { fileSystem, kernel }: LogFiles) {
+  const reached = (position: number) => {
+    raiseLogPosition(fileSystem, start.directory, kernel, position, start.identity);
+  };
+  // The records are durable: a close that cannot note their end leaves the folder as a crash does.
+  const ended = (position: number) => void outcomeOf(() => reached(position));
+  const retires = (sequence: number) => {
+    raiseFirstSequence(fileSystem, start.directory, kernel, sequence + 1, start.identity);
+  };
+  return { reached, ended, retires };
+}
+
+/** Makes the ballot of this run durable. The writer is closed when that fails. */
+function beginRun(
+  start: LogStart,
+  deps: LogDeps,
+  writer: LogWriter,
+  log: RecoveredLog,
+  isWanting: boolean,
+): Promises {
+  const isDamaged = log.damages.length > 0;
+  try {
+    // Writing to a damaged log before the verdict would hide how much was lost.
+    if (!isDamaged && !isWanting) writer.forceMark();
+    const isKept = log.tail.isEndHidden === true || (isDamaged && refusesLoss(start));
+    return typed(start, () => raiseBallot(start, deps, isKept ? null : writer));
+  } catch (error) {
+    // The first failure is reported; a failing close frees the descriptors as well.
+    void outcomeOf(() => writer.close());
+    throw error;
+  }
+}
+
+/** The consumer of the recovered records. */
+type Reading =
+  | { readonly kind: 'commands'; readonly builder: BacklogBuilder }
+  | { readonly kind: 'journals'; readonly builder: JournalRecovery };
+
+function readingOf({ journals, appliedIndex }: LogStart, kernel: Kernel): Reading {
+  if (journals !== undefined) {
+    return { kind: 'journals', builder: new JournalRecovery(journals, kernel) };
+  }
+  return { kind: 'commands', builder: new BacklogBuilder(commandStream, appliedIndex) };
+}
+
+function segmentBytesFor(start: LogStart, { fileSystem, kernel }: LogFiles): number {
+  const { directory, segmentBytes, newSegmentBytes } = start;
+  return segmentBytes ?? segmentBytesOf(fileSystem, directory, kernel, newSegmentBytes);
+}
+
+function placeOf(position: number, segmentBytes: number): BatchLocation {
+  const sequence = Math.floor(position / segmentBytes);
+  return { sequence, offset: position - sequence * segmentBytes };
+}
+
+/**
+ * Converts system errors at the superblock to typed ones, which keep their code between threads.
+ */
+function typed<T>(start: LogStart, work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw systemFailure(`The superblock of ${start.directory}`, error);
+  }
+}
+
+/** Reads the promises of this node. A new folder gets its superblock before its log. */
+function superblockOf(start: LogStart, deps: LogFiles) {
+  const { fileSystem, kernel } = deps;
+  const path = superblockPath(start.directory);
+  const read = readSuperblock(fileSystem, path, kernel, start.identity);
+  if (read.kind === 'valid') return read;
+  if (fileSystem.stat(`${start.directory}/log`) !== null) {
+    const used = fileSystem.list(`${start.directory}/log`).some((name) => name.endsWith('.wal'));
+    if (used) {
+      const message = `${path} is missing although the log has segments; restore it from a backup, or open with recovery: 'accept-loss'.`;
+      if (!start.acceptLoss) throw new ThemisError('THEMIS_INCARNATION_STALE', message);
+    }
+  }
+  if (start.hasRun === true && !start.acceptLoss) {
+    const message =
+      `${start.directory} was in use, but has neither superblock nor log files. Put the missing ` +
+      "files back, or open with recovery: 'accept-loss'.";
+    throw new ThemisError('THEMIS_LOG_CORRUPT', message);
+  }
+  const superblock = firstSuperblock(start.identity);
+  writeSuperblock(fileSystem, path, kernel, superblock);
+  return { superblock, repaired: 0 };
+}
+
+/**
+ * Every run writes under a new ballot, which is durable before its first record. The superblock
+ * also stores the log's position; null keeps the stored one, for a log that may be refused.
+ */
+function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
+  const { fileSystem, kernel } = deps;
+  const { superblock: before } = superblockOf(start, deps);
+  const next = {
+    ...before,
+    sequence: before.sequence + 1,
+    ballot: before.ballot + (start.ballotStep ?? 1),
+    ballotCeiling: ceilingFor(before.ballotCeiling),
+    logPosition: log?.position ?? before.logPosition,
+    // A log whose loss was accepted may begin anew.
+    firstSequence: log !== null && log.sequence < before.firstSequence ? 0 : before.firstSequence,
+  };
+  writeSuperblock(fileSystem, superblockPath(start.directory), kernel, next);
+  return promisesOf(before, next);
+}
+
+type Promises = ReturnType<typeof promisesOf>;
+
+function promisesOf(before: Superblock, now: Superblock) {
+  return {
+    ballot: now.ballot,
+    boot: now.sequence,
+    incarnation: now.incarnation,
+    ceilingBefore: before.ballotCeiling,
+    ballotCeiling: now.ballotCeiling,
+  };
+}
+
+/** Before the first start: nothing was promised. */
+function firstSuperblock(identity: Identity): Superblock {
+  const { clusterId, nodeId } = identity;
+  return {
+    clusterId,
+    nodeId,
+    incarnation: 1,
+    sequence: 1,
+    ballot: 0,
+    membershipEpoch: 1,
+    ballotCeiling: 0,
+    logPosition: 0,
+    firstSequence: 1,
+  };
+}

@@ -1,0 +1,114 @@
+/**
+ * Starts the log of one database in a thread. Stores on one disk share a thread; a store with a
+ * large log has its own, and so has every node of a cluster.
+ */
+import { availableParallelism } from 'node:os';
+import { MiB } from '../../../runtime/base/index.js';
+import { nodeFileSystem, nodeTimers } from '../../../runtime/io/index.js';
+import { SharedThread, type ThreadUser, workerUrls } from '../../../runtime/pool/index.js';
+import {
+  Log,
+  LogThreadDriver,
+  logControlWords,
+  logWords,
+  type PreparationPool,
+} from '../../../storage/wal/index.js';
+import type { SharedDeps } from './backend.js';
+import type { LogReport, LogStart } from './log-service.js';
+import type { LogThreadArgument } from './log-thread-start.js';
+
+/** With fewer cores, spinning log threads take processor time from each other. */
+const coresOfClusterMin = 4;
+/**
+ * A store with more log than this has a thread of its own: recovery takes long, and a busy store
+ * makes others wait for its syncs.
+ */
+const sharedLogBytesMax = 16 * MiB;
+
+/** By file system, so that a hanging sync blocks only the stores on that disk. */
+const threads = new Map<string, SharedThread>();
+
+export interface LogStarterOptions {
+  /** The kernel tier to force, or undefined for the best. */
+  readonly kernel: string | undefined;
+  /** Whether this is a node of a cluster in this process. */
+  readonly isNode: boolean;
+  /** Prepares the log's next files. */
+  readonly prepare: PreparationPool['prepare'];
+}
+
+export class LogStarter {
+  readonly #options: LogStarterOptions;
+  #user: ThreadUser | null = null;
+
+  constructor(options: LogStarterOptions) {
+    this.#options = options;
+  }
+
+  /** Starts the thread early, so that it loads its code while the folder is examined. */
+  warm(directory: string): void {
+    if (!this.#options.isNode) this.#user ??= threadFor(directory).use();
+  }
+
+  /** The same for a node, whose backend takes no lock. */
+  warmAlone(directory: string): void {
+    this.#userFor(directory, false);
+  }
+
+  async start(
+    start: LogStart,
+    shared: Pick<SharedDeps, 'ring' | 'metrics'>,
+  ): Promise<{ log: Log; report: LogReport }> {
+    const { kernel, prepare } = this.#options;
+    const isLarge = logBytesOf(start.directory) > sharedLogBytesMax;
+    const user = this.#userFor(start.directory, isLarge);
+    const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
+    const part = user.part();
+    const driver = new LogThreadDriver(part, control, prepare, user.words);
+    const log = new Log(shared.ring, control, driver);
+    user.isBusy = () => isLarge || log.appendedBytes > sharedLogBytesMax;
+    const metrics = shared.metrics.layout('themis_log_');
+    const argument: LogThreadArgument = { start, kernel, memory: shared.ring, control, metrics };
+    const open = () => driver.request<LogReport>('open', argument);
+    return { log, report: await user.open(part, open) };
+  }
+
+  /** Idempotent. */
+  leave(): void {
+    this.#user?.leave();
+  }
+
+  #userFor(directory: string, isLarge: boolean): ThreadUser {
+    if (this.#user !== null && (!isLarge || this.#user.isAlone)) return this.#user;
+    this.#user?.leave();
+    const user = threadFor(directory).useAlone();
+    this.#user = user;
+    if (this.#options.isNode && availableParallelism() < coresOfClusterMin) {
+      user.words[logWords.crowded] = 1;
+    }
+    return user;
+  }
+}
+
+/** The thread for logs on the disk of this data folder. */
+function threadFor(directory: string): SharedThread {
+  const files = nodeFileSystem();
+  const path = [`${directory}/log`, directory].find((one) => files.stat(one) !== null);
+  const disk = path === undefined ? '' : files.space(path).fileSystemId;
+  let thread = threads.get(disk);
+  if (thread === undefined) {
+    const options = { name: 'log', url: workerUrls.log, wordsCount: logControlWords };
+    thread = new SharedThread(options, nodeTimers());
+    threads.set(disk, thread);
+  }
+  return thread;
+}
+
+/** Bytes of the segments in a data folder. */
+function logBytesOf(directory: string): number {
+  const folder = `${directory}/log`;
+  const files = nodeFileSystem();
+  if (files.stat(folder) === null) return 0;
+  const segments = files.list(folder).filter((name) => name.endsWith('.wal'));
+  return segments.reduce((sum, name) => sum + (files.stat(`${folder}/${name}`)?.bytes ?? 0), 0);
+}

@@ -1,0 +1,88 @@
+/**
+ * The backend of a read-only store. It writes nothing to the store's folder or devices.
+ *
+ *   files     changes are dropped, so an open repairs in memory only
+ *   log       recovered over those files, in this thread; it accepts no record
+ *   state     a copy in a temporary folder, to which the rest of the log is applied
+ *   devices   refuse writes, as a read-only disk does
+ */
+import { ThemisError } from '../../../runtime/base/index.js';
+import {
+  alignedBytes,
+  type FileSystem,
+  nodeFileSystem,
+  SystemError,
+  setImmediate,
+  unchangedFiles,
+} from '../../../runtime/io/index.js';
+import type { DeviceTasks, DeviceThreads } from '../../../storage/device/index.js';
+import { logDirectory, segmentSequence } from '../../../storage/wal/index.js';
+import type { Backend } from './backend.js';
+import { createMemoryBackend } from './backend-memory.js';
+import { createNodeBackend, type NodeBackendOptions } from './backend-node.js';
+import { acquireReadLock } from './folder-lock.js';
+import { examineLog, stagingBytes } from './log-service.js';
+import { ReadOnlyLog } from './read-only-log.js';
+import { ScratchState } from './scratch-state.js';
+
+const readingTasks: ReadonlySet<keyof DeviceTasks> = new Set([
+  'probe',
+  'list-volumes',
+  'load-volume',
+  'verify',
+  'close-files',
+]);
+
+/** Refuses tasks that write, as a read-only disk does. */
+export function readingOnly(threads: DeviceThreads): DeviceThreads {
+  return {
+    run: async (task, argument) => {
+      if (readingTasks.has(task)) return threads.run(task, argument);
+      throw new SystemError('EROFS', task, argument.setting.path);
+    },
+  };
+}
+
+/** Recovery would begin a new log, which takes a write. */
+function requireSegments(fileSystem: FileSystem, directory: string): void {
+  const folder = logDirectory(directory);
+  const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
+  if (names.some((name) => segmentSequence(name) !== null)) return;
+  const advice =
+    'Put the missing files back. Or copy the folder, and open the copy without readOnly and with ' +
+    "recovery: 'accept-loss': a new log must be written.";
+  throw new ThemisError('THEMIS_LOG_CORRUPT', `${folder} has no log files. ${advice}`);
+}
+
+export function createReadOnlyBackend(location: string, options: NodeBackendOptions): Backend {
+  const node = createNodeBackend(options);
+  const { clock, timers, random, kernel } = node;
+  const fileSystem = unchangedFiles(nodeFileSystem());
+  const state = new ScratchState(kernel.kernel);
+  const { stores } = state;
+  const defer = setImmediate;
+  const inline = createMemoryBackend({ fileSystem, stores, clock, timers, random, kernel, defer });
+  return {
+    ...node,
+    fileSystem,
+    deviceThreads: readingOnly(inline.deviceThreads),
+    lock: async (directory) => {
+      const lock = acquireReadLock(directory, options.kernel);
+      if (directory === location) await state.open(directory);
+      return async () => {
+        if (directory === location) await state.close();
+        await lock.release();
+      };
+    },
+    startLog: async (start, { ring }) => {
+      requireSegments(fileSystem, start.directory);
+      const staging = alignedBytes(Math.max(stagingBytes, start.segmentBytes ?? 0));
+      const report = examineLog(start, { fileSystem, kernel: kernel.kernel, staging });
+      return { log: new ReadOnlyLog(ring), report };
+    },
+    openReadHandle: inline.openReadHandle,
+    // No renewal: there is no folder to write a rebuilt state to.
+    startState: (start, shared) => inline.startState(start, shared),
+    compute: inline.compute,
+  };
+}

@@ -1,0 +1,23 @@
+/** Starts the loop of a state, and starts it again on another LevelDB when its own has failed. */
+import type { StateControl } from '../../../storage/state/index.js';
+import type { RenewState } from './backend.js';
+import { type RestartState, StateClient, type StateDriver } from './state-client.js';
+import type { StateServe } from './state-service.js';
+
+/** Without `renew` the state ends when its LevelDB fails. */
+export async function startState(
+  serve: StateServe,
+  control: StateControl,
+  start: (serve: StateServe) => Promise<StateDriver>,
+  renew?: RenewState,
+): Promise<StateClient> {
+  const restart: RestartState | null =
+    renew === undefined
+      ? null
+      : async (why, isWanted, canStay) => {
+          const renewed = await renew(why, isWanted, canStay);
+          control.clearFailure();
+          return start({ ...serve, ...renewed });
+        };
+  return new StateClient(control, await start(serve), serve.lastIndex, restart);
+}

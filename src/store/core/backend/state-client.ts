@@ -1,0 +1,386 @@
+/**
+ * The main loop's interface to the state, which a thread or an inline loop applies after the log.
+ * Positions refer to the ring.
+ */
+
+import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { holdProcess, isTransient, queueMicrotask } from '../../../runtime/io/index.js';
+import type { BlobReference, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
+import { unitBytes, unitsBetween } from '../../../storage/wal/index.js';
+import { isStateBroken } from './corruption-marker.js';
+
+export interface StateListener {
+  /** Everything up to `index` is applied and readable; the ring may be freed up to `position`. */
+  applied(index: number, position: number): void;
+  /** No readable value refers to these blobs any more, and none will. */
+  unreferenced(blobs: readonly BlobReference[]): void;
+  /** The state has stopped applying; reads of applied records may still work. */
+  failed(error: ThemisError): void;
+}
+
+/** Where the state's loop runs: in its thread, or inline in tests. */
+export interface StateDriver {
+  /** Wakes the loop after shared words have changed. */
+  wake(): void;
+  /** Wakes it within `limits.applyLingerMs`, so that small writes are applied together. */
+  wakeSoon(): void;
+  /** Calls `changed` once when the control's signal is no longer `seen`. */
+  watch(seen: number, changed: () => void): void;
+  /** Called with blobs that lost their last reference. */
+  unreferenced: (blobs: readonly BlobReference[]) => void;
+  /** The error that ended the loop, once the control reports a failure. */
+  failure(): Promise<ThemisError>;
+  close(): Promise<void>;
+}
+
+/**
+ * Restarts the loop on another LevelDB, retrying while `isWanted`. With `canStay` it falls back to
+ * the same LevelDB.
+ */
+export type RestartState = (
+  why: ThemisError,
+  isWanted: () => boolean,
+  canStay: boolean,
+) => Promise<StateDriver>;
+
+interface AppliedWaiter {
+  readonly index: number;
+  readonly resolve: () => void;
+  readonly reject: (error: ThemisError) => void;
+}
+
+export function noSpaceForState(): ThemisError {
+  const message = 'The disk has no space to apply earlier writes; free some, then try again.';
+  return new ThemisError('THEMIS_DISK_FULL', message);
+}
+
+export class StateClient {
+  readonly #control: StateControl;
+  #driver: StateDriver;
+  readonly #restart: RestartState | null;
+  readonly #waiters: AppliedWaiter[] = [];
+  readonly #syncs = new Map<number, AppliedWaiter>();
+  /** End the waits of `unlessStalled`. */
+  readonly #impatient = new Set<(error: ThemisError) => void>();
+  #wasStalled = false;
+  #isRestartStalled = false;
+  #committedIndex: number;
+  #appliedIndex: number;
+  #appliedPosition: number;
+  #watching = false;
+  #failure: ThemisError | null = null;
+  #isHeld = false;
+  #eagerBytes: number = limits.applyEagerBytes;
+  #interruption: ThemisError | null = null;
+  #restarting: Promise<void> | null = null;
+  /** A read found damage, but LevelDB still accepts writes. */
+  #canStay = false;
+  #isClosing = false;
+  /** No restart may begin: the folder is about to be unlocked. */
+  #isClosed = false;
+  /** The newest commit since the state is held. */
+  #next: { readonly position: number; readonly index: number } | null = null;
+  /** Called when `isStalled` has become true. */
+  onStalled: () => void = () => undefined;
+  listener: StateListener = {
+    applied: () => undefined,
+    unreferenced: () => undefined,
+    failed: () => undefined,
+  };
+
+  /** `committedIndex` is the end of the log, which the state may not have applied yet. */
+  constructor(
+    control: StateControl,
+    driver: StateDriver,
+    committedIndex: number,
+    restart: RestartState | null = null,
+  ) {
+    this.#control = control;
+    this.#restart = restart;
+    this.#driver = driver;
+    this.#appliedPosition = control.appliedPosition;
+    this.#appliedIndex = control.appliedIndex;
+    this.#committedIndex = committedIndex;
+    this.#listen(driver);
+    this.#watch();
+  }
+
+  /** The newest index whose effects reads of the store see. */
+  get appliedIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  /** The error that suspends applying until a restart, or null. */
+  get interruption(): ThemisError | null {
+    return this.#interruption;
+  }
+
+  /** Whether nothing is applied until the disk has space. */
+  get isStalled(): boolean {
+    if (this.#failure !== null) return this.#failure.code === 'THEMIS_DISK_FULL';
+    return this.#isRestartStalled || this.#control.stalled;
+  }
+
+  /** An attempt of the running restart has found no space. */
+  restartStalled(): void {
+    this.#isRestartStalled = true;
+    this.#noteStall();
+  }
+
+  /**
+   * For callers, who must not wait for disk space: rejects with THEMIS_DISK_FULL when the state
+   * stalls before `work` ends. The work itself goes on.
+   */
+  unlessStalled<T>(work: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#impatient.add(reject);
+      work.then(resolve, reject).finally(() => this.#impatient.delete(reject));
+      if (this.isStalled) reject(noSpaceForState());
+    });
+  }
+
+  /** Resolves with true when everything up to `index` is applied; false if the state stalls. */
+  async tryToApply(index: number): Promise<boolean> {
+    if (this.#appliedIndex >= index) return true;
+    if (this.isStalled) return false;
+    try {
+      await this.unlessStalled(this.whenApplied(index));
+      return true;
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_DISK_FULL')) return false;
+      throw error;
+    }
+  }
+
+  /** Everything up to `index`, which ends at `position`, is committed and may be applied. */
+  commit(position: number, index: number): void {
+    if (this.#isHeld) {
+      this.#next = { position, index };
+      return;
+    }
+    this.#committedIndex = index;
+    this.#control.publishCommitted(position);
+    // Applying can wait, because reads find pending writes.
+    const mayWait =
+      this.#waiters.length === 0 &&
+      index - this.#appliedIndex < limits.applyEagerRecords &&
+      unitsBetween(this.#appliedPosition, position) * unitBytes < this.#eagerBytes;
+    if (mayWait) this.#driver.wakeSoon();
+    else this.#driver.wake();
+    this.#watch();
+  }
+
+  /** The ring must not fill up while applying waits for a larger batch. */
+  ringResized(windowBytes: number): void {
+    this.#eagerBytes = Math.min(limits.applyEagerBytes, windowBytes / 4);
+  }
+
+  /** Restarts the loop on a rebuilt state, if possible, after a read found damage. */
+  replace(why: ThemisError): void {
+    const hasEnded = this.#failure !== null || this.#isClosing || this.#control.failed;
+    if (this.#restart === null || hasEnded) return;
+    this.#interruption = why;
+    this.#canStay = true;
+    this.#control.publishFailure();
+    this.#driver.wake();
+    if (!this.#watching) this.#changed();
+  }
+
+  /** Applies nothing that is committed from now on, until `release`. */
+  hold(): void {
+    this.#isHeld = true;
+  }
+
+  release(): void {
+    const next = this.#next;
+    this.#isHeld = false;
+    this.#next = null;
+    if (next !== null) this.commit(next.position, next.index);
+  }
+
+  /** Resolves when everything up to `index` is applied; rejects when the state fails first. */
+  whenApplied(index: number): Promise<void> {
+    if (this.#appliedIndex >= index) return Promise.resolve();
+    if (this.#failure !== null) return Promise.reject(this.#failure);
+    if (this.#isClosing && this.isStalled) return Promise.reject(noSpaceForState());
+    return new Promise((resolve, reject) => {
+      this.#waiters.push({ index, resolve, reject });
+      this.#driver.wake();
+      this.#watch();
+    });
+  }
+
+  /** Makes the applied records durable; resolves with the durable index. */
+  async sync(): Promise<number> {
+    if (this.#failure !== null) throw this.#failure;
+    if (this.#isClosing && this.isStalled) throw noSpaceForState();
+    const request = this.#control.requestSync();
+    const done = new Promise<void>((resolve, reject) => {
+      this.#syncs.set(request, { index: 0, resolve, reject });
+    });
+    this.#driver.wake();
+    this.#watch();
+    await done;
+    return this.#control.syncedIndex;
+  }
+
+  /** Resolves when the history of the snapshots that are closed now has been removed. */
+  async whenPruned(snapshots: LiveSnapshots): Promise<void> {
+    const { released } = snapshots;
+    // The loop prunes after each sync, whose answer is the only progress that can be awaited.
+    while (snapshots.historyRecords > 0 && ((this.#control.pruned - released) | 0) < 0) {
+      await this.sync();
+    }
+  }
+
+  /** Before a close: ends all waits for disk space. */
+  async stopWaiting(): Promise<void> {
+    this.#isClosing = true;
+    if (this.isStalled) this.#rejectAll(noSpaceForState());
+    // Another restart may follow the one that has just ended.
+    for (let last: Promise<void> | null = null; last !== this.#restarting; ) {
+      last = this.#restarting;
+      await last;
+    }
+  }
+
+  /** Ends the loop after it has applied all committed records. */
+  async close(): Promise<void> {
+    await this.stopWaiting();
+    this.#isClosed = true;
+    this.release();
+    this.#control.requestStop();
+    this.#driver.wake();
+    await this.#driver.close();
+    const message = 'The database was closed while something waited for its state.';
+    this.#rejectAll(new ThemisError('THEMIS_CLOSED', message));
+  }
+
+  #watch(): void {
+    if (this.#watching) return;
+    if (this.#appliedIndex >= this.#committedIndex && this.#syncs.size === 0) return;
+    this.#watching = true;
+    const seen = this.#control.signal;
+    if (this.#hasProgress()) {
+      queueMicrotask(() => this.#changed());
+      return;
+    }
+    this.#driver.watch(seen, () => this.#changed());
+  }
+
+  #hasProgress(): boolean {
+    if (this.#control.failed || this.isStalled !== this.#wasStalled) return true;
+    if (this.#control.appliedPosition !== this.#appliedPosition) return true;
+    if (this.#control.appliedIndex !== this.#appliedIndex) return true;
+    return this.#syncs.size > 0 && [...this.#syncs.keys()].some((key) => this.#isDone(key));
+  }
+
+  #changed(): void {
+    this.#watching = false;
+    if (this.#control.failed) {
+      // A commit that comes meanwhile must not find the same failure again.
+      this.#watching = true;
+      this.#restarting = this.#driver
+        .failure()
+        .then((error) => this.#ended(this.#interruption ?? error));
+      return;
+    }
+    const position = this.#control.appliedPosition;
+    const index = this.#control.appliedIndex;
+    if (position !== this.#appliedPosition || index !== this.#appliedIndex) {
+      this.#appliedPosition = position;
+      this.#appliedIndex = Math.min(index, this.#committedIndex);
+      this.listener.applied(this.#appliedIndex, position);
+      this.#resolveWaiters();
+    }
+    for (const [request, waiter] of this.#syncs) {
+      if (!this.#isDone(request)) continue;
+      this.#syncs.delete(request);
+      waiter.resolve();
+    }
+    this.#noteStall();
+    this.#watch();
+  }
+
+  #noteStall(): void {
+    const wasStalled = this.#wasStalled;
+    this.#wasStalled = this.isStalled;
+    if (!this.#wasStalled) return;
+    for (const reject of this.#impatient) reject(noSpaceForState());
+    this.#impatient.clear();
+    if (this.#isClosing) this.#rejectAll(noSpaceForState());
+    if (!wasStalled) this.onStalled();
+  }
+
+  /** Restarts the loop if LevelDB refused writes; any other error fails the state. */
+  async #ended(why: ThemisError): Promise<void> {
+    if (this.#restart === null || this.#isClosed || !(isTransient(why) || isStateBroken(why))) {
+      this.#fail(why);
+      return;
+    }
+    this.#interruption = why;
+    // Keeps the process alive: committed records remain to be applied.
+    const release = holdProcess();
+    try {
+      await this.#driver.close();
+      const driver = await this.#restarted(why, this.#restart);
+      this.#driver = driver;
+      this.#interruption = null;
+      this.#isRestartStalled = false;
+      this.#canStay = false;
+      this.#watching = false;
+      this.#listen(driver);
+      this.#watch();
+    } catch (error) {
+      this.#fail(isThemisError(error) ? error : why);
+    } finally {
+      release();
+    }
+  }
+
+  /** Retries, because the new LevelDB may also run out of space before its loop runs. */
+  async #restarted(first: ThemisError, restart: RestartState): Promise<StateDriver> {
+    for (let why = first; ; ) {
+      try {
+        return await restart(why, () => !this.#isClosing, this.#canStay);
+      } catch (error) {
+        // A copy has the same damage as its source.
+        this.#canStay = false;
+        const isNext = isTransient(error) || (isTransient(why) && isStateBroken(error));
+        if (this.#isClosing || !isNext) throw error;
+        if (isThemisError(error, 'THEMIS_DISK_FULL')) this.restartStalled();
+        why = error;
+      }
+    }
+  }
+
+  #listen(driver: StateDriver): void {
+    driver.unreferenced = (blobs) => this.listener.unreferenced(blobs);
+  }
+
+  #isDone(request: number): boolean {
+    return this.#control.syncDone - request >= 0;
+  }
+
+  #resolveWaiters(): void {
+    const ready = this.#waiters.filter((waiter) => waiter.index <= this.#appliedIndex);
+    if (ready.length === 0) return;
+    const rest = this.#waiters.filter((waiter) => waiter.index > this.#appliedIndex);
+    this.#waiters.splice(0, this.#waiters.length, ...rest);
+    for (const waiter of ready) waiter.resolve();
+  }
+
+  #fail(error: ThemisError): void {
+    if (this.#failure !== null) return;
+    this.#failure = error;
+    this.#rejectAll(error);
+    this.listener.failed(error);
+  }
+
+  #rejectAll(error: ThemisError): void {
+    for (const waiter of [...this.#waiters.splice(0), ...this.#syncs.values()])
+      waiter.reject(error);
+    this.#syncs.clear();
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Drives the state in the calling thread, for tests and the simulator, with the same loop and
+ * batches. The injected scheduler runs each turn of the loop.
+ */
+import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import type {
+  BlobReference,
+  KeyValueStore,
+  StateControl,
+  StateLoop,
+} from '../../../storage/state/index.js';
+import type { StateDriver } from './state-client.js';
+
+export interface StateInlineDriverOptions {
+  readonly loop: StateLoop;
+  readonly store: KeyValueStore;
+  readonly control: StateControl;
+  readonly defer: (task: () => void) => void;
+}
+
+export class StateInlineDriver implements StateDriver {
+  readonly #options: StateInlineDriverOptions;
+  #scheduled = false;
+  #turning: Promise<void> | null = null;
+  #stopped = false;
+  #failure: ThemisError | null = null;
+  #changed: (() => void) | null = null;
+  unreferenced: (blobs: readonly BlobReference[]) => void = () => undefined;
+
+  constructor(options: StateInlineDriverOptions) {
+    this.#options = options;
+  }
+
+  wake(): void {
+    if (this.#scheduled || this.#stopped) return;
+    this.#scheduled = true;
+    this.#options.defer(() => {
+      this.#turning = this.#turn(this.#turning);
+    });
+  }
+
+  wakeSoon(): void {
+    this.wake();
+  }
+
+  watch(seen: number, changed: () => void): void {
+    if (this.#options.control.signal !== seen) this.#options.defer(changed);
+    else this.#changed = changed;
+  }
+
+  async failure(): Promise<ThemisError> {
+    return this.#failure ?? new ThemisError('THEMIS_CLOSED', 'The state has ended; open it again.');
+  }
+
+  /** After a stop request: runs the last turn and closes the store. */
+  async close(): Promise<void> {
+    await this.#turning;
+    if (!this.#stopped) await this.#turn(null);
+    this.#stopped = true;
+    this.#changed = null;
+    await this.#options.store.close();
+  }
+
+  /** Runs one turn after the current one; never rejects. */
+  async #turn(before: Promise<void> | null): Promise<void> {
+    await before;
+    this.#scheduled = false;
+    if (this.#stopped) return;
+    const { loop, control } = this.#options;
+    try {
+      this.#stopped = !(await loop.turn());
+    } catch (error) {
+      this.#stopped = true;
+      this.#failure = isThemisError(error)
+        ? error
+        : new ThemisError('THEMIS_TASK_FAILED', `The state failed: ${messageOf(error)}`, error);
+      control.publishFailure();
+    }
+    const changed = this.#changed;
+    this.#changed = null;
+    changed?.();
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Opens the applied state of a data folder: audited, then opened or rebuilt.
+ *
+ * The main loop's handle opens the LevelDB folder first and owns the cache that all handles share.
+ * The task that examines the state joins it, so that LevelDB recovers its files once. Only a state
+ * that is set aside is examined and rebuilt without that handle.
+ */
+import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import type { KeyValueStore } from '../../../storage/state/index.js';
+import { missingText } from '../../../storage/wal/index.js';
+import type { Backend } from './backend.js';
+import type { ComputeTarget, SnapshotSurvey } from './compute-tasks.js';
+import type { LogReport } from './log-service.js';
+import { type PreparedState, stateDirectory } from './state-service.js';
+
+export class StateOpener {
+  readonly #backend: Backend;
+  readonly #setting: ComputeTarget;
+  readonly #snapshots: SnapshotSurvey['snapshots'];
+  readonly #path: string;
+  #handle: KeyValueStore | null = null;
+
+  constructor(backend: Backend, setting: ComputeTarget, { snapshots }: SnapshotSurvey) {
+    this.#backend = backend;
+    this.#setting = setting;
+    this.#snapshots = snapshots;
+    this.#path = stateDirectory(setting.directory);
+  }
+
+  /**
+   * The log has the records after `logStart`; 0 if it was not read yet. With `later` no handle
+   * stays open: a node prepares the states of groups that it may never host.
+   */
+  async prepare(logStart: number, handle: 'now' | 'later' = 'now'): Promise<PreparedState> {
+    await this.close();
+    const audit = await this.#backend.compute('audit-state', this.#setting);
+    if (audit.kind === 'damaged') {
+      return this.#run(logStart, `${audit.file} at ${audit.offset}: ${audit.why}`, 'closed');
+    }
+    if (handle === 'later') return this.#run(logStart, null, 'closed');
+    const isNew = audit.kind === 'absent';
+    if (isNew && (logStart > 0 || this.#snapshots.length > 0)) {
+      return this.#run(logStart, null, 'closed');
+    }
+    try {
+      await this.handle();
+      return await this.#run(logStart, null, isNew ? 'new' : 'open');
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
+      await this.close();
+      return this.#run(logStart, null, 'closed');
+    }
+  }
+
+  /** The index up to which `closeGap` could bring this state; a rebuilt one is there already. */
+  reach({ rebuilt }: PreparedState): number {
+    return rebuilt === null ? (this.#snapshots[0]?.index ?? 0) : 0;
+  }
+
+  /** If the state ends before the log begins, rebuilds it from a snapshot that reaches the log. */
+  async closeGap(report: LogReport, prepared: PreparedState): Promise<PreparedState> {
+    const logStart = report.firstIndex === 0 ? 0 : report.firstIndex - 1;
+    if (prepared.meta.appliedIndex >= logStart) return prepared;
+    const missing =
+      report.missing.length === 0 ? '' : ` In the log, ${missingText(report.missing)}.`;
+    const again = await this.prepare(logStart).catch((error: unknown) => {
+      if (missing === '' || !isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
+      throw new ThemisError(error.code, error.message + missing, error);
+    });
+    const { appliedIndex } = again.meta;
+    if (appliedIndex >= logStart) return again;
+    throw new ThemisError(
+      'THEMIS_LOG_CORRUPT',
+      `The log begins after record ${logStart}, but what is left of state and snapshots ends at ` +
+        `${appliedIndex}. Restore the folder from a backup.${missing}`,
+    );
+  }
+
+  /** The handle that the main loop reads through. */
+  async handle(): Promise<KeyValueStore> {
+    this.#handle ??= await this.#backend.openReadHandle(this.#path);
+    return this.#handle;
+  }
+
+  async close(): Promise<void> {
+    const handle = this.#handle;
+    this.#handle = null;
+    await handle?.close();
+  }
+
+  #run(logStart: number, damage: string | null, folder: 'closed' | 'open' | 'new') {
+    const snapshots = this.#snapshots;
+    const argument = { ...this.#setting, statePath: this.#path, damage, logStart, snapshots };
+    return this.#backend.compute('prepare-state', { ...argument, folder });
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * The thread that applies the states of all stores and replicas in this process. Each state has a
+ * loop over its own ring, and none blocks the others: LevelDB's own threads do the writing. While a
+ * plain store is the only user, the thread also runs the tasks of its open.
+ */
+import type { MessagePort } from 'node:worker_threads';
+import { alignedBytes, nodeClock, nodeTimers } from '../../../runtime/io/index.js';
+import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.js';
+import {
+  answerRequests,
+  createThreadPort,
+  type Outcome,
+  outcomeOf,
+  outcomeValue,
+  type ThreadPort,
+} from '../../../runtime/pool/index.js';
+import {
+  gatedStores,
+  LiveSnapshots,
+  levelStores,
+  StateControl,
+} from '../../../storage/state/index.js';
+import { type ComputeMessage, runComputeTask } from './compute-tasks.js';
+import { stagingBytes } from './log-service.js';
+import { type ServingState, type StateServe, serveState } from './state-service.js';
+
+/** Message that opens a state in the thread. */
+export interface StateThreadArgument {
+  readonly serve: StateServe;
+  readonly kernel: string | undefined;
+  readonly ring: Uint8Array;
+  readonly control: SharedArrayBuffer;
+  readonly liveSnapshots: SharedArrayBuffer;
+}
+
+/** The entry of the thread; it then waits for tasks, and for states, each of which is a part. */
+export function runStateThread(message: { readonly port: MessagePort }): Promise<Outcome<null>> {
+  return outcomeOf(() => {
+    const port = createThreadPort(message.port);
+    answerRequests(message.port, async (argument, part) => {
+      if (part !== 0) return openState(argument as StateThreadArgument, port, part);
+      const task = argument as ComputeMessage;
+      return outcomeValue(await runComputeTask(task), task.task);
+    });
+    return null;
+  });
+}
+
+async function openState(argument: StateThreadArgument, port: ThreadPort, part: number) {
+  const fileSystem = loadFileSystem(argument.kernel);
+  const control = new StateControl(argument.control);
+  const isStopping = () => control.stopWanted;
+  const stalled = (isStalled: boolean) => control.publishStalled(isStalled);
+  const gate = { fileSystem, clock: nodeClock(), timers: nodeTimers(), isStopping, stalled };
+  const stores = levelStores(fileSystem, argument.kernel);
+  const serving = await serveState(argument.serve, {
+    fileSystem,
+    // A replica does not wait for space: it fails, so that another one leads.
+    stores: argument.serve.kind === 'store' ? gatedStores(stores, gate) : stores,
+    kernel: loadKernel({ force: argument.kernel }).kernel,
+    ring: argument.ring,
+    control,
+    liveSnapshots: new LiveSnapshots(argument.liveSnapshots),
+    staging: () => alignedBytes(stagingBytes),
+    unreferenced: (blobs) =>
+      port.report({ unreferenced: blobs.map(({ manifest }) => manifest) }, part),
+  });
+  void serve(serving).then((ended) => port.report({ ended }, part));
+  return null;
+}
+
+/** Runs the loop to its end and returns the outcome; never rejects. */
+function serve({ loop, store }: ServingState): Promise<Outcome<null>> {
+  return outcomeOf(async () => {
+    try {
+      await loop.run();
+    } finally {
+      await store.close();
+    }
+    return null;
+  });
+}

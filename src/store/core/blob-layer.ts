@@ -1,0 +1,374 @@
+/**
+ * The large values of a plain store: devices, blobs and repair. They open with the store if it has
+ * large values, otherwise with the first one.
+ *
+ * An unreferenced blob is deleted only once the log has that durably: a buffered log is synced
+ * first, so that a crash never restores a name without its data. Blobs that could not be deleted
+ * take space until the next open; `health` reports them, and no call fails.
+ */
+
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
+import {
+  asThemisError,
+  type BlobDraft,
+  BlobStore,
+  type BlobWriteStream,
+  type ByteRange,
+  DeviceRepair,
+  decodeManifest,
+  type RedundancyRules,
+  type RepairJob,
+  type RepairMetrics,
+  type ShardHealthReport,
+  stripeCount,
+} from '../../storage/blob/index.js';
+import { DeviceSet, type DeviceView, tableName } from '../../storage/device/index.js';
+import type { BlobEntry, BlobReference } from '../../storage/state/index.js';
+import type { Identity } from '../../storage/wal/index.js';
+import type {
+  BlobSink,
+  BlobSource,
+  DeviceStatus,
+  RepairRequest,
+  ValueStat,
+} from '../contract/index.js';
+import type { Backend } from './backend/backend.js';
+import type { BlobCatalog } from './blob-catalog.js';
+import { rulesOf, storeRedundancy } from './store-redundancy.js';
+
+export interface BlobLayerDeps {
+  readonly backend: Backend;
+  readonly options: ValidatedOptions;
+  readonly identity: Identity;
+  readonly catalog: BlobCatalog;
+  /** Resolves when the log as it was at the open is applied. */
+  readonly recovered: () => Promise<void>;
+  /** Resolves when the catalog has every commit, or cannot get it because the disk is full. */
+  readonly applied: () => Promise<unknown>;
+  /** See StateClient. */
+  readonly unlessStalled: (work: Promise<void>) => Promise<void>;
+  /** Makes all committed entries durable. */
+  readonly syncLog: () => Promise<void>;
+  /** The current value of a key, or null if that is no blob. */
+  readonly find: (key: Uint8Array) => Promise<BlobEntry | null>;
+  readonly metrics: RepairMetrics;
+}
+
+interface OpenedLayer {
+  readonly devices: DeviceSet;
+  readonly blobs: BlobStore;
+  readonly repair: DeviceRepair;
+}
+
+export class BlobLayer implements BlobSource, BlobSink {
+  readonly #deps: BlobLayerDeps;
+  #opening: Promise<OpenedLayer> | null = null;
+  #opened: OpenedLayer | null = null;
+  #unreferenced: BlobReference[] = [];
+  #deleting: Promise<void> | null = null;
+  #collecting: Promise<void> | null = null;
+  #isClosed = false;
+  #garbageFailure: ThemisError | null = null;
+
+  constructor(deps: BlobLayerDeps) {
+    this.#deps = deps;
+  }
+
+  /** True once the devices are open. */
+  get inUse(): boolean {
+    return this.#opened !== null;
+  }
+
+  /** The first error in deleting unreferenced blobs, or null. */
+  get garbageFailure(): ThemisError | null {
+    return this.#garbageFailure;
+  }
+
+  get devices(): readonly DeviceStatus[] {
+    return this.#opened?.devices.devices.map(statusOf) ?? [];
+  }
+
+  get isReadOnly(): boolean {
+    return this.#deps.options.readOnly;
+  }
+
+  /** Empty while the devices are not open. */
+  get reports(): readonly ShardHealthReport[] {
+    return this.#opened === null ? [] : [this.#opened.repair.report];
+  }
+
+  /** Updates the gauges of repair. */
+  sample(): void {
+    this.#opened?.repair.sample();
+  }
+
+  /** Resolves when the job has ended. */
+  async repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
+    const { repair } = await this.#open();
+    await this.#collecting;
+    await this.#deps.applied();
+    return repair.run(request, onChange);
+  }
+
+  async addDevice(path: string, isSpare: boolean): Promise<DeviceStatus> {
+    const { devices } = await this.#open();
+    return statusOf(await devices.addDevice(path, isSpare ? 'spare' : 'active'));
+  }
+
+  async replaceDevice(device: number, path: string): Promise<DeviceStatus> {
+    const { devices } = await this.#open();
+    checkKnown(devices, device);
+    return statusOf(await devices.replaceDevice(device, path));
+  }
+
+  async removeDevice(device: number): Promise<void> {
+    const { devices } = await this.#open();
+    checkKnown(devices, device);
+    await devices.removeDevice(device);
+  }
+
+  async stat({ manifest, blob }: BlobReference): Promise<ValueStat> {
+    const { devices } = await this.#open();
+    const layout = decodeManifest(this.#deps.backend.kernel.kernel, manifest);
+    const { data, parity, length } = layout;
+    const stripes = stripeCount(layout);
+    const usable = devices.devices.flatMap((one) => (one.state === 'failed' ? [] : [one.number]));
+    let present = 0;
+    for (let stripe = 0; stripe < stripes; stripe++) {
+      for (let number = 0; number < data + parity; number++) {
+        const places = devices.places({ blob, stripe, number });
+        if (places.some(({ device }) => usable.includes(device))) present++;
+      }
+    }
+    const fragments = stripes * (data + parity);
+    return { bytes: length, large: { blob, data, parity, stripes, fragments, present } };
+  }
+
+  /**
+   * Opens the devices if there are large values or the options name devices. Throws as
+   * DeviceSet.open.
+   */
+  async openIfUsed(): Promise<void> {
+    const { backend, options, catalog } = this.#deps;
+    const hasTable = backend.fileSystem.stat(`${options.location}/${tableName}`) !== null;
+    const isNamed = options.devices !== undefined || options.spares !== undefined;
+    if (hasTable || isNamed || (await catalog.list(0, 1)).length > 0) await this.#open();
+  }
+
+  async write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<BlobDraft> {
+    if (this.#opened !== null) return this.#opened.blobs.write(key, value, isStable);
+    const ownKey = Uint8Array.from(key);
+    const ownValue = isStable ? value : new Uint8Array(value);
+    const { blobs } = await this.#open();
+    return blobs.write(ownKey, ownValue, true);
+  }
+
+  async openWriteStream(key: Uint8Array, signal?: AbortSignal): Promise<BlobWriteStream> {
+    const { blobs } = await this.#open();
+    return blobs.openWriteStream(key, signal);
+  }
+
+  settle(draft: BlobDraft, outcome: 'committed' | 'abandoned'): void {
+    this.#opened?.blobs.settle(draft, outcome);
+  }
+
+  async read({ manifest }: BlobReference): Promise<Buffer> {
+    const { blobs } = await this.#open();
+    return blobs.read(manifest);
+  }
+
+  readSync({ manifest, blob }: BlobReference): Buffer {
+    if (this.#opened !== null) return this.#opened.blobs.readSync(manifest);
+    const message = `Blob ${blob} cannot be read: the devices are not open yet; use get().`;
+    throw new ThemisError('THEMIS_BLOB_LOST', message);
+  }
+
+  async *readStream(
+    { manifest }: BlobReference,
+    range: ByteRange,
+  ): AsyncGenerator<Buffer, void, undefined> {
+    const { blobs } = await this.#open();
+    yield* blobs.readStream(manifest, range);
+  }
+
+  unreferenced(references: readonly BlobReference[]): void {
+    if (this.#isClosed) return;
+    this.#unreferenced.push(...references);
+    this.#deleting ??= this.#inBackground(() => this.#deleteUnreferenced()).finally(() => {
+      this.#deleting = null;
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#unreferenced = [];
+    // The call that opened the devices received the error.
+    const opened = await this.#opening?.catch(() => null);
+    await this.#deleting;
+    await this.#collecting;
+    await opened?.repair.stop();
+    await opened?.blobs.close();
+    await opened?.devices.close();
+  }
+
+  #open(): Promise<OpenedLayer> {
+    if (this.#isClosed) {
+      const message = 'The database is closing; open it again.';
+      return Promise.reject(new ThemisError('THEMIS_CLOSED', message));
+    }
+    this.#opening ??= this.#openNow().catch((error: unknown) => {
+      this.#opening = null;
+      throw error;
+    });
+    return this.#opening;
+  }
+
+  async #openNow(): Promise<OpenedLayer> {
+    const { backend, options } = this.#deps;
+    const redundancy = storeRedundancy(backend, options);
+    const rules = rulesOf(redundancy);
+    const devices = await this.#openDevices(rules.width, JSON.stringify(redundancy));
+    try {
+      const blobs = this.#createBlobs(devices, rules);
+      const repair = this.#createRepair(devices, blobs);
+      const opened = { devices, blobs, repair };
+      this.#opened = opened;
+      if (!options.readOnly) this.#collecting = this.#inBackground(() => this.#collect(opened));
+      return opened;
+    } catch (error) {
+      await devices.close();
+      throw error;
+    }
+  }
+
+  #openDevices(width: number, redundancy: string): Promise<DeviceSet> {
+    const { backend, options, identity } = this.#deps;
+    const { fileSystem, clock, timers, random } = backend;
+    return DeviceSet.open({
+      ...identity,
+      fileSystem,
+      clock,
+      timers,
+      random,
+      kernel: backend.kernel.kernel,
+      directory: options.location,
+      paths: options.devices ?? null,
+      defaultPaths: this.#defaultPaths(width),
+      spares: options.spares ?? [],
+      redundancy,
+      kernelName: options.kernel,
+      threads: backend.deviceThreads,
+      lockFolder: (path) => backend.lock(path),
+      volumeBytes: backend.volumeBytes,
+      isReadOnly: options.readOnly,
+    });
+  }
+
+  #createBlobs(devices: DeviceSet, rules: RedundancyRules): BlobStore {
+    const { backend, options, identity, catalog, recovered } = this.#deps;
+    const { fileSystem, clock, timers, random } = backend;
+    return new BlobStore({
+      devices,
+      fileSystem,
+      clock,
+      timers,
+      defer: backend.defer,
+      kernel: backend.kernel.kernel,
+      compute: backend.blobCompute,
+      coding: backend.coding().kernel,
+      reads: backend.fragmentReads(),
+      random: random.stream('blobs'),
+      clusterId: identity.clusterId,
+      memoryBytes: options.blobMemoryBytes,
+      redundancyOf: (key) => rules.codeOf(key),
+      knownBlobMax: async () => {
+        await this.#deps.unlessStalled(recovered());
+        return catalog.highest();
+      },
+    });
+  }
+
+  /** Inside the data folder, as many as the widest code needs. */
+  #defaultPaths(width: number): readonly string[] {
+    const { location } = this.#deps.options;
+    const length = Math.max(limits.defaultDevices, width);
+    return Array.from({ length }, (_, i) => `${location}/device-${i}`);
+  }
+
+  #createRepair(devices: DeviceSet, blobs: BlobStore): DeviceRepair {
+    const { backend, options, identity, catalog, find, metrics } = this.#deps;
+    const { location: directory } = options;
+    const repair = new DeviceRepair({
+      catalog: { list: (after, count) => catalog.list(after, count), find },
+      devices,
+      blobs,
+      compute: backend.blobCompute,
+      kernel: backend.kernel.kernel,
+      clock: backend.clock,
+      timers: backend.timers,
+      random: backend.random.stream('repair'),
+      events: backend.events,
+      directory,
+      clusterId: identity.clusterId,
+      metrics,
+      scrubBytesPerSecond: options.scrubBytesPerSecond,
+      isBusy: () => blobs.active > 0,
+      isOwnFolder: (path) => path.startsWith(`${directory}/device-`),
+    });
+    devices.listener = {
+      deviceChanged: (device) => repair.deviceChanged(device),
+      fragmentDamaged: ({ number: device }, name, why) =>
+        repair.noteDamage({ ...name, device, kind: 'damaged', why }),
+    };
+    blobs.listener = {
+      damaged: (damage) => repair.noteDamage(damage),
+      incomplete: (names) => repair.noteIncomplete(new Set(names.map(({ blob }) => blob))),
+    };
+    return repair;
+  }
+
+  /** After recovery, deletes the fragments of crashed writes and starts repair. */
+  async #collect({ blobs, repair }: OpenedLayer): Promise<void> {
+    const { catalog, recovered } = this.#deps;
+    await recovered();
+    const named = await catalog.blobs();
+    await blobs.collectGarbage((blob) => named.has(blob));
+    if (!this.#isClosed) repair.start();
+  }
+
+  /** Deletes unreferenced blobs in batches. The next open retries a failed batch. */
+  async #deleteUnreferenced(): Promise<void> {
+    const { blobs, repair } = await this.#open();
+    while (this.#unreferenced.length > 0 && !this.#isClosed) {
+      const batch = this.#unreferenced;
+      this.#unreferenced = [];
+      if (this.#deps.options.durability === 'buffered') await this.#deps.syncLog();
+      blobs.unreferenced(batch);
+      repair.unreferenced(batch);
+    }
+  }
+
+  /** Background work has no caller, so its failure is recorded instead of thrown. */
+  async #inBackground(work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      const failure = asThemisError(error, 'deleting unreferenced values');
+      if (failure.code !== 'THEMIS_CLOSED') this.#garbageFailure ??= failure;
+    }
+  }
+}
+
+function statusOf(device: DeviceView): DeviceStatus {
+  const { number, id, path, role, state, why } = device;
+  const { fragments, liveBytes, deadBytes, freeBytes } = device;
+  return { number, id, path, role, state, why, fragments, liveBytes, deadBytes, freeBytes };
+}
+
+function checkKnown(devices: DeviceSet, number: number): void {
+  if (devices.devices.some((device) => device.number === number)) return;
+  const known = devices.devices.map((device) => `${device.number} (${device.path})`).join(', ');
+  const message = `There is no device ${String(number)}; there are ${known || 'none'}.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

@@ -1,0 +1,220 @@
+/**
+ * Takes a snapshot of the state whenever the log has grown by `snapshotLogBytes` (or by the size of
+ * the last snapshot, if that is more), keeps two, and truncates the log up to the older one.
+ * Snapshots come sooner when the log takes a large part of the free space; on a full disk one is
+ * kept.
+ *
+ * Order matters: the snapshot is verified and renamed, then the state is synced, then the log is
+ * truncated. A crash at any point leaves more data than needed, never less. `shed` is the
+ * last resort of a full disk.
+ */
+import { isThemisError, MiB, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+
+export interface CheckpointResult {
+  readonly index: number;
+  readonly bytes: number;
+}
+
+export interface CheckpointOptions {
+  readonly snapshotLogBytes: number;
+  /** Snapshots on disk at open, newest first. */
+  readonly snapshots: readonly CheckpointResult[];
+  /** Writes a snapshot of the applied state. */
+  readonly write: () => Promise<CheckpointResult>;
+  /** Removes all but the newest `kept` snapshots. */
+  readonly prune: (kept: number) => Promise<void>;
+  /** Resolves when everything committed now is applied. */
+  readonly whenApplied: () => Promise<void>;
+  /** Makes the applied state durable; resolves with its durable index. */
+  readonly syncState: () => Promise<number>;
+  readonly truncateLog: (index: number) => Promise<void>;
+  /** Bytes of log written since the open; never decreases. */
+  readonly logBytes: () => number;
+  /** Bytes of log after the newest snapshot, at open. */
+  readonly loggedBytes: number;
+  /** At open, the log has the records after this index. Default: 0. */
+  readonly logStart?: number;
+  readonly taken: (snapshot: CheckpointResult) => void;
+  /** Bytes that may be written before the log accepts only deletes. Default: unlimited. */
+  readonly spaceLeft?: () => number;
+  /** Decides when to call `begin` once a snapshot is due; by default that is at once. */
+  readonly due?: () => void;
+}
+
+/** Low space does not trigger a snapshot before the log has grown by this many bytes. */
+const spaceIntervalMin = 4 * MiB;
+
+export class Checkpoint {
+  readonly #options: CheckpointOptions;
+  #snapshots: readonly CheckpointResult[];
+  #running: Promise<void> | null = null;
+  #failure: ThemisError | null = null;
+  #closed = false;
+  #shedding: Promise<void> | null = null;
+  /** The log was shed up to here, so earlier snapshots rebuild no state. */
+  #shedIndex: number;
+  #isReplacementQueued = false;
+  /** Bytes of log when the last snapshot was taken. */
+  #takenAtBytes: number;
+  /** Space that was left when a snapshot was last tried. */
+  #triedAtSpace = 0;
+
+  constructor(options: CheckpointOptions) {
+    this.#options = options;
+    this.#snapshots = options.snapshots;
+    this.#takenAtBytes = -options.loggedBytes;
+    this.#shedIndex = options.logStart ?? 0;
+  }
+
+  /** Takes a snapshot at the next commit. */
+  want(): void {
+    this.#takenAtBytes = Number.NEGATIVE_INFINITY;
+  }
+
+  get failure(): ThemisError | null {
+    return this.#failure ?? (this.#isUnprotected && this.#spaceLeft === 0 ? unprotected() : null);
+  }
+
+  /** Index of the newest snapshot, 0 when there is none. */
+  get index(): number {
+    return this.#snapshots[0]?.index ?? 0;
+  }
+
+  /** Whether the log has grown since a snapshot was last tried. */
+  get isBehind(): boolean {
+    return this.#options.logBytes() > this.#takenAtBytes;
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== null;
+  }
+
+  /**
+   * Whether the log has grown by `intervals` snapshot intervals since the last snapshot. After a
+   * `shed`, also when the space has doubled since the last try.
+   */
+  isDue(intervals = 1): boolean {
+    if (this.#running !== null) return false;
+    if (this.#isUnprotected && this.#spaceLeft > 2 * this.#triedAtSpace) return true;
+    return this.#options.logBytes() - this.#takenAtBytes >= intervals * this.#interval();
+  }
+
+  /** Called after each commit. */
+  committed(): void {
+    if (!this.isDue()) return;
+    if (this.#options.due === undefined) this.begin();
+    else this.#options.due();
+  }
+
+  /** Starts a snapshot. A failure is stored for health(), and retried after another interval. */
+  begin(): void {
+    this.take().catch((error: unknown) => this.#failed(error));
+  }
+
+  /** Takes a snapshot, after the running one if there is any. */
+  async take(): Promise<void> {
+    return this.alone(() =>
+      this.#run().finally(() => {
+        this.#takenAtBytes = this.#options.logBytes();
+        this.#triedAtSpace = Math.max(this.#spaceLeft, spaceIntervalMin);
+      }),
+    );
+  }
+
+  /**
+   * Syncs the state up to a committed `index`, and has `truncate` drop the log up to there; that
+   * returns false to decline. A delete takes a block of the log and may free less, and a snapshot
+   * may not fit beside the log that it replaces. Until the next snapshot, which begins at once, a
+   * damaged state cannot be rebuilt here.
+   */
+  shed(index: number, truncate: () => boolean | Promise<boolean>): void {
+    if (this.#closed || index <= this.#shedIndex) return;
+    this.#shedding ??= this.#shed(index, truncate)
+      .catch((error: unknown) => this.#failed(error))
+      .finally(() => {
+        this.#shedding = null;
+      });
+  }
+
+  async #shed(index: number, truncate: () => boolean | Promise<boolean>): Promise<void> {
+    await this.#options.whenApplied();
+    if ((await this.#options.syncState()) < index || !(await truncate())) return;
+    this.#shedIndex = index;
+    if (this.#closed || !this.#isUnprotected) return;
+    this.#failure = unprotected();
+    if (this.#isReplacementQueued) return;
+    this.#isReplacementQueued = true;
+    this.begin();
+  }
+
+  /** Runs `work` while no snapshot is written: a snapshot keeps old values from being compacted. */
+  async alone(work: () => Promise<void>): Promise<void> {
+    while (this.#running !== null)
+      await this.#running.catch((error: unknown) => this.#failed(error));
+    if (this.#closed) {
+      throw new ThemisError('THEMIS_CLOSED', 'The database is closing; no snapshot was taken.');
+    }
+    this.#running = work().finally(() => {
+      this.#running = null;
+    });
+    return this.#running;
+  }
+
+  /** Waits for a running snapshot; its error goes to `failure`. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    await this.#shedding;
+    await this.#running?.catch((error: unknown) => this.#failed(error));
+  }
+
+  #interval(): number {
+    const { snapshotLogBytes } = this.#options;
+    const logBytes = Math.min(snapshotLogBytes, Math.max(this.#spaceLeft / 4, spaceIntervalMin));
+    return Math.max(logBytes, this.#snapshots[0]?.bytes ?? 0);
+  }
+
+  get #isUnprotected(): boolean {
+    return this.index < this.#shedIndex;
+  }
+
+  get #spaceLeft(): number {
+    return this.#options.spaceLeft?.() ?? Number.POSITIVE_INFINITY;
+  }
+
+  async #run(): Promise<void> {
+    const options = this.#options;
+    this.#isReplacementQueued = false;
+    if (this.#isUnprotected && this.failure !== null && this.#snapshots.length > 0) {
+      this.#snapshots = [];
+      await options.prune(0);
+    }
+    await options.whenApplied();
+    const written = await options.write();
+    const older = this.#snapshots.filter((snapshot) => snapshot.index < written.index);
+    const kept = this.#spaceLeft === 0 ? 1 : limits.snapshotsKept;
+    this.#snapshots = [written, ...older].slice(0, kept);
+    await options.prune(kept);
+    const applied = await options.syncState();
+    const oldest = this.#snapshots[kept - 1]?.index ?? 0;
+    const needless = Math.min(oldest, applied);
+    if (needless > 0) await options.truncateLog(needless);
+    this.#failure = this.#isUnprotected ? unprotected() : null;
+    options.taken(written);
+  }
+
+  #failed(error: unknown): void {
+    const failure = isThemisError(error)
+      ? error
+      : new ThemisError('THEMIS_TASK_FAILED', `A snapshot failed: ${messageOf(error)}`, error);
+    const isShort = this.#isUnprotected && failure.code === 'THEMIS_DISK_FULL';
+    this.#failure = isShort ? unprotected() : failure;
+  }
+}
+
+function unprotected(): ThemisError {
+  const message =
+    'The disk is full, and the log was given up to keep room for deletes. Until a snapshot fits, ' +
+    'a damaged state cannot be rebuilt; delete entries, or free space.';
+  return new ThemisError('THEMIS_DISK_FULL', message);
+}

@@ -1,0 +1,482 @@
+/**
+ * The write path: encodes an atomic batch into the shared ring, proposes it, and acknowledges it
+ * when it is committed. Writers that find no room wait in a WriterQueue, and those of locked keys
+ * in ParkedWrites.
+ *
+ * Invariants: each write settles exactly once; only committed writes are acknowledged; writes of a
+ * key take effect in call order, and so do those of a session; a failed log rejects every
+ * unsettled write.
+ */
+
+import type { ReplicatedLog, WriteNumber } from '../../protocols/consensus/index.js';
+import {
+  KeyLocks,
+  nameOf,
+  type Reader,
+  RecentWrites,
+  type WriteCheck,
+  writeCommandOperation,
+} from '../../protocols/transaction/index.js';
+import {
+  assert,
+  compareBytes,
+  isThemisError,
+  messageOf,
+  ThemisError,
+  Waiters,
+} from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Timers } from '../../runtime/io/index.js';
+import {
+  commandHeaderBytes,
+  indexLapsed,
+  isExpiryCommand,
+  operationBytes,
+  operationKinds,
+  type PendingIndex,
+  staysWithShard,
+  versionFloorKey,
+  writeCommandHeader,
+  writeOperation,
+} from '../../storage/state/index.js';
+import {
+  checkedBytes,
+  checkKey,
+  checkValueBytes,
+  copyOf,
+  sizeOf,
+  tooLarge,
+  type WriteOperation,
+  type WriteSize,
+} from '../contract/index.js';
+import { noSpaceForState } from './backend/state-client.js';
+import { OpenProposals, type Reject, type Resolve } from './open-proposals.js';
+import { ParkedWrites, sessionHeldUp } from './parked-writes.js';
+import { leadershipLost, noSpaceForLog, outcomeOpen, waitsForSpace } from './write-errors.js';
+import {
+  type NewWrite,
+  type OperationsAt,
+  type WaitingWrite,
+  WriterQueue,
+} from './writer-queue.js';
+
+interface CommitWaiter {
+  readonly index: number;
+  readonly resolve: Resolve;
+  readonly reject: Reject;
+}
+
+export interface CommitterOptions {
+  readonly log: ReplicatedLog;
+  readonly pending: PendingIndex;
+  readonly timers: Timers;
+  /** Longest command that fits this log, in bytes. */
+  readonly commandBytesMax: number;
+  /** Called with errors that reject a write asynchronously, not with those that a call throws. */
+  readonly rejected: (error: unknown) => void;
+  /** Called when the waiting writes of a session are refused, because one has a locked key. */
+  readonly sessionRefused?: (session: number) => void;
+  /** Called with the expiry time of each proposed value that has one. */
+  readonly expiring: (expiresMs: number) => void;
+  /** Whether the state frees no room until its disk has space. Default: never. */
+  readonly isStalled?: () => boolean;
+  /** Memory of writers that may wait for room. Default limits.writersWaitingBytesMax. */
+  readonly waitingBytesMax?: number;
+}
+
+export class Committer {
+  readonly #log: ReplicatedLog;
+  readonly #pending: PendingIndex;
+  readonly #commandBytesMax: number;
+  readonly #rejected: (error: unknown) => void;
+  readonly #expiring: (expiresMs: number) => void;
+  readonly #isStalled: (() => boolean) | undefined;
+  readonly #open: OpenProposals;
+  /** Writes that take or release locks: others may wait for them, so they get room first. */
+  readonly #ahead = new WriterQueue();
+  readonly #waiting = new WriterQueue();
+  readonly #parked: ParkedWrites;
+  /** Memory of all writers that wait. */
+  #waitingBytes = 0;
+  readonly #waitingBytesMax: number;
+  readonly #onProposed = new Waiters();
+  /** Waiting writes are being moved; that releases claims, which calls `roomFreed`. */
+  #isMoving = false;
+  #onCommitted: CommitWaiter[] = [];
+  readonly #onAnswered = new Waiters();
+  #ended: ThemisError | null = null;
+  /** Keys of the commands that were proposed here, while a transaction is open. */
+  readonly recentWrites = new RecentWrites();
+  readonly locks = new KeyLocks();
+  /** How often a version floor was proposed here. */
+  floorWrites = 0;
+
+  constructor(options: CommitterOptions) {
+    this.#log = options.log;
+    this.#pending = options.pending;
+    this.#commandBytesMax = options.commandBytesMax;
+    this.#rejected = options.rejected;
+    this.#expiring = options.expiring;
+    this.#isStalled = options.isStalled;
+    this.#waitingBytesMax = options.waitingBytesMax ?? limits.writersWaitingBytesMax;
+    const overdue = (session: number): void => {
+      options.sessionRefused?.(session);
+      for (const [at, { reject }] of this.#takeWaiting(session).entries()) {
+        reject(sessionHeldUp(at === 0));
+      }
+      this.roomFreed();
+    };
+    this.#parked = new ParkedWrites({ locks: this.locks, timers: options.timers, overdue });
+    this.#open = new OpenProposals(options.log.proposedIndex + 1);
+    this.locks.released = () => this.roomFreed();
+  }
+
+  /** The error that refuses all writes, or null. */
+  get failure(): ThemisError | null {
+    return this.#ended;
+  }
+
+  /** Writers proposed or waiting for room. */
+  get openWriters(): number {
+    return this.#open.size + this.#ahead.size + this.#waiting.size + this.#parked.size;
+  }
+
+  /** Whether a write is not proposed yet. */
+  get hasWaiting(): boolean {
+    return this.#waitingBytes > 0;
+  }
+
+  put(key: Uint8Array, value: Uint8Array): Promise<void> {
+    checkKey(key);
+    checkValueBytes(value.length);
+    const bytes = commandHeaderBytes + operationBytes(key.length, value.length);
+    if (bytes > this.#commandBytesMax) throw tooLarge(value.length, this.#commandBytesMax);
+    const isLocked = this.locks.areHeld && !this.locks.isWritable(nameOf(key));
+    const offset = this.#room({ count: 1, bytes, isDelete: false }, isLocked);
+    if (offset < 0) return this.#waitWith([{ type: 'put', key, value }], bytes);
+    const { memory } = this.#log;
+    const at = writeCommandHeader(memory, offset, 1);
+    writeOperation(memory, at, operationKinds.put, key, value);
+    const index = this.#log.propose(bytes);
+    if (this.recentWrites.isRecording) this.recentWrites.add(key, index);
+    this.#pending.add(at, index);
+    return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
+  }
+
+  delete(key: Uint8Array): Promise<void> {
+    return this.write([{ type: 'del', key }]);
+  }
+
+  /** Writes an atomic batch, with its number if it belongs to a session. */
+  write(operations: readonly WriteOperation[], number?: WriteNumber): Promise<void> {
+    const bytes = checkedBytes(operations, this.#commandBytesMax);
+    const isLocked = this.#parked.mustWait(operations, number?.client);
+    const offset = this.#room(sizeOf(operations, bytes), isLocked);
+    if (offset < 0) return this.#waitWith(operations, bytes, number);
+    const index = this.#propose(operations, bytes, offset, number);
+    return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
+  }
+
+  /** Writes an atomic batch that is built for its log index, after all earlier `write`s. */
+  writeAt(operationsAt: OperationsAt): Promise<void> {
+    if (this.#ended !== null) throw this.#ended;
+    const operations = operationsAt(this.#log.proposedIndex + 1);
+    const bytes = checkedBytes(operations, this.#commandBytesMax);
+    const size = sizeOf(operations, bytes);
+    const offset = this.#room(size, this.#parked.hasOrdered);
+    if (offset < 0) {
+      return this.#wait({ ...size, operations: null, operationsAt, numberOf: noNumber });
+    }
+    const index = this.#propose(operations, bytes, offset);
+    return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
+  }
+
+  /** Writes an atomic batch if the check passes. The caller must not reuse the buffers. */
+  writeChecked(operations: readonly WriteOperation[], options: WriteCheck): Promise<void> {
+    const { check, ticket, isAhead = false, number: numberOf = noNumber } = options;
+    if (this.#ended !== null) throw this.#ended;
+    const bytes = checkedBytes(operations, this.#commandBytesMax);
+    const size = sizeOf(operations, bytes, isAhead);
+    const isLocked = !isAhead && this.#parked.mustWait(operations, undefined, ticket);
+    const isFirst = isAhead || (ticket !== undefined && !isLocked);
+    const offset = isFirst ? this.#roomAhead(size) : this.#room(size, isLocked);
+    if (offset >= 0) {
+      check();
+      const index = this.#propose(operations, bytes, offset, numberOf());
+      return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
+    }
+    const operationsAt = () => {
+      check();
+      return operations;
+    };
+    const write = { ...size, operations, operationsAt, numberOf, ticket };
+    // Never refused: committing transactions have their own bound, and others wait for their locks.
+    return isAhead ? this.#enter(this.#ahead, write) : this.#wait(write);
+  }
+
+  /** Whether `writeChecked` with `isAhead` would propose these operations at once. */
+  hasRoomAhead(operations: readonly WriteOperation[]): boolean {
+    if (this.#ended !== null) throw this.#ended;
+    const bytes = checkedBytes(operations, this.#commandBytesMax);
+    return this.#roomAhead(sizeOf(operations, bytes, true)) >= 0;
+  }
+
+  /** Begins a transaction at the proposed index; later writes are recorded for its validation. */
+  beginTransaction(): Reader {
+    return this.recentWrites.begin(this.#log.proposedIndex);
+  }
+
+  /** Resolves when everything up to `index` is committed. */
+  whenCommitted(index: number): Promise<void> {
+    if (index <= this.#log.committedIndex) return Promise.resolve();
+    if (this.#ended !== null) return Promise.reject(this.#ended);
+    return new Promise((resolve, reject) => {
+      this.#onCommitted.push({ index, resolve, reject });
+    });
+  }
+
+  /** Acknowledges all writes up to `index`. */
+  committed(index: number): void {
+    this.#open.resolveUpTo(index);
+    if (this.#onCommitted.length > 0) {
+      const reached = this.#onCommitted.filter((waiter) => waiter.index <= index);
+      this.#onCommitted = this.#onCommitted.filter((waiter) => waiter.index > index);
+      for (const { resolve } of reached) resolve();
+    }
+    if (this.#open.size === 0) this.#onAnswered.wake();
+  }
+
+  /** Resolves when every proposal is committed or has failed. */
+  async answered(): Promise<void> {
+    if (this.#open.size > 0) await this.#onAnswered.wait();
+  }
+
+  /** Resolves when no writer waits for room. */
+  allProposed(): Promise<void> {
+    return this.#waitingBytes === 0 ? Promise.resolve() : this.#onProposed.wait();
+  }
+
+  /** Proposes waiting writes in order, as long as there is room. */
+  roomFreed(): void {
+    if (this.#waitingBytes === 0 || this.#isMoving) return;
+    this.#isMoving = true;
+    try {
+      this.#proposeWaiting();
+    } finally {
+      this.#isMoving = false;
+    }
+  }
+
+  /**
+   * Rejects all unsettled writes. Commands from `firstUnproposed` on never left this replica;
+   * another leader may still commit earlier ones.
+   */
+  leadershipLost(firstUnproposed: number): void {
+    this.recentWrites.reset();
+    const refused = leadershipLost();
+    const open = outcomeOpen();
+    for (const { reject } of this.#onCommitted.splice(0)) reject(refused);
+    this.#open.rejectAll((index) => (index < firstUnproposed ? open : refused));
+    for (const { reject } of this.#takeWaiting()) reject(refused);
+    this.#onAnswered.wake();
+  }
+
+  /** The log finds no space for the proposed writes; it keeps them, and nobody waits for that. */
+  logBlocked(): void {
+    const [unknown, refused] = [waitsForSpace(), noSpaceForLog()];
+    this.#open.rejectAll(() => {
+      this.#rejected(unknown);
+      return unknown;
+    });
+    for (const { reject } of this.#onCommitted.splice(0)) reject(refused);
+    this.#refuseWaiting(refused);
+    this.#onAnswered.wake();
+  }
+
+  /** After a failure of the log or the state: rejects unsettled writes and refuses new ones. */
+  fail(error: unknown): ThemisError {
+    const failure = isThemisError(error)
+      ? error
+      : new ThemisError(
+          'THEMIS_LOG_FAILED',
+          `The log failed (${messageOf(error)}); writes without an answer may or may not ` +
+            'survive. Close and reopen.',
+          error,
+        );
+    this.#ended ??= failure;
+    this.#open.rejectAll(() => {
+      this.#rejected(failure);
+      return failure;
+    });
+    for (const { reject } of this.#onCommitted.splice(0)) reject(failure);
+    this.#refuseWaiting(failure);
+    this.#onAnswered.wake();
+    return failure;
+  }
+
+  /** Rejects waiting writes and refuses new ones; proposed writes still settle. */
+  close(): void {
+    this.#ended ??= new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
+    this.#refuseWaiting(this.#ended);
+  }
+
+  #refuseWaiting(error: ThemisError): void {
+    for (const writer of this.#takeWaiting()) this.#refuse(writer, error);
+  }
+
+  #refuse(writer: WaitingWrite, error: unknown): void {
+    writer.reject(error);
+    this.#rejected(error);
+  }
+
+  #room(size: WriteSize, isLocked = false): number {
+    if (this.#ended !== null) throw this.#ended;
+    if (!this.#waiting.isEmpty || !this.#ahead.isEmpty || isLocked) return -1;
+    return this.#reserve(size);
+  }
+
+  /** Reserves room for a write that bypasses locks and the writers waiting for them. */
+  #roomAhead(size: WriteSize): number {
+    return this.#ahead.isEmpty ? this.#reserve(size) : -1;
+  }
+
+  #proposeWaiting(): void {
+    const [ahead, parked, waiting] = [this.#ahead, this.#parked, this.#waiting];
+    for (let next = ahead.first; next !== undefined; next = ahead.first) {
+      if (!this.#take(next)) return;
+      ahead.shift();
+    }
+    if (parked.size > 0 && !parked.offer((write) => this.#take(write))) return;
+    for (let next = waiting.first; next !== undefined; next = waiting.first) {
+      const { operations, session } = next;
+      if (operations === null && parked.hasOrdered) return;
+      if (operations !== null && parked.mustWait(operations, session)) parked.add(next);
+      else if (!this.#take(next)) return;
+      waiting.shift();
+    }
+  }
+
+  /** Proposes a waiting write, or rejects it (on a full disk, for example). False without room. */
+  #take(writer: WaitingWrite): boolean {
+    const ready = this.#reserveFor(writer);
+    if (ready === -1) return false;
+    this.#left(writer);
+    if (ready === null) return true;
+    const index = this.#propose(ready.operations, writer.bytes, ready.offset, writer.numberOf());
+    this.#open.add(index, writer.resolve, writer.reject);
+    return true;
+  }
+
+  /** Returns -1 without room, and null after rejecting the writer. */
+  #reserveFor(writer: WaitingWrite): Ready | -1 | null {
+    try {
+      const offset = this.#reserve(writer);
+      if (offset < 0) return -1;
+      const operations = writer.operationsAt(this.#log.proposedIndex + 1);
+      const bytes = checkedBytes(operations, this.#commandBytesMax);
+      assert(bytes === writer.bytes, 'operations for another index have as many bytes');
+      return { operations, offset };
+    } catch (error) {
+      this.#refuse(writer, error);
+      return null;
+    }
+  }
+
+  #reserve({ bytes, count, isDelete, isPromised }: WriteSize): number {
+    const isCrowded = this.#pending.size + count > limits.pendingOperationsMax;
+    const offset = isCrowded ? -1 : this.#log.reserve(bytes, isDelete, isPromised);
+    if (offset < 0 && this.#isStalled?.() === true) throw noSpaceForState();
+    return offset;
+  }
+
+  #propose(
+    operations: readonly WriteOperation[],
+    bytes: number,
+    offset: number,
+    number?: WriteNumber,
+  ): number {
+    const { memory } = this.#log;
+    const index = this.#log.proposedIndex + 1;
+    let at = writeCommandHeader(memory, offset, operations.length);
+    for (const operation of operations) {
+      const { type, key, expiresMs } = operation;
+      const next = writeCommandOperation(memory, at, operation);
+      const isExpiry = type === 'del' && expiresMs !== undefined;
+      if (!isExpiry) this.#pending.add(at, index);
+      if (!isExpiry && expiresMs !== undefined) this.#expiring(expiresMs);
+      // No transaction reads the records that stay with the shard.
+      if (this.recentWrites.isRecording && !staysWithShard(key)) this.recentWrites.add(key, index);
+      if (staysWithShard(key) && compareBytes(key, versionFloorKey) === 0) this.floorWrites++;
+      at = next;
+    }
+    if (isExpiryCommand(memory, offset)) indexLapsed(this.#pending, memory, offset, index);
+    return this.#log.propose(bytes, number);
+  }
+
+  /** Copies the operations: the caller may reuse its buffers after the call. */
+  #waitWith(
+    operations: readonly WriteOperation[],
+    bytes: number,
+    number?: WriteNumber,
+  ): Promise<void> {
+    const own = operations.map(copyOf);
+    const numberOf = number === undefined ? noNumber : () => number;
+    const operationsAt = () => own;
+    const session = number?.client;
+    return this.#wait({
+      ...sizeOf(own, bytes),
+      operations: own,
+      operationsAt,
+      numberOf,
+      session,
+      isOrdered: true,
+    });
+  }
+
+  /** Throws THEMIS_OVERLOADED beyond the bound. */
+  #wait(write: NewWrite): Promise<void> {
+    if (this.#waitingBytes + memoryOf(write) > this.#waitingBytesMax) {
+      const message =
+        `${this.openWriters - this.#open.size} writes of ${this.#waitingBytes} bytes wait for ` +
+        'the disk already; await some of them before you write more.';
+      throw new ThemisError('THEMIS_OVERLOADED', message);
+    }
+    const { operations, session, ticket } = write;
+    const isLocked = operations !== null && this.#parked.mustWait(operations, session, ticket);
+    // Earlier writes in the queue may have the same keys, unless a turn holds those up.
+    const isParked = ticket !== undefined || (isLocked && this.#waiting.isEmpty);
+    return this.#enter(isParked ? this.#parked : this.#waiting, write);
+  }
+
+  #enter(place: WriterQueue | ParkedWrites, write: NewWrite): Promise<void> {
+    this.#waitingBytes += memoryOf(write);
+    return new Promise((resolve, reject) => place.add({ ...write, resolve, reject }));
+  }
+
+  #left(write: WaitingWrite): void {
+    this.#waitingBytes -= memoryOf(write);
+    if (this.#waitingBytes === 0) this.#onProposed.wake();
+  }
+
+  /** Removes the waiting writers of a session, or all of them. */
+  #takeWaiting(session?: number): WaitingWrite[] {
+    const wasMoving = this.#isMoving;
+    this.#isMoving = true;
+    const taken = [this.#ahead, this.#parked, this.#waiting].flatMap((one) => one.clear(session));
+    this.#isMoving = wasMoving;
+    for (const write of taken) this.#left(write);
+    return taken;
+  }
+}
+
+const noNumber = (): undefined => undefined;
+
+function memoryOf({ bytes }: WriteSize): number {
+  return bytes + limits.writerWaitingBytes;
+}
+
+/** The operations of a waiting writer, and the room reserved for them. */
+interface Ready {
+  readonly operations: readonly WriteOperation[];
+  readonly offset: number;
+}

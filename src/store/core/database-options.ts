@@ -1,0 +1,66 @@
+/** Validates the options of a database and makes their paths absolute. */
+import { resolve } from 'node:path';
+import { codeOf } from '../../runtime/base/index.js';
+import {
+  isUrl,
+  optionTable,
+  type ThemisOptions,
+  type ValidatedOptions,
+  validateOptions,
+} from '../../runtime/config/index.js';
+import { wholePath } from '../../runtime/io/index.js';
+
+/** Drops unknown options. Throws THEMIS_CONFIG_INVALID. */
+export function databaseOptions(location: string, options: ThemisOptions): ValidatedOptions {
+  return Object.freeze(wholePaths(validateOptions(absolute(location), knownOptions(options))));
+}
+
+type PathOptions = Pick<ThemisOptions, 'devices' | 'spares' | 'archive' | 'archiveKeyFile' | 'slo'>;
+
+/** Copies what the caller could change later. Values of a wrong type are left to the validation. */
+export function wholePaths<Options extends PathOptions>(options: Options): Options {
+  if (typeof options !== 'object' || options === null) return options;
+  const { devices, spares, archive, archiveKeyFile, slo } = options;
+  return {
+    ...options,
+    ...(Array.isArray(devices) ? { devices: devices.map(absolute) } : {}),
+    ...(Array.isArray(spares) ? { spares: spares.map(absolute) } : {}),
+    ...(typeof archive === 'string' && !isUrl(archive) ? { archive: absolute(archive) } : {}),
+    ...(typeof slo === 'object' && slo?.constructor === Object ? { slo: { ...slo } } : {}),
+    ...(archiveKeyFile === undefined ? {} : { archiveKeyFile: absolute(archiveKeyFile) }),
+  };
+}
+
+/** Paths are made absolute because the process may change its working directory. */
+export function absolute(location: string): string {
+  return typeof location === 'string' && location !== '' ? resolve(location) : location;
+}
+
+/**
+ * `path` without the links that lead to `folder`, if it is that folder or lies in it. Files are
+ * opened by name as long as a store runs, and must not follow a link to another store meanwhile.
+ */
+export function pinnedIn(folder: string, path = folder): string {
+  if (!`${path}/`.startsWith(`${folder}/`)) return path;
+  try {
+    return wholePath(folder) + path.slice(folder.length);
+  } catch (error) {
+    // Opening reports a folder that cannot be reached.
+    if (codeOf(error) === undefined) throw error;
+    return path;
+  }
+}
+
+/** The same for a store and its devices: their table tells those inside its folder by the path. */
+export function pinnedOptions(options: ValidatedOptions): ValidatedOptions {
+  const { location, devices, spares } = options;
+  const pinned = (path: string): string => pinnedIn(location, path);
+  const paths = { devices: devices?.map(pinned), spares: spares?.map(pinned) };
+  return { ...options, ...paths, location: pinned(location) };
+}
+
+function knownOptions(options: ThemisOptions): ThemisOptions {
+  if (typeof options !== 'object' || options === null) return options;
+  const known = new Set<string>(optionTable.map(({ name }) => name));
+  return Object.fromEntries(Object.entries(options).filter(([name]) => known.has(name)));
+}

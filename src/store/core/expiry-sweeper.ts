@@ -1,0 +1,121 @@
+/**
+ * Deletes expired values, which reads already skip. It runs where writes are proposed: in a plain
+ * store, or at the leader of a shard.
+ *
+ * One round at a time proposes the deletion of the earliest entries of the expiry list, bounded in
+ * keys and bytes. A timer waits for the next expiry; without one there is no timer. A failed round
+ * (on a full disk, for example) is retried.
+ */
+import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { Expiry } from '../../storage/state/index.js';
+import { SteadyWall } from './steady-wall.js';
+
+export interface ExpirySweeperDeps {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Reads the expiry list after an entry, once everything proposed so far is applied. */
+  readonly earliest: (count: number, after: Expiry | null) => Promise<readonly Expiry[]>;
+  /** Writes the deletion of these values. */
+  readonly expire: (due: readonly Expiry[]) => Promise<void>;
+}
+
+/** Values of one round ... */
+export const sweepKeysMax = 1_000;
+/** ... and bytes of their keys, so that they fit one command of any log. */
+const sweepBytesMax = 16 * 1024;
+/** Longest delay from an expiry to its deletion, and shortest interval between rounds. */
+const sweepPauseMs = 1_000;
+/** Delay after a failed round. */
+const retryMs = 10_000;
+/** The wall clock may be adjusted while a timer waits. */
+const timerMsMax = 60_000;
+
+export class ExpirySweeper {
+  readonly #deps: ExpirySweeperDeps;
+  readonly #wall: SteadyWall;
+  #timer: TimerHandle | null = null;
+  /** Monotonic time at which the timer fires. */
+  #firesAtMs = 0;
+  #isSweeping = false;
+  #isRunning = false;
+
+  constructor(deps: ExpirySweeperDeps) {
+    this.#deps = deps;
+    this.#wall = new SteadyWall(deps.clock);
+  }
+
+  /** Schedules a first round, which reads the expiry list of the state. */
+  start(): void {
+    this.#isRunning = true;
+    this.#wakeAfter(sweepPauseMs);
+  }
+
+  /** Called with the expiry time of a written value. */
+  schedule(expiresMs: number): void {
+    this.#wakeAfter(expiresMs - this.#deps.clock.wallMs());
+  }
+
+  /** A running round writes nothing after this. */
+  stop(): void {
+    this.#isRunning = false;
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  #wakeAfter(delayMs: number): void {
+    if (!this.#isRunning) return;
+    const { clock, timers } = this.#deps;
+    const boundedMs = Math.min(timerMsMax, Math.max(sweepPauseMs, delayMs));
+    const atMs = clock.monotonicMs() + boundedMs;
+    if (this.#timer !== null && this.#firesAtMs <= atMs) return;
+    this.#timer?.cancel();
+    this.#firesAtMs = atMs;
+    this.#timer = timers.after(boundedMs, () => {
+      this.#timer = null;
+      this.#sweep();
+    });
+  }
+
+  #sweep(): void {
+    if (this.#isSweeping) {
+      this.#wakeAfter(sweepPauseMs);
+      return;
+    }
+    this.#isSweeping = true;
+    this.#rounds()
+      // The store counts the error, and a later round finds the same entries.
+      .catch(() => this.#wakeAfter(retryMs))
+      .finally(() => {
+        this.#isSweeping = false;
+      });
+  }
+
+  async #rounds(): Promise<void> {
+    // LevelDB is slow to skip fresh tombstones. A timer covers entries that are added before `last`
+    // meanwhile.
+    let last: Expiry | null = null;
+    let count = sweepKeysMax;
+    while (this.#isRunning) {
+      const earliest: readonly Expiry[] = await this.#deps.earliest(count, last);
+      const nowMs = this.#wall.nowMs();
+      const due = firstRound(earliest.filter(({ expiresMs }) => expiresMs <= nowMs));
+      if (due.length > 0 && this.#isRunning) await this.#deps.expire(due);
+      last = due.at(-1) ?? last;
+      // A round takes few long keys, and the next would read all the others again.
+      count = Math.min(sweepKeysMax, 2 * due.length);
+      const next = earliest[due.length];
+      if (next !== undefined && next.expiresMs > nowMs) this.#wakeAfter(next.expiresMs - nowMs);
+      if (due.length === 0 || (next !== undefined && next.expiresMs > nowMs)) return;
+    }
+  }
+}
+
+/** The entries that fit one round; at least one. */
+function firstRound(due: readonly Expiry[]): readonly Expiry[] {
+  let bytes = 0;
+  const end = due.findIndex(({ key }) => {
+    bytes += key.length;
+    return bytes > sweepBytesMax;
+  });
+  return end < 0 ? due : due.slice(0, Math.max(1, end));
+}

@@ -1,0 +1,67 @@
+/**
+ * core: one log and its state. backend/ has its threads, its folder and its metrics.
+ * Invariants: every write goes through the log; a read without a snapshot sees every
+ * acknowledged write; nothing is served that failed its checksum.
+ */
+
+export type { Backend } from './backend/backend.js';
+export { type ClusterBackends, createClusterBackends } from './backend/backend-node.js';
+export type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
+export { isStateBroken } from './backend/corruption-marker.js';
+export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
+export {
+  auditFileName,
+  identityIn,
+  identityName,
+  isEmptyFolder,
+  isNameOfData,
+  isNameOfNewFolder,
+  lostName,
+  nodeFileName,
+  openFolder,
+  prepareFolder,
+  refuseNamesakes,
+  rejoinAdvice,
+  requireWritable,
+} from './backend/folder.js';
+export {
+  acquireFolderLock,
+  acquireReadLock,
+  type FolderLock,
+  lockFileIn,
+  useWhileLocked,
+} from './backend/folder-lock.js';
+export { defineHealthGauges, unjudgedNode } from './backend/health-gauges.js';
+export { addEntries, type JournalQuery } from './backend/journal-changes.js';
+export { reviveGroup } from './backend/journal-recovery.js';
+export type { LogReport } from './backend/log-service.js';
+export { defineMetrics, type EngineMetrics, type OperationKind } from './backend/metric-catalog.js';
+export { arenaText, register, scrapeOf, scrapeText } from './backend/metric-export.js';
+export { Metrics } from './backend/metrics.js';
+export { readingOnly } from './backend/read-only-backend.js';
+export { StateClient } from './backend/state-client.js';
+export { findState } from './backend/state-copy.js';
+export { StateOpener } from './backend/state-opener.js';
+export { StateReader } from './backend/state-reader.js';
+export { type PreparedState, stateDirectory } from './backend/state-service.js';
+export { BlobCatalog } from './blob-catalog.js';
+export { Checkpoint, type CheckpointResult } from './checkpoint.js';
+export { recordedClear } from './clear-event.js';
+export { Committer } from './committer.js';
+export { damageText } from './damage-verdict.js';
+export {
+  absolute,
+  databaseOptions,
+  pinnedIn,
+  pinnedOptions,
+  wholePaths,
+} from './database-options.js';
+export { createExpiringCommitter } from './expiring-committer.js';
+export { ExpirySweeper } from './expiry-sweeper.js';
+export { Observation } from './observation.js';
+export { openStore } from './open-store.js';
+export { ShardSpace } from './shard-space.js';
+export { freeSpace, SpaceRelief } from './space-relief.js';
+export { Store } from './store.js';
+export { inWords } from './store-redundancy.js';
+export { unchangingStore } from './unchanging-store.js';

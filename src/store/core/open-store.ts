@@ -1,0 +1,481 @@
+/**
+ * Opens a folder step by step; a failing step undoes the earlier ones.
+ *
+ *   1  lock       one process at a time
+ *   2  folder     read its identity, or create it
+ *   3  prepare    list the snapshots, audit the state, open or rebuild it with the read handle
+ *   4  log        superblock, recovery, ballot; records that the state lacks become the backlog
+ *   5  decide     refuse if the log lost records that the state lacks
+ *   6  serve      the state thread applies the backlog while reads begin
+ */
+
+import { SingleVoter } from '../../protocols/consensus/index.js';
+import { bufferOf, Undo } from '../../runtime/base/index.js';
+import {
+  checkReplicasObjective,
+  limits,
+  type ValidatedOptions,
+} from '../../runtime/config/index.js';
+import { systemFailure } from '../../runtime/io/index.js';
+import { CallMeter, historyName } from '../../runtime/slo/index.js';
+import { MetricsArena } from '../../runtime/telemetry/index.js';
+import { tableName } from '../../storage/device/index.js';
+import {
+  BlobReference,
+  LiveSnapshots,
+  PendingIndex,
+  StateControl,
+  SwitchedStore,
+} from '../../storage/state/index.js';
+import {
+  isShortOfSpace,
+  type LogWriterStatus,
+  setSnapshotAside,
+  withWholeReserve,
+} from '../../storage/wal/index.js';
+import {
+  createLeases,
+  type RecoveryReport,
+  type SnapshotLeases,
+  skipLostVersions,
+  ValueWriter,
+} from '../contract/index.js';
+import type { Backend, StartedLogClient } from './backend/backend.js';
+import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
+import type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
+import { CorruptionMarker } from './backend/corruption-marker.js';
+import { openFolder, prepareFolder } from './backend/folder.js';
+import { commandStream, type LogStart } from './backend/log-service.js';
+import { defineMetrics } from './backend/metric-catalog.js';
+import { createReadOnlyBackend } from './backend/read-only-backend.js';
+import { readOnlyError } from './backend/read-only-log.js';
+import { StateOpener } from './backend/state-opener.js';
+import type { StateReader } from './backend/state-reader.js';
+import { StateRenewal } from './backend/state-renewal.js';
+import { stateDirectory } from './backend/state-service.js';
+import { BlobCatalog } from './blob-catalog.js';
+import { BlobLayer } from './blob-layer.js';
+import { Checkpoint } from './checkpoint.js';
+import type { Committer } from './committer.js';
+import { judgeLog } from './damage-verdict.js';
+import { relieveDisk } from './disk-relief.js';
+import { createExpiringCommitter } from './expiring-committer.js';
+import { Observation } from './observation.js';
+import { createChangeReader, createReader } from './open-readers.js';
+import type { Recovered, StoreOpening } from './opening.js';
+import { ShardSpace } from './shard-space.js';
+import { Store } from './store.js';
+
+/** Opens the store of a folder that holds one log. */
+export const openStore = (
+  options: ValidatedOptions,
+  use: Pick<NodeBackendOptions, 'keepsExpired'> = {},
+): Promise<Store> => {
+  const { readOnly, location, kernel, coder, computeThreads, deviceThreads } = options;
+  const { cacheBytes = limits.plainCacheBytes } = options;
+  const given = { kernel, coder, computeThreads, deviceThreads, cacheBytes, ...use };
+  const backend = readOnly ? createReadOnlyBackend(location, given) : createNodeBackend(given);
+  return openStoreOn(backend, readOnly ? { ...options, createIfMissing: false } : options);
+};
+
+/** Bytes of a command beside key and value, with room to spare. */
+const commandOverheadBytes = 64;
+
+export async function openStoreOn(backend: Backend, options: ValidatedOptions): Promise<Store> {
+  const undo = new Undo();
+  undo.add(() => backend.close());
+  if (options.onEvent !== undefined) backend.events.subscribe(options.onEvent);
+  const arena = new MetricsArena();
+  const calls = new CallMeter(backend, 'reported');
+  const opening: StoreOpening = {
+    backend,
+    options,
+    undo,
+    calls,
+    metrics: defineMetrics(arena, calls.failed),
+    shared: {
+      // Not a WebAssembly.Memory: each of those reserves 10 GiB of addresses until it is collected.
+      ring: new Uint8Array(new SharedArrayBuffer(options.ringBytes)),
+      stateControl: new StateControl(),
+      liveSnapshots: new LiveSnapshots(),
+      metrics: arena,
+    },
+    beganMs: backend.clock.monotonicMs(),
+  };
+  try {
+    checkReplicasObjective(options.slo, 1);
+    const store = await assemble(opening, await recover(opening));
+    await store.watches.fixEra();
+    return store;
+  } catch (error) {
+    await undo.runAfterFailure();
+    throw systemFailure(`Opening ${options.location}`, error);
+  }
+}
+
+/** Steps 1 to 6. */
+async function recover(opening: StoreOpening): Promise<Recovered> {
+  const { backend, options, shared, undo } = opening;
+  const directory = options.location;
+  prepareFolder(backend, options);
+  undo.add(await backend.lock(directory));
+  const { clusterId, nodeId, isNew } = openFolder(backend, options);
+  const identity = { clusterId, nodeId };
+  const setting: ComputeTarget = { directory, kernel: options.kernel, identity };
+  const survey = await backend.compute('survey-snapshots', setting);
+  const opener = new StateOpener(backend, setting, survey);
+  undo.add(() => opener.close());
+  const { first, log, report } = await startBoth(opening, setting, opener, isNew ? null : survey);
+  const prepared = await opener.closeGap(report, first);
+  const { appliedIndex } = prepared.meta;
+  const verdict = judgeLog(report, appliedIndex, recoveryOf(options));
+  if (verdict.restartLog) await log.restart(commandStream);
+  const readHandle = new SwitchedStore(await opener.handle());
+  const marker = new CorruptionMarker(async (error) => {
+    await backend.compute('mark-corrupt', { ...setting, why: error.message });
+    state.replace(error);
+  });
+  const renewal = createRenewal(opening, { setting, log, report, readHandle, marker });
+  undo.add(() => renewal.close());
+  undo.add(() => readHandle.close());
+  undo.add(() => marker.settled());
+  const lastIndex = Math.max(report.lastIndex, appliedIndex);
+  shared.stateControl.reset(0, appliedIndex);
+  const { segmentBytes, tail, replayFrom } = report;
+  const files = { directory, segmentBytes, tail, replayFrom };
+  const { meta } = prepared;
+  const statePath = stateDirectory(directory);
+  const metrics = shared.metrics.layout('themis_state_');
+  const state = await backend.startState(
+    { kind: 'store', statePath, meta, stream: commandStream, lastIndex, ...files, metrics },
+    shared,
+    (why, isWanted, canStay) => {
+      const { appliedIndex: index } = shared.stateControl;
+      return canStay ? renewal.replace(why, index, isWanted) : renewal.renew(why, index, isWanted);
+    },
+  );
+  renewal.onStalled = () => state.restartStalled();
+  log.isStateFull = () => state.isStalled || state.interruption?.code === 'THEMIS_DISK_FULL';
+  undo.add(() => state.close());
+  const replicated = new SingleVoter({
+    storage: log,
+    stream: commandStream,
+    ballot: report.ballot,
+    lastIndex,
+  });
+  const current = withoutNewer(backend, directory, survey, lastIndex);
+  const found = { setting, survey: current, prepared, verdict, lastIndex };
+  return { ...found, log, report, state, readHandle, marker, renewal, replicated };
+}
+
+function createRenewal(
+  { backend, shared, metrics }: StoreOpening,
+  found: Pick<Recovered, 'setting' | 'log' | 'report' | 'readHandle' | 'marker'>,
+): StateRenewal {
+  const { setting, log, report, readHandle: handle, marker } = found;
+  const { directory } = setting;
+  const { segmentBytes } = report;
+  return new StateRenewal({
+    backend,
+    setting,
+    handle,
+    liveSnapshots: shared.liveSnapshots,
+    makeRoom: () => log.makeRoom(),
+    findLog: async () => {
+      const { position: limit } = await log.status<LogWriterStatus>();
+      return { directory, segmentBytes, limit };
+    },
+    rebuilt: () => {
+      marker.stateRebuilt();
+      metrics.stateRebuilds.inc();
+    },
+  });
+}
+
+/**
+ * Sets aside snapshots that are newer than log and state: a backup was copied over the folder.
+ * Otherwise new snapshots, with lower indexes, would be pruned in their place.
+ */
+function withoutNewer(
+  { fileSystem }: Backend,
+  directory: string,
+  survey: SnapshotSurvey,
+  lastIndex: number,
+): SnapshotSurvey {
+  const why = `It is newer than record ${lastIndex}, the last one of log and state.`;
+  const snapshots = survey.snapshots.filter(({ index }) => index <= lastIndex);
+  const newer = survey.snapshots.filter(({ index }) => index > lastIndex);
+  const setAside = newer.map(({ path }) => {
+    return { path: setSnapshotAside(fileSystem, directory, path), why };
+  });
+  return { snapshots, setAside: [...survey.setAside, ...setAside] };
+}
+
+/**
+ * Prepares the state, then starts the log; concurrently in a new folder, where both are empty. Both
+ * write, and a quota may refuse that although the system reports free space.
+ */
+async function startBoth(
+  opening: StoreOpening,
+  setting: ComputeTarget,
+  opener: StateOpener,
+  /** Null for a new store. */
+  survey: Recovered['survey'] | null,
+) {
+  if (survey !== null) {
+    const start = async () => {
+      const first = await opener.prepare(0);
+      const { appliedIndex, appliedBallot } = first.meta;
+      const indexes = { appliedIndex, appliedBallot, snapshotIndex: opener.reach(first) };
+      const checkpointIndex = survey.snapshots[0]?.index ?? 0;
+      return { first, ...(await startLog(opening, setting, { ...indexes, checkpointIndex })) };
+    };
+    return withWholeReserve(opening.backend.fileSystem, setting.directory, start);
+  }
+  const starting = [opener.prepare(0), startLog(opening, setting, { appliedIndex: 0 })] as const;
+  // Both have settled before a failure is reported.
+  await Promise.allSettled(starting);
+  const [first, started] = await Promise.all(starting);
+  return { first, ...started };
+}
+
+async function startLog(
+  opening: StoreOpening,
+  setting: ComputeTarget,
+  indexes: Pick<LogStart, 'appliedIndex' | 'appliedBallot' | 'snapshotIndex' | 'checkpointIndex'>,
+): Promise<StartedLogClient> {
+  const { backend, options, shared, undo } = opening;
+  const has = (name: string) => backend.fileSystem.stat(`${setting.directory}/${name}`) !== null;
+  const started = await backend.startLog(
+    {
+      hasRun: indexes.appliedIndex > 0 || [historyName, tableName].some(has),
+      directory: setting.directory,
+      identity: setting.identity,
+      syncMode: syncModeOf(options),
+      segmentBytes: options.segmentBytes,
+      acceptLoss: options.recovery === 'accept-loss',
+      ballotStep: 1 + backend.random.stream('ballot').below(limits.ballotStepMax),
+      ...indexes,
+    },
+    shared,
+  );
+  undo.add(() => started.log.close());
+  return started;
+}
+
+/** `auto` is `direct`, the fastest durable mode measured: see docs/ARCHITECTURE.md. */
+function syncModeOf(options: ValidatedOptions) {
+  if (options.durability === 'buffered') return 'buffered';
+  return options.syncMode === 'auto' ? 'direct' : options.syncMode;
+}
+
+async function assemble(opening: StoreOpening, recovered: Recovered): Promise<Store> {
+  const { backend, shared, undo, metrics, options } = opening;
+  const { log, report, state, replicated } = recovered;
+  const { liveSnapshots } = shared;
+  const pending = new PendingIndex(shared.ring);
+  const commandBytesMax = Math.min(limits.commandBytesMax, report.batchBytesMax - 64);
+  const { committer, expiries } = createExpiringCommitter({
+    backend,
+    log: replicated,
+    state,
+    store: recovered.readHandle,
+    pending,
+    commandBytesMax,
+    rejected: metrics.countFailure,
+  });
+  const reader = createReader(opening, recovered, pending);
+  const blobs = createBlobLayer(opening, recovered, reader);
+  const checkpoint = createCheckpoint(opening, recovered);
+  relieveDisk(opening, recovered, { checkpoint, committer });
+  const leases = createLeases(backend, options, metrics);
+  const observation = createObservation(opening, recovered, {
+    leases,
+    pending,
+    committer,
+    checkpoint,
+    blobs,
+  });
+  undo.add(() => observation.close());
+  await observation.listen();
+  const shutDown = () => undo.run();
+  const endLog = () => log.close();
+  await blobs.openIfUsed();
+  const inlineBytesMax = inlineBytesMaxOf(options, commandBytesMax);
+  const writer = new ValueWriter({
+    committer,
+    blobs,
+    timers: backend.timers,
+    inlineBytesMax,
+    rejected: metrics.countFailure,
+  });
+  const parts = { log: replicated, pending, reader, state, liveSnapshots, leases, blobs };
+  const store = new Store({
+    ...parts,
+    backend,
+    storeId: Buffer.from(recovered.setting.identity.clusterId).toString('hex'),
+    confirm: async () => undefined,
+    readChanges: createChangeReader(opening, recovered),
+    committer,
+    writer,
+    checkpoint,
+    expiries,
+    space: spaceOf(recovered, backend, liveSnapshots),
+    observation,
+    measured: observation.metrics,
+    metrics,
+    endLog,
+    shutDown,
+  });
+  observation.health = () => store.health();
+  if (options.readOnly) return store;
+  await settleDamage(opening, recovered, store, checkpoint);
+  // The log measures only after it has written, and the verdict should not wait for that.
+  if (isShortOfSpace(backend.fileSystem, options.location, 2)) await log.makeRoom();
+  expiries.start();
+  return store;
+}
+
+async function settleDamage(
+  { options, backend }: StoreOpening,
+  { verdict, state, report }: Recovered,
+  store: Store,
+  checkpoint: Checkpoint,
+): Promise<void> {
+  if (verdict.snapshotWanted || report.firstIndex > checkpoint.index + 1) {
+    // Until the snapshot is written, only the state has the records that the log lacks.
+    await state.unlessStalled(state.sync());
+    checkpoint.want();
+  }
+  const isCut = options.recovery === 'accept-loss' && verdict.notes.length > 0;
+  if (!isCut && !verdict.isLossAccepted) return;
+  // This also writes a record after the gap, without which the next open would refuse the log.
+  await skipLostVersions(store, backend.clock.wallMs());
+}
+
+function createObservation(
+  opening: StoreOpening,
+  recovered: Recovered,
+  parts: {
+    readonly leases: SnapshotLeases;
+    readonly pending: PendingIndex;
+    readonly committer: Committer;
+    readonly checkpoint: Checkpoint;
+    readonly blobs: BlobLayer;
+  },
+): Observation {
+  const { backend, shared, metrics, options } = opening;
+  const { log, report, state, renewal, replicated } = recovered;
+  const { leases, pending, committer, checkpoint, blobs } = parts;
+  return new Observation({
+    options,
+    backend,
+    arena: shared.metrics,
+    metrics,
+    log,
+    replicated,
+    state,
+    pending,
+    liveSnapshots: shared.liveSnapshots,
+    leases,
+    checkpoint,
+    recovery: recoveryReport(opening, recovered),
+    rebuilds: renewal,
+    syncMode: report.mode,
+    openWriters: () => committer.openWriters,
+    failure: () => committer.failure,
+    calls: opening.calls,
+    blobs,
+  });
+}
+
+function spaceOf(recovered: Recovered, { kernel }: Backend, liveSnapshots: LiveSnapshots) {
+  const { readHandle: store, state, replicated } = recovered;
+  return new ShardSpace({ store, kernel: kernel.kernel, state, log: replicated, liveSnapshots });
+}
+
+/** A value that fits no command of this log goes to the devices, whatever the options say. */
+function inlineBytesMaxOf(options: ValidatedOptions, commandBytesMax: number): number {
+  const carried = Math.max(0, commandBytesMax - limits.keyBytesMax - commandOverheadBytes);
+  return Math.min(options.inlineBytesMax ?? limits.inlineBytesMax, carried);
+}
+
+function createBlobLayer(
+  opening: StoreOpening,
+  recovered: Recovered,
+  reader: StateReader,
+): BlobLayer {
+  const { backend, options, metrics, undo } = opening;
+  const { log, state, replicated, readHandle, lastIndex, setting } = recovered;
+  const blobs = new BlobLayer({
+    backend,
+    options,
+    identity: setting.identity,
+    catalog: new BlobCatalog(readHandle, backend.kernel.kernel),
+    recovered: () => state.whenApplied(lastIndex),
+    applied: () => state.tryToApply(replicated.committedIndex),
+    unlessStalled: (work) => state.unlessStalled(work),
+    syncLog: () => log.sync(),
+    find: async (key) => {
+      const value = await reader.get(key, replicated.committedIndex);
+      if (!(value instanceof BlobReference)) return null;
+      return { blob: value.blob, key: bufferOf(key), manifest: value.manifest };
+    },
+    metrics: metrics.repair,
+  });
+  undo.add(() => blobs.close());
+  return blobs;
+}
+
+function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoint {
+  const { backend, options, metrics } = opening;
+  const { state, log, replicated, survey, report, setting, renewal, marker } = recovered;
+  return new Checkpoint({
+    snapshotLogBytes: options.snapshotLogBytes,
+    snapshots: survey.snapshots,
+    loggedBytes: report.grownBytes,
+    logStart: report.firstIndex - 1,
+    whenApplied: () => state.whenApplied(replicated.committedIndex),
+    write: async () => {
+      if (options.readOnly) throw readOnlyError();
+      const wallMs = backend.clock.wallMs();
+      const snapshot = { ...setting, statePath: renewal.path, wallMs };
+      return backend.compute('write-snapshot', snapshot).catch((error: unknown) => {
+        if (snapshot.statePath === renewal.path) marker.readFailed(error);
+        throw error;
+      });
+    },
+    prune: async (kept) => {
+      await backend.compute('prune-snapshots', { ...setting, kept });
+    },
+    // A state that is ahead of the log after a power cut is refused at the next open.
+    syncState: async () => {
+      if (options.durability === 'buffered') await log.sync();
+      return state.sync();
+    },
+    truncateLog: (index) => log.truncate(commandStream, index),
+    logBytes: () => log.appendedBytes,
+    taken: () => metrics.snapshotsTaken.inc(),
+    spaceLeft: () => log.spaceLeft,
+  });
+}
+
+function recoveryReport(opening: StoreOpening, recovered: Recovered): RecoveryReport {
+  const { report, prepared, survey, verdict, replicated } = recovered;
+  const { torn } = report;
+  return {
+    durationMs: opening.backend.clock.monotonicMs() - opening.beganMs,
+    logRecords: report.records,
+    logBytes: report.bytes,
+    replayedRecords: replicated.committedIndex - prepared.meta.appliedIndex,
+    tornTail: torn === null ? null : { ...torn, aside: torn.aside.join(', ') },
+    damages: verdict.notes,
+    rebuilt: prepared.rebuilt,
+    setAside: [...survey.setAside.map(({ path }) => path), ...prepared.setAside],
+  };
+}
+
+/** A store without replicas has no majority to lose. */
+function recoveryOf({ recovery }: ValidatedOptions): 'refuse' | 'accept-loss' {
+  return recovery === 'accept-loss' ? recovery : 'refuse';
+}

@@ -1,0 +1,95 @@
+/** Disk usage of one log and its state. */
+import { compareBytes } from '../../runtime/base/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { decodeManifest } from '../../storage/blob/index.js';
+import {
+  historyBound,
+  type KeyValueStore,
+  type LiveSnapshots,
+  reservedKeysStart,
+  toStoredKey,
+  versionsKey,
+} from '../../storage/state/index.js';
+import type { KeyTotals, StoreContents, StoreSpace } from '../contract/index.js';
+import type { StateClient } from './backend/state-client.js';
+import { BlobCatalog } from './blob-catalog.js';
+
+export interface ShardSpaceDeps {
+  /** The applied state. */
+  readonly store: KeyValueStore;
+  readonly kernel: Kernel;
+  readonly state: Pick<StateClient, 'tryToApply' | 'unlessStalled' | 'whenApplied' | 'whenPruned'>;
+  readonly log: { readonly committedIndex: number };
+  readonly liveSnapshots: LiveSnapshots;
+}
+
+/** Keys that are counted one by one, in about 50 ms. The rest is estimated from its size. */
+const countedKeysMax = 100_000;
+/** Large values that are read from the state in one call. */
+const listedMax = 256;
+const firstKey = new Uint8Array(0);
+const keysEnd = toStoredKey(reservedKeysStart);
+
+export class ShardSpace implements StoreSpace {
+  readonly #deps: ShardSpaceDeps;
+  readonly #catalog: BlobCatalog;
+
+  constructor(deps: ShardSpaceDeps) {
+    this.#deps = deps;
+    this.#catalog = new BlobCatalog(deps.store, deps.kernel);
+  }
+
+  async approximateSize(start: Uint8Array, end: Uint8Array): Promise<number> {
+    const { store, state, log } = this.#deps;
+    if (compareBytes(start, end) >= 0) return 0;
+    await state.tryToApply(log.committedIndex);
+    const stateBytes = await store.approximateBytes(toStoredKey(start), toStoredKey(end));
+    const isInside = (key: Uint8Array) =>
+      compareBytes(start, key) <= 0 && compareBytes(key, end) < 0;
+    return stateBytes + (await this.#large(isInside)).bytes;
+  }
+
+  async compact(start: Uint8Array, end: Uint8Array): Promise<void> {
+    const { store, state, log, liveSnapshots } = this.#deps;
+    if (compareBytes(start, end) >= 0) return;
+    await state.unlessStalled(state.whenApplied(log.committedIndex));
+    await state.unlessStalled(state.whenPruned(liveSnapshots));
+    // Values that were kept for snapshots lie apart from their keys, in the same order.
+    for (const boundOf of [toStoredKey, historyBound, versionsKey]) {
+      await store.compact(boundOf(start), boundOf(end));
+    }
+  }
+
+  async totals(): Promise<KeyTotals> {
+    const isApplied = await this.#deps.state.tryToApply(this.#deps.log.committedIndex);
+    const { count, bytes } = await this.#large(() => true);
+    const { keys, isExact } = await this.#keys();
+    return { keys, isExact: isExact && isApplied, largeValues: count, largeBytes: bytes };
+  }
+
+  /** Counts the first keys, and extrapolates by the size of their range. */
+  async #keys(): Promise<Pick<StoreContents, 'keys' | 'isExact'>> {
+    const { store } = this.#deps;
+    const { keys, last } = await store.countKeys({ lt: keysEnd }, countedKeysMax);
+    if (keys < countedKeysMax || last === null) return { keys, isExact: true };
+    const counted = await store.approximateBytes(firstKey, last);
+    const all = await store.approximateBytes(firstKey, keysEnd);
+    const factor = counted === 0 ? 1 : Math.max(1, all / counted);
+    return { keys: Math.round(keys * factor), isExact: false };
+  }
+
+  async #large(isWanted: (key: Uint8Array) => boolean) {
+    let [count, bytes, after] = [0, 0, 0];
+    for (;;) {
+      const entries = await this.#catalog.list(after, listedMax);
+      for (const { blob, key, manifest } of entries) {
+        after = blob;
+        if (!isWanted(key)) continue;
+        const { length, data, parity } = decodeManifest(this.#deps.kernel, manifest);
+        count++;
+        bytes += Math.round((length * (data + parity)) / data);
+      }
+      if (entries.length < listedMax) return { count, bytes };
+    }
+  }
+}

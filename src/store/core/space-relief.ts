@@ -1,0 +1,134 @@
+/**
+ * Frees space while the disk is full and the log accepts deletes only.
+ *
+ * A delete alone frees nothing: LevelDB keeps the value until it compacts its table, and the log
+ * keeps the record until a snapshot follows. Both normally need many more writes, which a full disk
+ * refuses. So deletes trigger them here.
+ */
+import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { CompactionStep, KeyValueStore } from '../../storage/state/index.js';
+import type { Checkpoint } from './checkpoint.js';
+
+export interface SpaceReliefOptions {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Whether the log accepts deletes only. */
+  readonly isFull: () => boolean;
+  /** The newest record that is committed. */
+  readonly committedIndex: () => number;
+  /** See `freeSpace`. */
+  readonly free: () => Promise<boolean>;
+  readonly failed: (error: unknown) => void;
+}
+
+/** Deletes within this many milliseconds are handled together ... */
+const gatherMs = 100;
+/** ... and later ones after a pause of this multiple of the work's duration. */
+const pauseFactor = 4;
+/** LevelDB keeps a table that a reader was using until the next compaction. */
+const timesMax = 2;
+/** Least pause before a compaction that stopped early goes on. */
+const resumeMs = 1_000;
+
+/** Bounds that enclose every key of the state. */
+const firstKey = new Uint8Array(0);
+const lastKey = Uint8Array.of(0xff, 0xff);
+
+export class SpaceRelief {
+  readonly #options: SpaceReliefOptions;
+  #state:
+    | { readonly kind: 'idle' }
+    | { readonly kind: 'waiting'; readonly timer: TimerHandle }
+    | { readonly kind: 'working'; readonly done: Promise<void> }
+    | { readonly kind: 'closed' } = { kind: 'idle' };
+  /** The last index that a compaction covered, and how many compactions covered it. */
+  #doneIndex = -1;
+  #doneTimes = 0;
+  #pauseMs = gatherMs;
+
+  constructor(options: SpaceReliefOptions) {
+    this.#options = options;
+  }
+
+  /** Schedules a compaction, unless all committed records were compacted. */
+  start(): void {
+    if (this.#state.kind !== 'idle') return;
+    const isDone = this.#options.committedIndex() === this.#doneIndex;
+    if (isDone && this.#doneTimes === timesMax) return;
+    const timer = this.#options.timers.after(this.#pauseMs, () => {
+      this.#state = { kind: 'working', done: this.#work() };
+    });
+    this.#state = { kind: 'waiting', timer };
+  }
+
+  /** Waits for running work. */
+  async close(): Promise<void> {
+    const state = this.#state;
+    this.#state = { kind: 'closed' };
+    if (state.kind === 'waiting') state.timer.cancel();
+    if (state.kind === 'working') await state.done;
+  }
+
+  async #work(): Promise<void> {
+    const { clock, isFull, committedIndex, free, failed } = this.#options;
+    const beganMs = clock.monotonicMs();
+    const index = committedIndex();
+    this.#doneTimes = index === this.#doneIndex ? this.#doneTimes + 1 : 1;
+    this.#doneIndex = index;
+    const isComplete = await free().catch((error: unknown) => {
+      failed(error);
+      return true;
+    });
+    if (!isComplete) this.#doneTimes = 0;
+    if (this.#state.kind === 'closed') return;
+    this.#state = { kind: 'idle' };
+    const leastMs = isComplete ? gatherMs : resumeMs;
+    this.#pauseMs = Math.max(leastMs, pauseFactor * (clock.monotonicMs() - beganMs));
+    if (isFull()) this.start();
+  }
+}
+
+/** One state, and the snapshots that shorten its log. */
+interface FreedState {
+  /** Resolves when all that is committed is applied. */
+  readonly applied: () => Promise<void>;
+  readonly state: Pick<KeyValueStore, 'compact'>;
+  /** See nextCompactionStep. */
+  readonly stepAfter: (key: Uint8Array) => Promise<CompactionStep>;
+  /** Writes to the state, which shows whether LevelDB still accepts writes. */
+  readonly syncState: () => Promise<unknown>;
+  readonly checkpoint: Pick<Checkpoint, 'alone' | 'take' | 'isBehind'>;
+}
+
+/**
+ * Compacts the committed deletions out of the state, then truncates the log. False if a part of the
+ * compaction is left for later.
+ */
+export async function freeSpace(freed: FreedState): Promise<boolean> {
+  const { applied, syncState, checkpoint } = freed;
+  await applied();
+  let isComplete = false;
+  await checkpoint.alone(async () => {
+    isComplete = await compactInSteps(freed);
+  });
+  // A compaction that ran out of space ends without an error, and its tables fill the disk. The
+  // log may wait for that space, so nothing else would write to the state and find the failure.
+  await syncState();
+  if (isComplete || checkpoint.isBehind) await checkpoint.take();
+  return isComplete;
+}
+
+async function compactInSteps({ state, stepAfter }: FreedState): Promise<boolean> {
+  // No table has the first key: that step writes the memtable out, and deletes tables that readers
+  // have left.
+  let key: Uint8Array = firstKey;
+  for (let steps = 0; ; steps++) {
+    await state.compact(key, key);
+    const step = await stepAfter(key);
+    if (step.kind === 'whole') await state.compact(firstKey, lastKey);
+    if (step.kind !== 'key') return step.kind !== 'later';
+    // Deletes that go on make new tables, while the log and other states wait for their turn.
+    if (steps > 2 * step.tables) return false;
+    key = step.key;
+  }
+}

@@ -1,0 +1,217 @@
+/**
+ * The change feed of a store with one log. While it has followers, each commit looks its keys up in
+ * an index of their spans, and wakes only those that it concerns.
+ */
+
+import type { ReplicatedLog } from '../../protocols/consensus/index.js';
+import { nameOf } from '../../protocols/transaction/index.js';
+import { assert, ThemisError } from '../../runtime/base/index.js';
+import type { TimerHandle } from '../../runtime/io/index.js';
+import type { KeyRange } from '../../storage/state/index.js';
+import { RingReader } from '../../storage/wal/index.js';
+import {
+  type ChangeFeed,
+  type ChangeFollower,
+  type ChangePage,
+  ChangePageBuilder,
+  type ChangePlace,
+  changesIn,
+  type FollowedPage,
+  isOfTerritory,
+  type SpanEdit,
+  SpanIndex,
+} from '../contract/index.js';
+import type { Backend } from './backend/backend.js';
+import type { StateClient } from './backend/state-client.js';
+import type { StateReader } from './backend/state-reader.js';
+import { RecentCommands, recentBytesMax } from './recent-commands.js';
+import { TailPages } from './tail-pages.js';
+
+/** Reads the commands from a position up to a committed version. */
+export type ReadChanges = (
+  place: ChangePlace,
+  range: KeyRange,
+  upTo: number,
+) => Promise<ChangePage>;
+
+export interface StoreChangesDeps {
+  readonly log: Pick<ReplicatedLog, 'committedIndex' | 'memory'>;
+  readonly reader: Pick<StateReader, 'newestVersions'>;
+  readonly state: Pick<StateClient, 'whenApplied'>;
+  readonly backend: Pick<Backend, 'timers'>;
+  readonly readChanges: ReadChanges;
+}
+
+interface LogFollower {
+  readonly spans: SpanIndex<null>;
+  /** By the number of the span: removes it from both indexes. */
+  readonly removals: Map<number, () => void>;
+  /** The end of its last page; null before the first. */
+  after: number | null;
+}
+
+/** Waiting followers learn this soon that the log has grown, so their place never gets old. */
+const progressMs = 1_000;
+
+export class StoreChanges implements ChangeFeed {
+  readonly #deps: StoreChangesDeps;
+  readonly #ring: RingReader;
+  readonly #index = new SpanIndex<LogFollower>();
+  readonly #waiting = new Map<LogFollower, () => void>();
+  #followers = 0;
+  /** The end of the committed records in the ring. */
+  #position = 0;
+  /** Kept from the first follower on, until it has turned over without one. */
+  #recent: RecentCommands | null = null;
+  #unfollowedBytes = 0;
+  #tail: TailPages | null = null;
+  #progress: TimerHandle | null = null;
+  #isClosed = false;
+
+  constructor(deps: StoreChangesDeps) {
+    this.#deps = deps;
+    this.#ring = new RingReader(deps.log.memory);
+  }
+
+  get version(): number {
+    return this.#deps.log.committedIndex;
+  }
+
+  async read(place: ChangePlace, range: KeyRange): Promise<ChangePage> {
+    const recent = this.#recent;
+    if (recent === null || place.after < recent.after) {
+      return this.#deps.readChanges(place, range, this.version);
+    }
+    const page = new ChangePageBuilder(range, place.after);
+    recent.fill(page);
+    return page.build(null);
+  }
+
+  async consume(place: ChangePlace, range: KeyRange, spent: ChangePage): Promise<ChangePage> {
+    this.#tail ??= new TailPages(this.#ring.memory, range, this.version);
+    return this.#tail.take(place.after, spent) ?? this.read(place, range);
+  }
+
+  async areGone(keys: readonly Uint8Array[]): Promise<boolean[]> {
+    const { state, reader } = this.#deps;
+    await state.whenApplied(this.version);
+    return (await reader.newestVersions(keys)).map((version) => version === 0);
+  }
+
+  follow(): ChangeFollower {
+    const follower: LogFollower = { spans: new SpanIndex(), removals: new Map(), after: null };
+    const recent = this.#recent ?? new RecentCommands(this.version);
+    this.#recent = recent;
+    this.#unfollowedBytes = 0;
+    this.#followers++;
+    let isOpen = true;
+    return {
+      next: async (edit) => {
+        if (this.#isClosed || !isOpen) throw closed();
+        this.#edit(follower, edit);
+        return this.#next(follower, recent);
+      },
+      wake: () => this.#wake(follower, this.version),
+      close: () => {
+        if (!isOpen) return;
+        isOpen = false;
+        this.#followers--;
+        this.#edit(follower, { removed: [...follower.removals.keys()], added: [] });
+        this.#wake(follower, this.version);
+      },
+    };
+  }
+
+  /** Must be called before the ring may reuse the records up to `position`. */
+  committed(index: number, position: number): void {
+    const from = this.#position;
+    this.#position = position >>> 0;
+    const tail = this.#tail;
+    if (tail !== null) {
+      this.#ring.visitBetween(from, this.#position, tail.add);
+      assert(tail.version === index, 'each version has one record');
+      if (tail.isAbandoned) this.#tail = null;
+    }
+    if (this.#recent === null) return;
+    const commands = this.#ring.payloadsBetween(from, this.#position);
+    const firstVersion = index - commands.length + 1;
+    const bytes = this.#recent.add(firstVersion, commands);
+    if (this.#followers === 0) this.#unfollowedBytes += bytes;
+    if (this.#unfollowedBytes > recentBytesMax) this.#recent = null;
+    for (let at = 0; at < commands.length && this.#waiting.size > 0; at++) {
+      this.#notify(firstVersion + at, commands[at] as Uint8Array);
+    }
+    if (this.#waiting.size > 0) this.#reportProgress();
+  }
+
+  /** Answers all waiting followers with the newest version. */
+  wakeAll(): void {
+    this.#progress?.cancel();
+    this.#progress = null;
+    for (const follower of this.#waiting.keys()) this.#wake(follower, this.version);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.wakeAll();
+  }
+
+  #reportProgress(): void {
+    this.#progress ??= this.#deps.backend.timers.after(progressMs, () => this.wakeAll());
+  }
+
+  #notify(version: number, command: Uint8Array): void {
+    const wake = (follower: LogFollower): void => this.#wake(follower, version - 1);
+    if (isOfTerritory(command)) for (const follower of this.#waiting.keys()) wake(follower);
+    else for (const { key } of changesIn(command)) this.#index.find(nameOf(key), wake);
+  }
+
+  /** No command up to `quietUpTo` concerns the follower, if it waits. */
+  #wake(follower: LogFollower, quietUpTo: number): void {
+    const resume = this.#waiting.get(follower);
+    if (resume === undefined) return;
+    this.#waiting.delete(follower);
+    follower.after = quietUpTo;
+    resume();
+  }
+
+  #edit(follower: LogFollower, { removed, added }: SpanEdit): void {
+    const { spans, removals } = follower;
+    for (const number of [...removed, ...added.map(({ number }) => number)]) {
+      removals.get(number)?.();
+      removals.delete(number);
+    }
+    for (const { number, span } of added) {
+      if (removals.has(number)) continue;
+      const [own, shared] = [spans.add(span, null), this.#index.add(span, follower)];
+      removals.set(number, () => {
+        own();
+        shared();
+      });
+    }
+  }
+
+  async #next(follower: LogFollower, recent: RecentCommands): Promise<FollowedPage> {
+    assert(!this.#waiting.has(follower), 'a follower has one call at a time');
+    const pageAfter = (after: number): ChangePage => {
+      const page = new ChangePageBuilder((name) => follower.spans.has(name), after);
+      recent.fill(page);
+      follower.after = page.upTo;
+      return page.build(null);
+    };
+    const { after } = follower;
+    if (after !== null && after >= recent.after) {
+      const page = pageAfter(after);
+      if (page.commands.length > 0) return { after, page };
+      if (page.upTo > after) this.#reportProgress();
+      await new Promise<void>((resolve) => this.#waiting.set(follower, resolve));
+      const quietUpTo = follower.after ?? after;
+      if (quietUpTo >= recent.after) return { after, page: pageAfter(quietUpTo) };
+    }
+    return { after: this.version, page: pageAfter(this.version) };
+  }
+}
+
+function closed(): ThemisError {
+  return new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
+}

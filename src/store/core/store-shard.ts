@@ -1,0 +1,254 @@
+/** The store of one log, as transactions read and write it. */
+
+import type { ReplicatedLog } from '../../protocols/consensus/index.js';
+import {
+  type KeyLocks,
+  keyOf,
+  LeaderTurns,
+  nameOf,
+  Participant,
+  type Reader,
+  type RecentWrites,
+  RecordedFor,
+  type TransactionOperation,
+  type TransactionShard,
+  type WriteCheck,
+} from '../../protocols/transaction/index.js';
+import { isThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  BlobReference,
+  far,
+  floorOf,
+  type HasExpired,
+  isReserved,
+  type KeyRange,
+  type PendingIndex,
+  type StoreCursor,
+  versionFloorKey,
+} from '../../storage/state/index.js';
+import { type ChangeFeed, type ValueWriter, WaitingCursor } from '../contract/index.js';
+import type { Backend } from './backend/backend.js';
+import type { EngineMetrics } from './backend/metric-catalog.js';
+import type { StateClient } from './backend/state-client.js';
+import { noSpaceForState } from './backend/state-client.js';
+import type { StateReader } from './backend/state-reader.js';
+import type { Committer } from './committer.js';
+import { TimedCommits } from './timed-commits.js';
+
+interface ReadableStore {
+  getMany(
+    keys: readonly Uint8Array[],
+    version: number,
+    hasExpired: HasExpired,
+  ): Promise<(Buffer | undefined)[]>;
+  iterate(range: KeyRange, version: undefined, hasExpired: HasExpired): StoreCursor;
+  changes(range: KeyRange): Promise<ChangeFeed>;
+}
+
+interface StoreShardDeps {
+  readonly log: ReplicatedLog;
+  readonly committer: Committer;
+  readonly writer: ValueWriter;
+  readonly pending: PendingIndex;
+  readonly reader: StateReader;
+  readonly state: StateClient;
+  readonly confirm: () => Promise<unknown>;
+  readonly backend: Pick<Backend, 'timers' | 'clock'>;
+  readonly metrics: Pick<EngineMetrics, 'operations' | 'transactions' | 'countFailure'>;
+}
+
+export class StoreShard implements TransactionShard {
+  readonly #store: ReadableStore;
+  readonly #deps: StoreShardDeps;
+  /** Last index of the log at the open. */
+  readonly #openedIndex: number;
+  readonly participant: Participant;
+  readonly turns: LeaderTurns;
+  readonly recorded: RecordedFor;
+  readonly timed: TimedCommits;
+  #term: { readonly index: number; readonly sinceMs: number };
+  #isOver = false;
+  #floor: { ballot: number; writes: number; floor: number } | null = null;
+
+  constructor(store: ReadableStore, parts: StoreShardDeps, former?: StoreShard) {
+    const { log, committer, confirm, backend, metrics } = parts;
+    this.#store = store;
+    this.#deps = parts;
+    this.#openedIndex = former?.openedIndex ?? log.committedIndex;
+    this.#term = former === undefined ? this.#termFromNow() : former.#term;
+    this.turns = former?.turns ?? new LeaderTurns(committer.locks, backend.timers);
+    this.timed = former?.timed ?? new TimedCommits(parts);
+    this.recorded =
+      former?.recorded ??
+      new RecordedFor({
+        recentWrites: committer.recentWrites,
+        begin: () => committer.beginTransaction(),
+        timers: backend.timers,
+        nowMs: () => backend.clock.monotonicMs(),
+      });
+    this.participant =
+      former?.participant ??
+      new Participant({
+        locks: committer.locks,
+        write: (operations, check) => committer.writeChecked(operations, check),
+        hasRoom: (operations) => committer.hasRoomAhead(operations),
+        checkRoom: (operations) => {
+          if (operations.some(({ type }) => type !== 'del')) log.checkGrowth?.();
+          else log.checkDeletes?.();
+        },
+        nextIndex: () => log.proposedIndex + 1,
+        confirm: async () => {
+          await committer.whenCommitted(log.proposedIndex);
+          await confirm();
+        },
+        timers: backend.timers,
+        meter: metrics.transactions,
+        nowMs: () => backend.clock.monotonicMs(),
+      });
+    committer.locks.blocked = (change) => metrics.transactions.blocked(change);
+  }
+
+  /** Called when the replica begins to lead. */
+  beginTerm(): void {
+    this.#term = this.#termFromNow();
+  }
+
+  async term(): Promise<{ version: number; sinceMs: number }> {
+    const { index, sinceMs } = this.#term;
+    return { version: index + (await this.#versionFloor()), sinceMs };
+  }
+
+  #termFromNow() {
+    const { log, backend } = this.#deps;
+    return { index: log.committedIndex, sinceMs: backend.clock.monotonicMs() };
+  }
+
+  get locks(): KeyLocks {
+    return this.#deps.committer.locks;
+  }
+
+  /** Negative once the shard's slots may have changed since this object was created. */
+  get ballot(): number {
+    return this.#isOver ? -this.#deps.log.ballot : this.#deps.log.ballot;
+  }
+
+  get proposedVersion(): number {
+    return this.#deps.log.proposedIndex;
+  }
+
+  get openedIndex(): number {
+    return this.#openedIndex;
+  }
+
+  /** Replaces this object for new transactions; running ones must restart. */
+  next(): StoreShard {
+    this.#isOver = true;
+    return new StoreShard(this.#store, this.#deps, this);
+  }
+
+  get recentWrites(): RecentWrites {
+    return this.#deps.committer.recentWrites;
+  }
+
+  beginTransaction(): Reader {
+    return this.#deps.committer.beginTransaction();
+  }
+
+  getMany(keys: readonly Uint8Array[], hasExpired: HasExpired): Promise<(Buffer | undefined)[]> {
+    const get = () => this.#store.getMany(keys, this.#deps.log.proposedIndex, hasExpired);
+    return this.locks.areHeld ? this.locks.whenReleased(keys.map(nameOf)).then(get) : get();
+  }
+
+  getNear(name: string, key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far {
+    if (this.locks.isWritten(name)) return far;
+    const { reader, log, metrics } = this.#deps;
+    const value = reader.getNear(key, log.proposedIndex, hasExpired);
+    if (value === far || value instanceof BlobReference) return far;
+    metrics.operations.get.inc();
+    return value;
+  }
+
+  get wallMs(): number {
+    return this.#deps.reader.wallMs;
+  }
+
+  whenCommitted(version: number): Promise<void> {
+    return this.#deps.committer.whenCommitted(version);
+  }
+
+  whenReadCommitted(names: Iterable<string>, version: number): Promise<void> {
+    const { committer, pending, log } = this.#deps;
+    let newest = 0;
+    if (version > log.committedIndex) {
+      for (const name of names) newest = Math.max(newest, pending.newestVersion(keyOf(name)));
+    }
+    return committer.whenCommitted(Math.min(newest, version));
+  }
+
+  confirm(): Promise<unknown> {
+    return this.#deps.confirm();
+  }
+
+  async versionOf(key: Uint8Array, hasExpired: HasExpired): Promise<number> {
+    const { state, reader, log } = this.#deps;
+    await this.locks.whenReleased([nameOf(key)]);
+    // The state and the pending index have versions; the backlog of a start has none.
+    if (!(await state.tryToApply(this.#openedIndex))) throw this.#counted(noSpaceForState());
+    if ((await reader.get(key, log.proposedIndex, hasExpired)) === undefined) return 0;
+    const [index = 0] = await reader.newestVersions([key], hasExpired);
+    return index === 0 ? 0 : index + (await this.#versionFloor());
+  }
+
+  /** Reads the record once for each ballot, and again after it was written. */
+  async #versionFloor(): Promise<number> {
+    const { reader, log, committer } = this.#deps;
+    const [ballot, writes, known] = [log.ballot, committer.floorWrites, this.#floor];
+    if (known?.ballot === ballot && known.writes === writes) return known.floor;
+    const record = await reader.get(versionFloorKey, log.proposedIndex);
+    const floor = floorOf(record instanceof Uint8Array ? record : undefined);
+    this.#floor = { ballot, writes, floor };
+    return floor;
+  }
+
+  async hasChanged(range: KeyRange, version: number): Promise<boolean> {
+    await this.locks.whenReleased(this.locks.writesIn(range));
+    const { proposedIndex } = this.#deps.log;
+    if (proposedIndex - version > limits.checkedChangesMax) return true;
+    await this.whenCommitted(proposedIndex);
+    const feed = await this.#store.changes(range);
+    try {
+      const { commands, upTo } = await feed.read({ after: version, position: null }, range);
+      return commands.length > 0 || upTo < proposedIndex;
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_REVISION_COMPACTED')) return true;
+      throw error;
+    }
+  }
+
+  iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor {
+    const iterate = () => this.#store.iterate(range, undefined, hasExpired);
+    const locked = this.locks.writesIn(range);
+    if (locked.length === 0) return iterate();
+    return new WaitingCursor(this.locks.whenReleased(locked).then(iterate));
+  }
+
+  writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {
+    try {
+      const { writer } = this.#deps;
+      if (check.expiresMs === undefined) return writer.writeChecked(operations, check);
+      const propose = (timed: WriteCheck) => writer.writeChecked(operations, timed);
+      return this.timed.write(check.expiresMs, check, propose);
+    } catch (error) {
+      // Leases and sagas write records of their own, which are no calls.
+      throw operations.every(({ key }) => isReserved(key)) ? error : this.#counted(error);
+    }
+  }
+
+  /** Counts an error in the metrics and returns it. A transaction runs again after a conflict. */
+  #counted(error: unknown): unknown {
+    const isConflict = isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT');
+    if (!isConflict) this.#deps.metrics.countFailure(error);
+    return error;
+  }
+}

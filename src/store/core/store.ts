@@ -1,0 +1,477 @@
+/**
+ * The store of one log. Writes go through the committer to the replicated log and nowhere else; the
+ * state thread applies committed records; reads check pending writes first, then the state.
+ *
+ * Invariants: a read without a version sees every acknowledged write; a cursor sees exactly the
+ * writes committed when it was created; the ring is freed only up to the applied position.
+ */
+
+import { LeaseArbiter } from '../../protocols/leases/index.js';
+import {
+  localAttempts,
+  type TransactionAttempt,
+  TransactionRunner,
+  type TransactionShards,
+} from '../../protocols/transaction/index.js';
+import { codeOf, inLanes, must, type ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type EventQuery, selectEvents, type ThemisEvent } from '../../runtime/events/index.js';
+import type { CallMeter, Measurements, SloQuestion } from '../../runtime/slo/index.js';
+import type { Scrape } from '../../runtime/telemetry/index.js';
+import { type ByteRange, namingKey } from '../../storage/blob/index.js';
+import {
+  BlobReference,
+  type HasExpired,
+  type KeyRange,
+  type StoreCursor,
+  type StoredValue,
+  type ValueOrPromise,
+  versionFloorKey,
+} from '../../storage/state/index.js';
+import {
+  type ArchiveSlot,
+  type BlobSource,
+  type ChangeFeed,
+  type Health,
+  logsOfOne,
+  type SnapshotLeases,
+  type StoreSpace,
+  type StoreStatus,
+  type StreamSource,
+  type ValueStat,
+  Watches,
+  type WriteOperation,
+} from '../contract/index.js';
+import type { EngineMetrics } from './backend/metric-catalog.js';
+import type { Metrics } from './backend/metrics.js';
+import { clearEntries, deleteOlder } from './clear-entries.js';
+import { recordedClear } from './clear-event.js';
+import type { Committer } from './committer.js';
+import { StoreChanges } from './store-changes.js';
+import type { StoreDeps } from './store-deps.js';
+import { healthOf } from './store-health.js';
+import { StoreShard } from './store-shard.js';
+import { VersionReads } from './version-reads.js';
+import type { OperationsAt } from './writer-queue.js';
+
+export class Store {
+  readonly #deps: StoreDeps;
+  readonly #committer: Committer;
+  readonly #count: EngineMetrics['operations'];
+  readonly feed: StoreChanges;
+  readonly watches: Watches;
+  readonly #versions: VersionReads;
+  /** The store as transactions read and write it. */
+  transactionShard: StoreShard;
+  /** Runs transactions on this store alone. */
+  readonly transactions: TransactionRunner<TransactionAttempt>;
+  readonly arbitration: LeaseArbiter;
+  readonly sagaMeter: EngineMetrics['sagas'];
+  readonly leases: SnapshotLeases;
+  #failure: ThemisError | null = null;
+
+  constructor(deps: StoreDeps) {
+    this.#deps = deps;
+    this.#committer = deps.committer;
+    this.#count = deps.metrics.operations;
+    this.sagaMeter = deps.metrics.sagas;
+    this.leases = deps.leases;
+    this.#versions = new VersionReads(deps);
+    this.feed = new StoreChanges(deps);
+    this.watches = new Watches(
+      logsOfOne({
+        storeId: deps.storeId,
+        timers: deps.backend.timers,
+        hold: () => deps.backend.hold(),
+        feed: async () => this.feed,
+        records: {
+          get: async (key) => {
+            const record = await deps.reader.get(key, this.committedIndex);
+            return record instanceof Uint8Array ? record : undefined;
+          },
+          put: async (key, value) => deps.writer.write([{ type: 'put', key, value }]),
+        },
+        versionAt: (snapshot) => snapshot ?? this.committedIndex,
+      }),
+    );
+    this.transactionShard = new StoreShard(this, deps);
+    const shards: TransactionShards = {
+      shardOf: () => 0,
+      shardOfRange: () => 0,
+      open: () => this.transactionShard,
+      write: (_, shard, operations, check) => shard.writeChecked(operations, check),
+    };
+    const { conflicted } = deps.metrics.transactions.percolator;
+    const attempts = localAttempts(shards);
+    this.transactions = new TransactionRunner({ ...deps.backend, attempts, conflicted });
+    const { clock, timers } = deps.backend;
+    const { transactions } = this;
+    const floorRecordOf = () => this.get(versionFloorKey);
+    this.arbitration = new LeaseArbiter({
+      transactions,
+      clock,
+      timers,
+      termOf: null,
+      floorRecordOf,
+    });
+    deps.log.listener = {
+      committed: (index, position) => {
+        this.feed.committed(index, position);
+        deps.state.commit(position, index);
+        this.#committer.committed(index);
+        deps.checkpoint.committed();
+      },
+      failed: (error) => this.#fail(error),
+    };
+    deps.state.onStalled = () => this.#committer.roomFreed();
+    deps.state.listener = {
+      applied: (index, position) => {
+        deps.reader.applied(index);
+        deps.pending.release(index);
+        deps.log.release(position);
+        this.#committer.roomFreed();
+      },
+      unreferenced: (blobs) => deps.blobs.unreferenced(blobs),
+      failed: (error) => this.#fail(error),
+    };
+  }
+
+  put(key: Uint8Array, value: Uint8Array): Promise<void> {
+    this.#count.put.inc();
+    try {
+      return this.#deps.writer.put(key, value);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  delete(key: Uint8Array): Promise<void> {
+    this.#count.delete.inc();
+    try {
+      return this.#deps.writer.delete(key);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  write(operations: readonly WriteOperation[]): Promise<void> {
+    this.#count.batch.inc();
+    try {
+      return this.#deps.writer.write(operations);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
+    return this.#deps.writer.afterWrites(keys, async () => {
+      // Transactions see proposed writes, but not those that wait for room in the log.
+      if (this.#committer.hasWaiting) await this.mark();
+      await write();
+    });
+  }
+
+  /**
+   * Writes an atomic batch that is built for its log index. An error of `operationsAt` is thrown or
+   * rejects the promise. All values stay inline.
+   */
+  writeAt(operationsAt: OperationsAt): Promise<void> {
+    this.#count.batch.inc();
+    try {
+      return this.#committer.writeAt(operationsAt);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  /** Changes of this store, in log order. */
+  async changes(_range: KeyRange): Promise<ChangeFeed> {
+    return this.feed;
+  }
+
+  /** The version that reads see by default. */
+  get committedIndex(): number {
+    return this.#deps.log.committedIndex;
+  }
+
+  /** See ReplicatedLog.ballot. */
+  get ballot(): number {
+    return this.#deps.log.ballot;
+  }
+
+  /**
+   * Deletes up to `limit` keys that a range has at the call, in bounded batches. Each batch is
+   * atomic, the whole is not. Later writes are kept.
+   */
+  clear(range: KeyRange, limit: number, version?: number): Promise<void> {
+    this.#count.clear.inc();
+    return this.#deps.writer.clear(range, { limit, snapshot: version }, (marked) => {
+      const clear = async (): Promise<number> => {
+        const marking = this.mark();
+        // The committer keeps later writes after the mark. A limit must not count their keys.
+        if (limit === Number.POSITIVE_INFINITY) marked();
+        const markedAt = await marking;
+        const cursor = this.#versions.cursor(range, version ?? this.committedIndex);
+        if (limit !== Number.POSITIVE_INFINITY) marked();
+        return clearEntries(this.#deps, cursor, markedAt, limit);
+      };
+      const cleared = recordedClear(this.#deps.backend, { shard: null, what: range }, clear);
+      return cleared.then(() => undefined);
+    });
+  }
+
+  /** Writes an empty command; its index separates earlier writes from later ones. */
+  async mark(): Promise<number> {
+    let markedAt = 0;
+    let written: Promise<void>;
+    try {
+      written = this.#committer.writeAt((index) => {
+        markedAt = index;
+        return [];
+      });
+    } catch (error) {
+      throw this.#counted(error);
+    }
+    await written;
+    return markedAt;
+  }
+
+  /** Deletes keys that were not written after version `upTo`; resolves with their number. */
+  clearUpTo(what: KeyRange | readonly Uint8Array[], upTo: number): Promise<number> {
+    if (isList(what)) return deleteOlder(this.#deps, what, upTo);
+    const cursor = this.#versions.cursor(what, this.#deps.log.committedIndex);
+    return clearEntries(this.#deps, cursor, upTo, Number.POSITIVE_INFINITY);
+  }
+
+  getSync(key: Uint8Array, version = this.#deps.log.committedIndex): Buffer | undefined {
+    this.#count.get.inc();
+    const value = this.#deps.reader.getSync(key, version);
+    if (!(value instanceof BlobReference)) return value;
+    try {
+      return this.#deps.blobs.readSync(value);
+    } catch (error) {
+      throw namingKey(key, error);
+    }
+  }
+
+  async get(key: Uint8Array, at?: number, hasExpired?: HasExpired): Promise<Buffer | undefined> {
+    if (this.#mayWait(at)) return this.#inTime((...when) => this.get(key, ...when));
+    const version = at ?? this.committedIndex;
+    this.#count.get.inc();
+    const found = this.#deps.reader.get(key, version, hasExpired);
+    const value = found instanceof Promise ? await found : found;
+    return value instanceof BlobReference ? this.#versions.readLarge(key, version, value) : value;
+  }
+
+  /** Reads a small record of Themis' own, which the metrics do not count. */
+  async getRecord(key: Uint8Array): Promise<Buffer | undefined> {
+    const value = await this.#deps.reader.get(key, this.#deps.log.committedIndex);
+    return isInline(value) ? value : undefined;
+  }
+
+  putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
+    this.#count.put.inc();
+    return this.#deps.writer.putStream(key, source, expiresMs, this);
+  }
+
+  /**
+   * Streams a byte range of the value as of the first read, or of a snapshot's version. Throws
+   * THEMIS_KEY_NOT_FOUND.
+   */
+  async *getStream(
+    key: Uint8Array,
+    range: ByteRange,
+    version?: number,
+  ): AsyncGenerator<Buffer, void, undefined> {
+    this.#count.get.inc();
+    yield* this.#versions.stream(key, range, version ?? this.committedIndex);
+  }
+
+  /** The size and layout of a value; undefined if the key has none. */
+  async stat(key: Uint8Array): Promise<ValueStat | undefined> {
+    const value = await this.#stored(key);
+    if (value === undefined) return undefined;
+    if (value instanceof BlobReference) return this.#deps.blobs.stat(value);
+    return { bytes: value.length, large: null };
+  }
+
+  get space(): StoreSpace {
+    return this.#deps.space;
+  }
+
+  /** The devices of large values. */
+  get blobs(): BlobSource {
+    return this.#deps.blobs;
+  }
+
+  /** Does not read a large value from its devices. */
+  async has(key: Uint8Array, at?: number): Promise<boolean> {
+    return (await this.#stored(key, at)) !== undefined;
+  }
+
+  #stored(key: Uint8Array, at?: number, hasExpired?: HasExpired): ValueOrPromise {
+    if (this.#mayWait(at)) return this.#inTime(async (...when) => this.#stored(key, ...when));
+    this.#count.get.inc();
+    return this.#deps.reader.get(key, at ?? this.committedIndex, hasExpired);
+  }
+
+  /** Whether a read of the newest values has to go through `#inTime`. */
+  #mayWait(version: number | undefined): boolean {
+    return version === undefined && !this.transactionShard.timed.isEmpty;
+  }
+
+  #inTime<T>(read: (version: number, hasExpired: HasExpired) => Promise<T>): Promise<T> {
+    return this.transactionShard.timed.read((version) => this.#versions.hold(version), read);
+  }
+
+  /** Reads large values a few at a time, so that one call cannot overflow the read queue. */
+  async getMany(
+    keys: readonly Uint8Array[],
+    at?: number,
+    hasExpired?: HasExpired,
+  ): Promise<(Buffer | undefined)[]> {
+    if (this.#mayWait(at)) return this.#inTime((...when) => this.getMany(keys, ...when));
+    const version = at ?? this.committedIndex;
+    this.#count.get_many.inc();
+    const values = await this.#deps.reader.getMany(keys, version, hasExpired);
+    if (values.every(isInline)) return values;
+    const whole = values.map((value) => (isInline(value) ? value : undefined));
+    await inLanes(keys.length, limits.getManyBlobsAtOnce, async (place) => {
+      const value = values[place];
+      const key = must(keys[place], 'a value for each key');
+      if (value instanceof BlobReference)
+        whole[place] = await this.#versions.readLarge(key, version, value);
+    });
+    return whole;
+  }
+
+  async hasMany(
+    keys: readonly Uint8Array[],
+    at?: number,
+    hasExpired?: HasExpired,
+  ): Promise<boolean[]> {
+    if (this.#mayWait(at)) return this.#inTime((...when) => this.hasMany(keys, ...when));
+    this.#count.get_many.inc();
+    const values = await this.#deps.reader.getMany(keys, at ?? this.committedIndex, hasExpired);
+    return values.map((value) => value !== undefined);
+  }
+
+  /** Reads a large value that a cursor has returned by reference. */
+  async whole(reference: BlobReference): Promise<Buffer> {
+    try {
+      return await this.#deps.blobs.read(reference);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  /**
+   * A cursor at the committed version, or at a snapshot's. It waits until the state has applied
+   * that version, and pins it meanwhile.
+   */
+  iterate(
+    range: KeyRange,
+    version = this.#deps.log.committedIndex,
+    hasExpired?: HasExpired,
+    unchangedSince = version,
+  ): StoreCursor {
+    this.#count.scan.inc();
+    return this.#versions.iterate(range, version, hasExpired, unchangedSince);
+  }
+
+  /** Pins a version until it is released, and returns it. */
+  acquireSnapshot(version = this.#deps.log.committedIndex): number {
+    this.#count.snapshot.inc();
+    this.#versions.hold(version);
+    return version;
+  }
+
+  releaseSnapshot(version: number): void {
+    this.#deps.liveSnapshots.release(version);
+  }
+
+  async takeSnapshot(): Promise<void> {
+    const { state, checkpoint } = this.#deps;
+    await state.unlessStalled(checkpoint.take()).catch((error: unknown) => {
+      // It is no call of the objectives.
+      this.#deps.metrics.countError(codeOf(error) ?? 'other');
+      throw error;
+    });
+  }
+
+  get archive(): ArchiveSlot {
+    return this.#deps.observation.archive;
+  }
+
+  status(): StoreStatus {
+    return this.#deps.observation.status();
+  }
+
+  metrics(): Promise<string> {
+    return this.#measured.metricsText();
+  }
+
+  scrape(): Promise<Scrape> {
+    return this.#measured.scrape();
+  }
+
+  observe(question: SloQuestion): Promise<Measurements> {
+    return this.#measured.monitor.observe(question);
+  }
+
+  get calls(): CallMeter | undefined {
+    return this.#deps.measured?.monitor.calls;
+  }
+
+  get #measured(): Metrics {
+    return must(this.#deps.measured, 'a replica is measured with its node');
+  }
+
+  async events(query: EventQuery): Promise<ThemisEvent[]> {
+    return selectEvents(this.#deps.backend.events.all, query);
+  }
+
+  health(): Health {
+    return healthOf(this.#deps, this.#failure);
+  }
+
+  /** Settles proposed writes and releases the folder. Unapplied records stay in the log. */
+  async close(): Promise<void> {
+    const { writer, blobs, checkpoint, expiries, state, endLog, shutDown } = this.#deps;
+    if (this.archive.running !== null) await this.archive.running.close();
+    expiries.stop();
+    this.watches.close();
+    this.feed.close();
+    this.arbitration.close();
+    this.transactions.close();
+    await state.stopWaiting();
+    await writer.close();
+    await blobs.close();
+    this.#committer.close();
+    await checkpoint.close();
+    try {
+      await endLog();
+      await this.#committer.answered();
+    } finally {
+      await shutDown();
+    }
+  }
+
+  /** Counts an error in the metrics and returns it. */
+  #counted(error: unknown): unknown {
+    this.#deps.metrics.countFailure(error);
+    return error;
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= this.#committer.fail(error);
+  }
+}
+
+function isInline(value: StoredValue | undefined): value is Buffer | undefined {
+  return !(value instanceof BlobReference);
+}
+
+function isList(what: object): what is readonly Uint8Array[] {
+  return Array.isArray(what);
+}

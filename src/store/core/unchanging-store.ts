@@ -1,0 +1,113 @@
+/**
+ * The one place that refuses the changes of callers under `readOnly`, in every form of the store.
+ * Members are listed one by one, so that a new one of PublicStore is not passed on unexamined.
+ */
+
+import { type Attempt, unfinishedOver } from '../../protocols/transaction/index.js';
+import type { BlobSource, PublicStore } from '../contract/index.js';
+import { readOnlyError } from './backend/read-only-log.js';
+
+async function refuse(): Promise<never> {
+  throw readOnlyError();
+}
+
+export function unchangingStore(store: PublicStore): PublicStore {
+  const { transactions, unfinished = unfinishedOver(async () => new Map()) } = store;
+  return {
+    put: refuse,
+    delete: refuse,
+    write: refuse,
+    afterWrites: refuse,
+    clear: refuse,
+    putStream: refuse,
+    takeSnapshot: refuse,
+    transactions: {
+      run: (work, budget) => {
+        const commit = (attempt: Attempt) => work.commit(unchangingAttempt(attempt));
+        return transactions.run({ ...work, commit }, budget);
+      },
+      close: () => transactions.close(),
+    },
+    unfinished: {
+      list: (options) => unfinished.list(options),
+      get: (id) => unfinished.get(id),
+      resolve: refuse,
+    },
+    arbitration: { ask: refuse, statusOf: (name) => store.arbitration.statusOf(name) },
+    getSync: (...read) => store.getSync(...read),
+    get: (...read) => store.get(...read),
+    getStream: (...read) => store.getStream(...read),
+    getMany: (...read) => store.getMany(...read),
+    has: (...read) => store.has(...read),
+    hasMany: (...read) => store.hasMany(...read),
+    whole: (reference) => store.whole(reference),
+    stat: (key) => store.stat(key),
+    iterate: (...read) => store.iterate(...read),
+    acquireSnapshot: () => store.acquireSnapshot(),
+    releaseSnapshot: (snapshot) => store.releaseSnapshot(snapshot),
+    changes: (range) => store.changes(range),
+    watches: store.watches,
+    blobs: unchangingBlobs(store.blobs),
+    space: {
+      approximateSize: (start, end) => store.space.approximateSize(start, end),
+      totals: () => store.space.totals(),
+      compact: refuse,
+    },
+    leases: store.leases,
+    sagaMeter: store.sagaMeter,
+    metrics: () => store.metrics(),
+    observe: (question) => store.observe(question),
+    ...(store.scrape && { scrape: store.scrape.bind(store) }),
+    calls: store.calls,
+    health: () => store.health(),
+    events: (query) => store.events(query),
+    status: () => store.status(),
+    close: () => store.close(),
+  };
+}
+
+/** A commit may have operations that the attempt has not seen, such as the records of sagas. */
+function unchangingAttempt(attempt: Attempt): Attempt {
+  return {
+    get isOpen() {
+      return attempt.isOpen;
+    },
+    get operations() {
+      return attempt.operations;
+    },
+    get: (key) => attempt.get(key),
+    getMany: (keys) => attempt.getMany(keys),
+    versionOf: (key) => attempt.versionOf(key),
+    expiryOf: (key) => attempt.expiryOf(key),
+    iterate: (range) => attempt.iterate(range),
+    write: (operations) => attempt.write(operations),
+    commit: (operations) => (operations.length === 0 ? attempt.commit(operations) : refuse()),
+  };
+}
+
+function unchangingBlobs(blobs: BlobSource): BlobSource {
+  return {
+    get inUse() {
+      return blobs.inUse;
+    },
+    get devices() {
+      return blobs.devices;
+    },
+    get reports() {
+      return blobs.reports;
+    },
+    get garbageFailure() {
+      return blobs.garbageFailure;
+    },
+    read: (reference) => blobs.read(reference),
+    readSync: (reference) => blobs.readSync(reference),
+    readStream: (reference, range) => blobs.readStream(reference, range),
+    stat: (reference) => blobs.stat(reference),
+    repair: refuse,
+    addDevice: refuse,
+    replaceDevice: refuse,
+    removeDevice: refuse,
+    unreferenced: () => undefined,
+    close: () => blobs.close(),
+  };
+}

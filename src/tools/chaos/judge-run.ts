@@ -1,0 +1,96 @@
+/** The end of a run: every checker judges its history, and the records become a report. */
+import { isThemisError, messageOf } from '../../runtime/base/index.js';
+import type { ChaosResult } from './report/page.js';
+import {
+  type ChaosCheck,
+  type ChaosReport,
+  checkOf,
+  figuresOf,
+  inconclusive,
+  worstOf,
+} from './report/run-report.js';
+import { timelineOf } from './report/timeline.js';
+import type { Clients } from './rig/clients.js';
+import type { HostEvent } from './rig/own-cluster.js';
+import type { Site } from './rig/site.js';
+import type { FaultSpan } from './scenarios/stage.js';
+import { allWorkloads } from './workloads/all-workloads.js';
+import {
+  type CallTiming,
+  isDefect,
+  type WorkloadEnding,
+  type WorkloadPlace,
+} from './workloads/workload.js';
+import { type WorkloadName, workloadNames } from './workloads/workload-names.js';
+
+export interface EndedRun {
+  readonly about: Pick<ChaosReport, 'scenario' | 'summary' | 'seed' | 'seconds' | 'folder'>;
+  readonly site: Site;
+  readonly clients: Clients;
+  readonly place: WorkloadPlace;
+  readonly workloads: readonly WorkloadName[];
+  /** The time in which clients made calls, on the machine's monotonic clock. */
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly spans: readonly FaultSpan[];
+  readonly events: readonly HostEvent[];
+  readonly isSmooth: boolean;
+  /** The verdict on the course of the run. */
+  readonly course: ChaosCheck;
+}
+
+export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
+  const { site, clients, place, startMs } = run;
+  site.deps.note('judging the histories');
+  const judged = await Promise.all(run.workloads.map((name) => judgeWorkload(run, name)));
+  site.throwIfEnded();
+  const since = (ms: number): number => Math.round(10 * (ms - startMs)) / 10;
+  const shifted = <T extends { startMs: number; endMs: number }>(one: T): T => {
+    return { ...one, startMs: since(one.startMs), endMs: since(one.endMs) };
+  };
+  const calls = workloadNames.flatMap((name) => callsOfWorkload(clients, name).map(shifted));
+  const errors = calls.flatMap(({ workload, fault }) => {
+    const isWrong =
+      fault !== undefined && ((run.isSmooth && workload === 'writes') || isDefect(fault));
+    return isWrong ? [`a call of ${workload} failed with ${fault.code}: ${fault.text}`] : [];
+  });
+  const checks = [
+    ...judged,
+    ...[checkOf('errors', errors), checkOf('processes', site.crashes), run.course],
+  ];
+  const report: ChaosReport = {
+    ...{ ...run.about, protocol: place.protocol, verdict: worstOf(checks) },
+    ...figuresOf(calls, run.spans.map(shifted), since(run.endMs)),
+    checks,
+  };
+  const events = run.events.map((event) => ({ ...event, atMs: since(event.atMs) }));
+  return { report, timeline: timelineOf(report, calls, events) };
+}
+
+async function judgeWorkload({ site, clients, place }: EndedRun, name: WorkloadName) {
+  const ending: WorkloadEnding = {
+    ...place,
+    records: (source) => clients.records(source),
+    comesTrue: (holds) =>
+      site.until(name, holds).then(
+        () => true,
+        (error: unknown) => {
+          if (isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) return false;
+          throw error;
+        },
+      ),
+  };
+  const workload = allWorkloads[name];
+  try {
+    const check = checkOf(name, await workload.judge(clients.records(name), ending));
+    const isIdle = callsOfWorkload(clients, name).every(({ outcome }) => outcome !== 'answered');
+    if (check.verdict === 'failed' || workload.lanes === 0 || !isIdle) return check;
+    return inconclusive(name, 'No call was answered.');
+  } catch (error) {
+    return inconclusive(name, messageOf(error));
+  }
+}
+
+function callsOfWorkload(clients: Clients, name: WorkloadName): CallTiming[] {
+  return clients.records<CallTiming>('calls').filter(({ workload }) => workload === name);
+}

@@ -1,0 +1,137 @@
+/** The result of a run as plain data, and the figures of what its clients saw. */
+
+import type { ProtocolName } from '../../../protocols/transaction/index.js';
+import { groupBy } from '../../../runtime/base/index.js';
+import type { CallTiming } from '../workloads/workload.js';
+import type { WorkloadName } from '../workloads/workload-names.js';
+
+/** `inconclusive`: nothing is wrong with what was checked, but not everything could be. */
+export type ChaosVerdict = 'passed' | 'failed' | 'inconclusive';
+
+export interface ChaosCheck {
+  /** A workload, or `errors`, `processes`, `scenario`. */
+  readonly name: string;
+  readonly verdict: ChaosVerdict;
+  readonly violations: number;
+  /** The first violations, or the reason for `inconclusive`. */
+  readonly texts: readonly string[];
+}
+
+/** Times count from the clients' first call. */
+export interface ReportedFault {
+  readonly plan: string;
+  readonly hosts: readonly string[];
+  readonly startMs: number;
+  readonly endMs: number;
+  /** The longest time without an acknowledged write, from its start to that of the next fault. */
+  readonly gapMs: number;
+}
+
+export interface WorkloadFigures {
+  readonly name: WorkloadName;
+  readonly answered: number;
+  readonly refused: number;
+  readonly unknown: number;
+  readonly medianMs: number;
+  readonly p99Ms: number;
+  readonly slowestMs: number;
+}
+
+export interface ChaosReport {
+  /** Null for a cluster of the user. */
+  readonly scenario: string | null;
+  readonly summary: string;
+  readonly seed: number;
+  readonly seconds: number;
+  readonly protocol: ProtocolName;
+  readonly verdict: ChaosVerdict;
+  readonly durationMs: number;
+  /** The share of the time outside of outages. */
+  readonly availability: number;
+  readonly longestGapMs: number;
+  /** Gaps of more than `outageMsMin` between two acknowledged writes. */
+  readonly outages: readonly WriteGap[];
+  readonly faults: readonly ReportedFault[];
+  readonly workloads: readonly WorkloadFigures[];
+  /** Failed calls by their code, with one message each. */
+  readonly errors: readonly { code: string; count: number; message: string }[];
+  readonly checks: readonly ChaosCheck[];
+  /** The folder with histories and nodes, if it was kept. */
+  readonly folder: string | null;
+}
+
+export interface WriteGap {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+export const outageMsMin = 500;
+const textsMax = 5;
+
+export function checkOf(name: string, violations: readonly string[]): ChaosCheck {
+  const verdict = violations.length === 0 ? 'passed' : 'failed';
+  return { name, verdict, violations: violations.length, texts: violations.slice(0, textsMax) };
+}
+
+export function inconclusive(name: string, reason: string): ChaosCheck {
+  return { name, verdict: 'inconclusive', violations: 0, texts: [reason] };
+}
+
+export function worstOf(parts: readonly { readonly verdict: ChaosVerdict }[]): ChaosVerdict {
+  const verdicts = new Set(parts.map(({ verdict }) => verdict));
+  return (['failed', 'inconclusive'] as const).find((one) => verdicts.has(one)) ?? 'passed';
+}
+
+/** All times count from the start of the run. */
+export function figuresOf(
+  calls: readonly CallTiming[],
+  spans: readonly Omit<ReportedFault, 'gapMs'>[],
+  durationMs: number,
+) {
+  const gaps = gapsOf(calls, durationMs);
+  const outages = gaps.filter((gap) => lengthOf(gap) > outageMsMin);
+  const faults = spans.map((span): ReportedFault => {
+    const nextMs = spans.find(({ startMs }) => startMs >= span.endMs)?.startMs ?? durationMs;
+    const own = gaps.filter(({ startMs, endMs }) => endMs > span.startMs && startMs < nextMs);
+    return { ...span, gapMs: longestOf(own) };
+  });
+  const failures = calls.flatMap(({ fault }) => fault ?? []);
+  return {
+    durationMs,
+    availability: 1 - outages.reduce((sum, gap) => sum + lengthOf(gap), 0) / durationMs,
+    longestGapMs: longestOf(gaps),
+    outages,
+    faults,
+    workloads: [...groupBy(calls, ({ workload }) => workload)].map(workloadFigures),
+    errors: [...groupBy(failures, ({ code }) => code ?? 'no code')].map(([code, own]) => {
+      return { code, count: own.length, message: own[0]?.text ?? '' };
+    }),
+  };
+}
+
+function gapsOf(calls: readonly CallTiming[], durationMs: number): WriteGap[] {
+  const times = calls
+    .filter(({ workload, outcome }) => workload === 'writes' && outcome === 'answered')
+    .map(({ endMs }) => endMs)
+    .filter((ms) => ms < durationMs)
+    .sort((a, b) => a - b);
+  return [...times, durationMs].map((endMs, at) => ({ startMs: times[at - 1] ?? 0, endMs }));
+}
+
+function workloadFigures([name, calls]: [WorkloadName, CallTiming[]]): WorkloadFigures {
+  const times = calls.map(lengthOf).sort((a, b) => a - b);
+  const quantile = (share: number) => times[Math.ceil(share * times.length) - 1] ?? 0;
+  const count = (wanted: string) => calls.filter(({ outcome }) => outcome === wanted).length;
+  return {
+    ...{ name, answered: count('answered'), refused: count('refused'), unknown: count('unknown') },
+    ...{ medianMs: quantile(0.5), p99Ms: quantile(0.99), slowestMs: quantile(1) },
+  };
+}
+
+export function lengthOf({ startMs, endMs }: WriteGap): number {
+  return endMs - startMs;
+}
+
+function longestOf(gaps: readonly WriteGap[]): number {
+  return gaps.reduce((longest, gap) => Math.max(longest, lengthOf(gap)), 0);
+}

@@ -1,0 +1,135 @@
+/** The client processes of a run, and their records, which outlast them in files. */
+
+import { must } from '../../../runtime/base/index.js';
+import { readWhole, within } from '../../../runtime/io/index.js';
+import type { ClientJob, ClientOrder, ClientReply } from '../workloads/client.js';
+import type { RecordSource } from '../workloads/workload.js';
+import type { ChildProgram } from './child-program.js';
+import type { Site } from './site.js';
+
+export const clientHosts: readonly string[] = ['client-1', 'client-2', 'client-3'];
+
+export type SharedJob = Omit<ClientJob, 'seat' | 'life' | 'file' | 'since'>;
+
+interface ClientLife {
+  readonly child: ChildProgram;
+  /** Called with the next reply of that kind. */
+  readonly listeners: Map<string, () => void>;
+}
+
+export class Clients {
+  readonly #site: Site;
+  readonly #job: SharedJob;
+  readonly #lives = new Map<string, ClientLife>();
+  /** Bytes that have been read of each file. */
+  readonly #files = new Map<string, number>();
+  readonly #records = new Map<RecordSource, unknown[]>();
+  #probes = 0;
+
+  constructor(site: Site, job: SharedJob) {
+    this.#site = site;
+    this.#job = job;
+  }
+
+  /** Resolves when the client has connected. It makes calls after the order `work`. */
+  async start(host: string): Promise<void> {
+    const life = this.#files.size;
+    const file = this.#site.path(`history-${life}-${host}.jsonl`);
+    const since = this.records<{ position: string }>('watch').at(-1)?.position ?? null;
+    const job: ClientJob = { ...this.#job, seat: clientHosts.indexOf(host), life, file, since };
+    this.#site.deps.fileSystem.open(file, { access: 'read-write', create: true }).close();
+    this.#files.set(file, 0);
+    const listeners = new Map<string, () => void>();
+    const words = ['chaos-client', JSON.stringify(job)];
+    const child = this.#site.start(words, (line) => listeners.get(line)?.(), { host });
+    this.#lives.set(host, { child, listeners });
+    void child.closed.then((end) => {
+      if (this.#lives.get(host)?.child !== child) return;
+      this.#site.crashes.push(`${host} exited by itself (${end}): ${child.errors.trim()}`);
+    });
+    await this.#reply(host, 'connected');
+  }
+
+  /** Resolves as soon as the client has replied. */
+  order(host: string, order: ClientOrder, reply: ClientReply): Promise<void> {
+    this.#life(host).child.tell(order);
+    return this.#reply(host, reply);
+  }
+
+  async work(hosts: readonly string[] = clientHosts): Promise<void> {
+    await Promise.all(hosts.map((host) => this.order(host, 'work', 'working')));
+  }
+
+  /** Resolves when all calls have ended. Clients go on watching, and take over sagas. */
+  async rest(): Promise<void> {
+    const running = clientHosts.filter((host) => this.#lives.get(host)?.child.isRunning);
+    await Promise.all(running.map((host) => this.order(host, 'rest', 'resting')));
+  }
+
+  /** Lets calls and sagas end, also after Ctrl-C, but waits no longer than `ms`. */
+  async dismiss(ms: number): Promise<void> {
+    const rests = [...this.#lives.values()].map(({ child, listeners }) => {
+      child.tell('rest' satisfies ClientOrder);
+      const resting = new Promise<void>((resolve) => listeners.set('resting', resolve));
+      return Promise.race([resting, child.closed]);
+    });
+    await within(this.#site.deps.timers, ms, Promise.all(rests));
+  }
+
+  signal(host: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#lives.get(host)?.child.signal(signal);
+  }
+
+  async kill(host: string): Promise<void> {
+    const child = this.#lives.get(host)?.child;
+    this.#lives.delete(host);
+    child?.signal('SIGKILL');
+    await child?.closed;
+  }
+
+  /** All so far. Those of one client are in their order. */
+  records<T>(source: RecordSource): readonly T[] {
+    for (const [path, offset] of this.#files) this.#readOn(path, offset);
+    return (this.#records.get(source) ?? []) as T[];
+  }
+
+  /** Resolves when one of the clients has written to every shard since this call. */
+  writesGoOn(): Promise<void> {
+    const number = ++this.#probes;
+    const written = new Promise<void>((resolve) => {
+      for (const { child, listeners } of this.#lives.values()) {
+        listeners.set(`probed ${number}`, resolve);
+        child.tell(`probe ${number}` satisfies ClientOrder);
+      }
+    });
+    return this.#site.within('writes go on', written);
+  }
+
+  #life(host: string): ClientLife {
+    return must(this.#lives.get(host), `${host} runs`);
+  }
+
+  #reply(host: string, reply: ClientReply): Promise<void> {
+    const replied = new Promise<void>((resolve) => this.#life(host).listeners.set(reply, resolve));
+    return this.#site.within(`${host} is ${reply}`, replied);
+  }
+
+  /** Leaves an incomplete last line for the next time. */
+  #readOn(path: string, offset: number): void {
+    const file = this.#site.deps.fileSystem.open(path, { access: 'read' });
+    try {
+      const bytes = Buffer.allocUnsafe(file.size() - offset);
+      const read = bytes.subarray(0, readWhole(file, bytes, bytes.length, offset));
+      const length = read.lastIndexOf('\n') + 1;
+      this.#files.set(path, offset + length);
+      for (const line of read.toString('utf8', 0, length).split('\n').slice(0, -1)) {
+        const [source, record] = JSON.parse(line) as [RecordSource, unknown];
+        const own = this.#records.get(source) ?? [];
+        this.#records.set(source, own);
+        own.push(record);
+      }
+    } finally {
+      file.close();
+    }
+  }
+}

@@ -1,0 +1,233 @@
+/** The nodes of a run: processes of `themis node` on loopback, with mutual TLS. */
+
+import { connect } from '../../../api/client/index.js';
+import type { Themis } from '../../../api/database/index.js';
+import { must, ThemisError } from '../../../runtime/base/index.js';
+import { copyFolder, machineMs, systemRandom, within } from '../../../runtime/io/index.js';
+import type { GroupStatus } from '../../../store/contract/index.js';
+import type { ChildProgram, ThemisProgram } from './child-program.js';
+import { freePorts, loopback, Proxies } from './proxies.js';
+import { chaosWaitMsMax, type Site } from './site.js';
+
+/** A line of a node's log. */
+export interface HostEvent {
+  readonly host: string;
+  readonly atMs: number;
+  readonly event: string;
+  readonly line: string;
+}
+
+export interface NodeLaunch {
+  /** Further flags, which later starts keep. */
+  readonly flags?: readonly string[];
+  /** Default: this command line. */
+  readonly program?: ThemisProgram | undefined;
+}
+
+export const founders: readonly string[] = ['node-1', 'node-2', 'node-3'];
+/** So that transactions write three or more, which three-phase commit takes. */
+export const firstShards = 4;
+const engineFlags = [
+  ...['--compute-threads', '1', '--segment-bytes', '32MiB', '--snapshot-log-bytes', '256MiB'],
+  ...['--shards', `${firstShards}`, '--log', 'json'],
+];
+/** A client closes when its calls have ended, and after Ctrl-C those may wait for dead nodes. */
+const closeMsMax = 1_000;
+const eventsMax = 10_000;
+
+export function numberOfNode(host: string): number {
+  return Number(host.slice('node-'.length));
+}
+
+export class OwnCluster {
+  readonly links: Proxies;
+  readonly certificates: string;
+  readonly events: HostEvent[];
+  readonly #founders: readonly string[];
+  readonly #site: Site;
+  readonly #ports: readonly number[];
+  /** The host that listens, or listened last, at each of the ports. */
+  readonly #owners: string[] = [];
+  readonly #flags = new Map<string, readonly string[]>();
+  readonly #processes = new Map<string, ChildProgram>();
+  readonly #mayExit = new Set<ChildProgram>();
+  readonly #stores = new Set<Themis>();
+  readonly #routed = new Set<string>();
+  readonly #others: OwnCluster[] = [];
+  #operator: Promise<Themis> | null = null;
+
+  /** `addresses`: how many the nodes may take in all. */
+  static async prepare(site: Site, addresses: number): Promise<OwnCluster> {
+    await site.command('cert', 'init', '--certs', site.path('certs'));
+    return new OwnCluster(site, founders, await freePorts(addresses), []);
+  }
+
+  private constructor(
+    site: Site,
+    first: readonly string[],
+    ports: readonly number[],
+    events: HostEvent[],
+  ) {
+    this.#founders = first;
+    this.events = events;
+    this.#site = site;
+    this.#ports = ports;
+    this.certificates = site.path('certs');
+    this.links = new Proxies(site.deps.timers, systemRandom().stream('loss'));
+    for (const host of first) this.readdress(host);
+  }
+
+  /** Founds a second cluster, which shares the certificates and closes with this one. */
+  async foundAnother(hosts: readonly string[]): Promise<OwnCluster> {
+    const other = new OwnCluster(this.#site, hosts, await freePorts(hosts.length), this.events);
+    this.#others.push(other);
+    await other.start(hosts);
+    return other;
+  }
+
+  /** The nodes that run. */
+  get nodes(): string[] {
+    return [...this.#processes.keys()].sort();
+  }
+
+  /** Also those that no node has taken yet. */
+  get addresses(): string[] {
+    return this.#ports.map((port) => `${loopback}:${port}`);
+  }
+
+  addressOf(host: string): string {
+    if (!this.#owners.includes(host)) this.readdress(host);
+    return must(this.addresses[this.#owners.lastIndexOf(host)], 'a scenario has enough addresses');
+  }
+
+  /** The node takes an unused address at its next start. */
+  readdress(host: string): void {
+    this.#owners.push(host);
+  }
+
+  folderOf(host: string): string {
+    return this.#site.path(host);
+  }
+
+  /** Leads the connections of a node or a client through proxies. */
+  async route(host: string): Promise<void> {
+    if (this.#routed.has(host)) return;
+    this.#routed.add(host);
+    const detours: Record<number, number> = {};
+    for (const [at, port] of this.#ports.entries()) {
+      detours[port] = await this.links.open(host, () => this.#owners[at] ?? 'nobody', port);
+    }
+    this.#site.inject(host, { detours });
+  }
+
+  /** Resolves when the nodes serve. Throws THEMIS_TASK_FAILED with the message of one that exits. */
+  async start(hosts: readonly string[], launch: NodeLaunch = {}): Promise<void> {
+    await Promise.all(hosts.map((host) => this.#start(host, launch)));
+  }
+
+  /** Resolves when the processes have exited. */
+  async end(hosts: readonly string[], signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    const ends = hosts.map((host) => this.expectExit(host));
+    for (const host of hosts) this.signal(host, signal);
+    await Promise.all(ends.map((end) => end()));
+  }
+
+  /** Permits the node to exit. The function waits for that, and returns the end of its stderr. */
+  expectExit(host: string): () => Promise<string> {
+    const child = must(this.#processes.get(host), `${host} runs`);
+    this.#mayExit.add(child);
+    return () => this.#site.within(`${host} exits`, child.closed).then(() => child.errors);
+  }
+
+  signal(host: string, signal: NodeJS.Signals): void {
+    this.#processes.get(host)?.signal(signal);
+  }
+
+  /** Replaces the folder of a stopped node by a copy of another, or by nothing. */
+  async replaceFolder(host: string, source: string | null): Promise<void> {
+    this.#site.deps.fileSystem.removeTree(this.folderOf(host));
+    if (source !== null) await copyFolder(this.folderOf(source), this.folderOf(host), () => false);
+  }
+
+  /** The flags by which a command reaches the nodes. */
+  reach(hosts: readonly string[] = this.nodes): string[] {
+    const endpoints = hosts.map((host) => this.addressOf(host)).join(',');
+    return ['--endpoints', endpoints, '--certs', this.certificates];
+  }
+
+  /** A client that has no faults. The cluster closes it. */
+  async connect(endpoints: readonly string[]): Promise<Themis> {
+    const options = { certificates: this.certificates, timeoutMs: chaosWaitMsMax };
+    const opening = connect<string, string>(endpoints, options);
+    const store = await this.#site.within('the nodes accept a client', opening);
+    this.#stores.add(store);
+    return store;
+  }
+
+  operator(): Promise<Themis> {
+    this.#operator ??= this.connect(this.addresses);
+    return this.#operator;
+  }
+
+  /** Resolves with the groups once they are so. */
+  async until(
+    what: string,
+    holds: (groups: readonly GroupStatus[]) => boolean,
+  ): Promise<readonly GroupStatus[]> {
+    const db = await this.operator();
+    let groups: readonly GroupStatus[] = [];
+    await this.#site.until(what, async () => {
+      groups = (await db.info()).groups ?? [];
+      return groups.length > 0 && holds(groups);
+    });
+    return groups;
+  }
+
+  /** Resolves when the cluster has no finding, and every replica votes. */
+  async healthy(): Promise<void> {
+    const db = await this.operator();
+    await this.#site.until('the cluster is healthy', async () => {
+      const { verdict, findings } = await db.health();
+      return verdict === 'healthy' || findings.join(' ');
+    });
+    await this.until('every replica votes', (groups) =>
+      groups.every(({ replicas }) => replicas.every(({ role }) => role !== 'learner')),
+    );
+  }
+
+  async close(): Promise<void> {
+    this.links.close();
+    const closed = Promise.allSettled([...this.#stores, ...this.#others].map((one) => one.close()));
+    await within(this.#site.deps.timers, closeMsMax, closed);
+  }
+
+  async #start(host: string, { flags, program }: NodeLaunch): Promise<void> {
+    await this.route(host);
+    if (flags !== undefined) this.#flags.set(host, flags);
+    const words = [
+      ...['node', '--dir', this.folderOf(host), '--listen', this.addressOf(host)],
+      ...['--peers', this.#founders.map((peer) => this.addressOf(peer)).join(',')],
+      ...['--certs', this.certificates, ...engineFlags, ...(this.#flags.get(host) ?? [])],
+    ];
+    let isReady = false;
+    const onLine = (line: string): void => {
+      const event = /"event":"([^"]*)"/.exec(line)?.[1] ?? 'output';
+      isReady ||= event === 'ready';
+      if (this.events.length < eventsMax)
+        this.events.push({ host, atMs: machineMs(), event, line });
+    };
+    const child = this.#site.start(words, onLine, { host, ...(program && { program }) });
+    this.#processes.set(host, child);
+    const exited = child.closed.then((end) => {
+      this.#processes.delete(host);
+      const text = `${host} exited by itself (${end}): ${child.errors.trim()}`;
+      if (isReady && !this.#mayExit.delete(child)) this.#site.crashes.push(text);
+      return text;
+    });
+    await this.#site.until(`${host} serves`, async () => {
+      const last = this.events.findLast((one) => one.host === host);
+      return isReady || !child.isRunning || (last?.line ?? false);
+    });
+    if (!isReady) throw new ThemisError('THEMIS_TASK_FAILED', await exited);
+  }
+}

@@ -1,0 +1,177 @@
+/** The folder, the child processes and the waits of one run. Closing it ends them all. */
+
+import { join } from 'node:path';
+import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import {
+  type FileSystem,
+  type InjectedFaults,
+  machineMs,
+  pause,
+  type Timers,
+  writeWhole,
+} from '../../../runtime/io/index.js';
+import { workerUrls } from '../../../runtime/pool/index.js';
+import { ChildProgram, type ThemisProgram } from './child-program.js';
+
+export interface ChaosDeps {
+  readonly fileSystem: FileSystem;
+  readonly timers: Timers;
+  readonly self: ThemisProgram;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly signal: AbortSignal;
+  /** Gets a line for each fault and each phase, as it begins. */
+  readonly note: (line: string) => void;
+}
+
+/** A cluster that has not done something by then never will. */
+export const chaosWaitMsMax = 60_000;
+const pollMs = 50;
+
+export class Site {
+  readonly deps: ChaosDeps;
+  readonly folder: string;
+  /** One sentence for each node or client that exited by itself. */
+  readonly crashes: string[] = [];
+  /** False while histories are judged, which a crash must not prevent. */
+  endsAtCrash = true;
+  readonly #isKept: boolean;
+  readonly #processes = new Set<ChildProgram>();
+  readonly #faults = new Map<string, InjectedFaults>();
+  #isClosed = false;
+
+  /** Makes `folder`. Throws THEMIS_FOLDER_INVALID. */
+  constructor(deps: ChaosDeps, folder: string, isKept: boolean) {
+    this.deps = deps;
+    this.folder = folder;
+    this.#isKept = isKept;
+    try {
+      deps.fileSystem.makeDirectory(folder);
+    } catch (error) {
+      const message = `${folder} cannot be made (${messageOf(error)}); name another place by --dir`;
+      throw new ThemisError('THEMIS_FOLDER_INVALID', message, error);
+    }
+    // A second Ctrl-C exits at once.
+    process.once('exit', this.#abandon);
+  }
+
+  path(name: string): string {
+    return join(this.folder, name);
+  }
+
+  /** Changes the faults of a host; its process follows within 10 ms. */
+  inject(host: string, change: Partial<InjectedFaults>): void {
+    const none: InjectedFaults = { clockMs: 0, disk: { kind: 'working' }, detours: {} };
+    const faults = { ...none, ...this.#faults.get(host), ...change };
+    this.#faults.set(host, faults);
+    replaceFile(this.deps.fileSystem, this.path(`${host}.faults`), JSON.stringify(faults));
+  }
+
+  /** Starts a command of Themis; with a `host`, under the faults of that host. */
+  start(
+    words: readonly string[],
+    onLine: (line: string) => void,
+    { host = 'operator', program = this.deps.self } = {},
+  ): ChildProgram {
+    this.throwIfEnded();
+    this.inject(host, {});
+    const env = { ...this.deps.env, CHAOS_FAULTS: this.path(`${host}.faults`) };
+    const [command, ...first] = program;
+    const all = ['--import', workerUrls.faults.href, ...first, ...words];
+    // In a session of its own: Ctrl-C reaches only this process, which ends the others. Linux also
+    // shares the processor among sessions, so busy nodes do not starve the proxies.
+    const options = { env, cwd: this.folder, detached: true };
+    const child = new ChildProgram([command, ...all], options, onLine);
+    this.#processes.add(child);
+    void child.closed.then(() => this.#processes.delete(child));
+    return child;
+  }
+
+  /** Runs a command to its end, and returns its output. Throws THEMIS_TASK_FAILED. */
+  async command(...words: readonly string[]): Promise<string> {
+    const lines: string[] = [];
+    const child = this.start(words, (line) => lines.push(line));
+    const name = `themis ${words.slice(0, 2).join(' ')}`;
+    const end = await this.within(`${name} ends`, child.closed);
+    if (end === 0) return lines.join('\n');
+    throw new ThemisError('THEMIS_TASK_FAILED', `${name} failed (${end}): ${child.errors.trim()}`);
+  }
+
+  async sleep(ms: number): Promise<void> {
+    for (const endMs = machineMs() + ms; machineMs() < endMs; ) {
+      this.throwIfEnded();
+      await pause(this.deps.timers, Math.max(1, Math.min(pollMs, endMs - machineMs())));
+    }
+  }
+
+  /** Waits for work that has no limit of its own. Throws THEMIS_DEADLINE_EXCEEDED. */
+  async within<T>(what: string, work: Promise<T>): Promise<T> {
+    let isSettled = false;
+    const settled = work.finally(() => {
+      isSettled = true;
+    });
+    await Promise.race([settled, this.until(what, () => isSettled)]);
+    return settled;
+  }
+
+  /**
+   * Polls until `holds` returns true. A text or a rejection of it is the reason for waiting, which
+   * goes into the message of THEMIS_DEADLINE_EXCEEDED.
+   */
+  async until(what: string, holds: () => boolean | Promise<boolean | string>): Promise<void> {
+    let state: boolean | string = false;
+    let isAsking = false;
+    for (const endMs = machineMs() + chaosWaitMsMax; machineMs() < endMs; ) {
+      if (!isAsking) {
+        isAsking = true;
+        void (async () => holds())()
+          .catch(messageOf)
+          .then((answer) => {
+            [state, isAsking] = [answer, false];
+          });
+      }
+      await this.sleep(pollMs);
+      if (Object.is(state, true)) return;
+    }
+    const reason = typeof state === 'string' ? `: ${state}` : '';
+    const message = `Waited ${chaosWaitMsMax / 1000} s in vain until ${what}${reason}`;
+    throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+  }
+
+  /** Throws THEMIS_ABORTED after Ctrl-C or `close`, and THEMIS_TASK_FAILED after a crash. */
+  throwIfEnded(): void {
+    if (this.deps.signal.aborted || this.#isClosed) {
+      throw new ThemisError('THEMIS_ABORTED', 'interrupted');
+    }
+    if (this.crashes.length === 0 || !this.endsAtCrash) return;
+    throw new ThemisError('THEMIS_TASK_FAILED', this.crashes.join('\n'));
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const child of this.#processes) child.signal('SIGKILL');
+    await Promise.all([...this.#processes].map(({ closed }) => closed));
+    process.off('exit', this.#abandon);
+    this.#abandon();
+  }
+
+  readonly #abandon = (): void => {
+    for (const child of this.#processes) child.signal('SIGKILL');
+    if (!this.#isKept) this.deps.fileSystem.removeTree(this.folder);
+  };
+}
+
+/** Readers see the old text or the new one. No sync holds up the proxies. */
+function replaceFile(fileSystem: FileSystem, path: string, text: string): void {
+  const partial = `${path}.${process.pid}.partial`;
+  const file = fileSystem.open(partial, { access: 'read-write', create: true });
+  try {
+    const bytes = Buffer.from(text);
+    writeWhole(file, bytes, bytes.length, 0);
+    fileSystem.rename(partial, path);
+  } catch (error) {
+    fileSystem.unlink(partial);
+    throw error;
+  } finally {
+    file.close();
+  }
+}

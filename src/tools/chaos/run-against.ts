@@ -1,0 +1,88 @@
+/** Runs workloads and checkers against a cluster of the user, who causes the faults. */
+
+import { connectWithin } from '../../api/client/index.js';
+import { isThemisError, messageOf, untilAborted } from '../../runtime/base/index.js';
+import { machineMs, within } from '../../runtime/io/index.js';
+import { judgeRun } from './judge-run.js';
+import type { ChaosResult } from './report/page.js';
+import { type ChaosCheck, checkOf, inconclusive } from './report/run-report.js';
+import { Clients, clientHosts } from './rig/clients.js';
+import { type ChaosDeps, chaosWaitMsMax, type Site } from './rig/site.js';
+import { beginRun, type ChaosSettings } from './run-settings.js';
+import { placeIn } from './workloads/all-workloads.js';
+import type { WorkloadPlace } from './workloads/workload.js';
+
+export interface UserCluster {
+  readonly endpoints: string;
+  /** Null: without encryption. */
+  readonly certificates: string | null;
+}
+
+const dismissalMsMax = 6_000;
+const removalMsMax = 15_000;
+
+/** Throws THEMIS_ABORTED, and the errors of `connect` and of a first write. */
+export async function runAgainst(
+  { endpoints, certificates }: UserCluster,
+  settings: ChaosSettings,
+  deps: ChaosDeps,
+): Promise<ChaosResult> {
+  const { seed, seconds, workloads } = settings;
+  const { site, shared } = beginRun(settings, deps, '');
+  const clients = new Clients(site, { ...shared, endpoints, certificates, workloads, seed });
+  let place: WorkloadPlace | null = null;
+  try {
+    const access = certificates === null ? { insecure: true } : { certificates };
+    const options = { ...access, timeoutMs: chaosWaitMsMax };
+    const db = await untilAborted(
+      deps.signal,
+      connectWithin<string, string>(endpoints, options, 0),
+    );
+    place = placeIn(db, shared);
+    // Fails at once for a certificate that may not write.
+    await untilAborted(deps.signal, place.keys.del('none'));
+    await Promise.all(clientHosts.map((host) => clients.start(host)));
+    const startMs = machineMs();
+    await clients.work();
+    deps.note(`clients work for ${seconds} s in the keys !${shared.name}!; cause your faults now`);
+    site.endsAtCrash = false;
+    await site.sleep(seconds * 1000);
+    const endMs = machineMs();
+    const course = await settle(site, clients, place);
+    const folder = settings.isKept ? site.folder : null;
+    const about = { scenario: null, summary: endpoints, seed, seconds, folder };
+    const run = { about, site, clients, place, workloads, startMs, endMs, course };
+    return await untilAborted(
+      deps.signal,
+      judgeRun({ ...run, spans: [], events: [], isSmooth: false }),
+    );
+  } finally {
+    // After Ctrl-C, no call may outlast the removal of the keys, and no saga stay unfinished.
+    await clients.dismiss(dismissalMsMax);
+    await site.close();
+    if (place !== null) await removeKeys(place, deps).finally(() => place?.db.close());
+  }
+}
+
+/** A cluster that does not answer is no violation here: the user's fault may still last. */
+async function settle(site: Site, clients: Clients, { keys }: WorkloadPlace): Promise<ChaosCheck> {
+  site.deps.note('the time is over; end your faults');
+  try {
+    await clients.rest();
+    const scan = () => keys.iterator({ limit: 1 }).all();
+    await site.until('every shard answers', () => scan().then(() => true));
+    return checkOf('scenario', []);
+  } catch (error) {
+    if (!isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) throw error;
+    return inconclusive('scenario', error.message);
+  }
+}
+
+async function removeKeys({ db, name }: WorkloadPlace, { timers, note }: ChaosDeps): Promise<void> {
+  const removed = db
+    .sublevel(name)
+    .clear()
+    .then(() => null, messageOf);
+  const problem = await within(timers, removalMsMax, removed, () => 'the cluster does not answer');
+  if (problem !== null) note(`keys that begin with !${name}! may be left: ${problem}`);
+}

@@ -1,0 +1,33 @@
+/** The settings that both kinds of run share, and their common start. */
+import { join } from 'node:path';
+import type { ProtocolName } from '../../protocols/transaction/index.js';
+import { machineMs, seededRandom, systemRandom } from '../../runtime/io/index.js';
+import { type ChaosDeps, Site } from './rig/site.js';
+import type { SharedPlace } from './workloads/all-workloads.js';
+import type { WorkloadName } from './workloads/workload-names.js';
+
+export interface ChaosSettings {
+  readonly seed: number;
+  /** A run takes longer if the cluster needs longer to recover. */
+  readonly seconds: number;
+  /** With `writes`, and with `lists` if it has `watch`. */
+  readonly workloads: readonly WorkloadName[];
+  /** Null: the seed chooses. */
+  readonly protocol: ProtocolName | null;
+  /** The run makes a folder of its own in it. */
+  readonly parentFolder: string;
+  readonly isKept: boolean;
+}
+
+const protocols: readonly ProtocolName[] = ['two-phase', 'three-phase', 'percolator'];
+
+/** The name does not depend on the seed: two runs must not share keys or folders. */
+export function beginRun(settings: ChaosSettings, deps: ChaosDeps, scenario: string) {
+  const bytes = Buffer.alloc(6);
+  systemRandom().stream('run').fill(bytes);
+  const name = `themis-chaos-${bytes.toString('hex')}`;
+  const choice = seededRandom(settings.seed).stream(`protocol ${scenario}`).below(protocols.length);
+  const protocol = settings.protocol ?? protocols[choice] ?? 'two-phase';
+  const shared: SharedPlace = { name, protocol, originMs: machineMs() };
+  return { site: new Site(deps, join(settings.parentFolder, name), settings.isKept), shared };
+}

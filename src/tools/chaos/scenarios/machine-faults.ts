@@ -1,0 +1,135 @@
+/** Scenarios in which clocks step, and disks are slow, full, broken or lost. */
+import type { InjectedDisk } from '../../../runtime/io/index.js';
+import { clientHosts } from '../rig/clients.js';
+import { founders } from '../rig/own-cluster.js';
+import type { ChaosScenario, Stage } from './stage.js';
+
+/** Below five minutes: certificates are valid from so long before they were issued. */
+const clockStepsSeconds = [3, 45, 240];
+const slowDiskMs = 400;
+
+/** Steps one clock forward and another one back; the end of the fault is a second step of each. */
+function stepClocks(stage: Stage, hosts: readonly string[]): Promise<void> {
+  const ahead = stage.pick(hosts);
+  const behind = stage.pick(hosts.filter((host) => host !== ahead));
+  const seconds = stage.pick(clockStepsSeconds);
+  const set = (clockMs: number): void => {
+    stage.site.inject(ahead, { clockMs });
+    stage.site.inject(behind, { clockMs: -clockMs });
+  };
+  const plan = `set the clock of ${ahead} ${seconds} s ahead and that of ${behind} as far back`;
+  return stage.fault(plan, [ahead, behind], () => {
+    set(seconds * 1000);
+    return () => set(0);
+  });
+}
+
+/** Returns the function that mends the disks. */
+function withDisks({ site }: Stage, hosts: readonly string[], disk: InjectedDisk): () => void {
+  for (const host of hosts) site.inject(host, { disk });
+  return () => {
+    for (const host of hosts) site.inject(host, { disk: { kind: 'working' } });
+  };
+}
+
+function atLeadersDisk(verb: string, disk: InjectedDisk) {
+  return async (stage: Stage): Promise<void> => {
+    const { role, host } = await stage.leader();
+    await stage.fault(`${verb} the disk of ${role}`, [host], () => withDisks(stage, [host], disk));
+  };
+}
+
+export const hangDisk = atLeadersDisk('hang', { kind: 'hung' });
+
+/** A node whose log failed has to be started again, as its service manager would. */
+async function breakDisk(stage: Stage): Promise<void> {
+  const { cluster } = stage;
+  const { role, host } = await stage.leader();
+  const exited = cluster.expectExit(host);
+  await stage.fault(`fail the writes of ${role}`, [host], () => {
+    const mend = withDisks(stage, [host], { kind: 'broken' });
+    return async () => {
+      cluster.signal(host, 'SIGKILL');
+      await exited();
+      mend();
+      await cluster.start([host]);
+    };
+  });
+}
+
+/** Each round takes the next node, so that in the end no first folder is left. */
+function loseDisk(stage: Stage): Promise<void> {
+  const { cluster } = stage;
+  const host = `node-${1 + (stage.round % founders.length)}`;
+  return stage.fault(`kill ${host} and delete its folder`, [host], async () => {
+    await cluster.end([host], 'SIGKILL');
+    await cluster.replaceFolder(host, null);
+    return () => cluster.start([host]);
+  });
+}
+
+async function bringBackOldFolder(stage: Stage): Promise<void> {
+  const { cluster, clients } = stage;
+  const { host } = stage.node();
+  await stage.act(`copy the folder of ${host}`, [host], async () => {
+    await cluster.end([host], 'SIGTERM');
+    await cluster.replaceFolder('old', host);
+    await cluster.start([host]);
+  });
+  await clients.writesGoOn();
+  await stage.act(`kill ${host}, and start it with that copy`, [host], async () => {
+    await cluster.end([host], 'SIGKILL');
+    await cluster.replaceFolder(host, 'old');
+    await cluster.start([host]);
+  });
+}
+
+export const machineScenarios: readonly ChaosScenario[] = [
+  {
+    name: 'node-clock-steps',
+    summary: 'the clocks of two nodes step apart by up to eight minutes, and back',
+    round: (stage) => stepClocks(stage, founders),
+    isSmooth: true,
+  },
+  {
+    name: 'client-clock-steps',
+    summary: 'the same for two clients',
+    round: (stage) => stepClocks(stage, clientHosts),
+  },
+  {
+    name: 'disk-slow',
+    summary: `each write of a leader takes ${slowDiskMs} ms`,
+    round: atLeadersDisk('slow down', { kind: 'slow', ms: slowDiskMs }),
+  },
+  { name: 'disk-hung', summary: 'the writes of a leader do not return', round: hangDisk },
+  {
+    name: 'disk-full',
+    summary: 'the disk of a leader has no space left',
+    round: atLeadersDisk('fill', { kind: 'full' }),
+  },
+  {
+    name: 'all-disks-full',
+    summary: 'no node has space left',
+    round: (stage) => {
+      const fill = () => withDisks(stage, founders, { kind: 'full' });
+      return stage.fault('fill all disks', founders, fill, { blocks: true });
+    },
+  },
+  {
+    name: 'disk-broken',
+    summary: 'the writes of a leader fail with EIO, until it is started again',
+    round: breakDisk,
+  },
+  {
+    name: 'disk-lost',
+    summary: 'one node after the other comes back with an empty folder',
+    round: loseDisk,
+    isSmooth: true,
+  },
+  {
+    name: 'old-folder',
+    summary: 'a node comes back with an older copy of its folder',
+    round: bringBackOldFolder,
+    isSmooth: true,
+  },
+];

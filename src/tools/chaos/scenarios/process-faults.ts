@@ -1,0 +1,185 @@
+/** Scenarios in which processes are killed, stopped, or started twice. */
+import { messageOf } from '../../../runtime/base/index.js';
+import { clientHosts } from '../rig/clients.js';
+import { founders } from '../rig/own-cluster.js';
+import type { ChaosScenario, Stage, StageTarget } from './stage.js';
+
+/** Longer than a client waits for a leader. */
+const longStopMs = 12_000;
+/** Stretches a commit over several shards to some tens of milliseconds, so that a kill lands in it. */
+const commitDelayMs = 15;
+
+export function killNode(stage: Stage, { role, host }: StageTarget): Promise<void> {
+  return stage.fault(`kill ${role}`, [host], () => killed(stage, [host]));
+}
+
+export function stopNode(stage: Stage, { role, host }: StageTarget, ms = stage.holdMs) {
+  return stage.fault(`stop ${role}`, [host], () => stopped(stage, [host]), { ms });
+}
+
+export function killClient(stage: Stage): Promise<void> {
+  const host = stage.client();
+  return stage.fault(`kill ${host}`, [host], () => killedClient(stage, host));
+}
+
+export function stopClient(stage: Stage, host = stage.client(), when = ''): Promise<void> {
+  return stage.fault(`stop ${host}${when}`, [host], () => {
+    stage.clients.signal(host, 'SIGSTOP');
+    return () => stage.clients.signal(host, 'SIGCONT');
+  });
+}
+
+async function stopLeaseHolder(stage: Stage): Promise<void> {
+  const host = stage.client();
+  await stage.clients.order(host, 'hold', 'holding');
+  await stopClient(stage, host, ', which holds the lease,');
+}
+
+/** Returns the function that starts them again. */
+export async function killed({ cluster }: Stage, hosts: readonly string[]) {
+  await cluster.end(hosts, 'SIGKILL');
+  return () => cluster.start(hosts);
+}
+
+async function killedClient({ clients }: Stage, host: string) {
+  await clients.kill(host);
+  return () => clients.start(host).then(() => clients.work([host]));
+}
+
+function stopped({ cluster }: Stage, hosts: readonly string[]) {
+  for (const host of hosts) cluster.signal(host, 'SIGSTOP');
+  return () => {
+    for (const host of hosts) cluster.signal(host, 'SIGCONT');
+  };
+}
+
+/** Kills a process some milliseconds after a client has begun to commit a transfer. */
+async function killInCommit(stage: Stage, victim: 'leader' | 'client' | 'both'): Promise<void> {
+  const { cluster, clients, site, random } = stage;
+  const [client, afterMs] = [stage.client(), commitDelayMs + random.below(6 * commitDelayMs)];
+  const leader = await stage.leader();
+  const victims = [
+    ...(victim === 'client' ? [] : [{ ...leader, kill: () => killed(stage, [leader.host]) }]),
+    ...(victim === 'leader'
+      ? []
+      : [{ role: client, host: client, kill: () => killedClient(stage, client) }]),
+  ];
+  const all = [...founders, client];
+  cluster.links.disturb(all, all, { delayMs: commitDelayMs });
+  await clients.order(client, 'commit', 'committing');
+  await site.sleep(afterMs);
+  const plan = `${afterMs} ms into a commit, kill ${victims.map(({ role }) => role).join(' and ')}`;
+  const hosts = victims.map(({ host }) => host);
+  await stage.fault(plan, hosts, async () => {
+    const restarts = await Promise.all(victims.map(({ kill }) => kill()));
+    cluster.links.heal();
+    return () => Promise.all(restarts.map((restart) => restart()));
+  });
+}
+
+/** A copy of a node's folder starts at another address: beside the node, then while that is cut off. */
+async function startTwice(stage: Stage): Promise<void> {
+  const { cluster, clients } = stage;
+  const { role, host, peers } = await stage.leader();
+  const copy = async (): Promise<void> => {
+    await cluster.end([host], 'SIGTERM');
+    await cluster.replaceFolder('copy', host);
+    await cluster.start([host]);
+    await cluster.healthy();
+  };
+  await stage.act(`copy the folder of ${role}`, [host], copy);
+  await stage.act('start the copy beside its original', ['copy'], async () => {
+    const refusal = await cluster.start(['copy']).then(() => 'it serves', messageOf);
+    const isRefused = /another process that is node/.test(refusal);
+    stage.expect(isRefused, `A copy of a running node was not refused: ${refusal}`);
+  });
+  await stage.act(`copy the folder of ${role} again`, [host], copy);
+  const exited = cluster.expectExit(host);
+  await stage.act('cut the original off, and start the copy', [host, 'copy'], async () => {
+    cluster.links.cut([host], [...peers, 'copy', ...clientHosts]);
+    await clients.writesGoOn();
+    await cluster.start(['copy']);
+    await clients.writesGoOn();
+    cluster.links.heal();
+  });
+  const message = await exited();
+  const isReplaced = /Another process was started as node/.test(message);
+  stage.expect(isReplaced, `The original ended for another reason than its copy: ${message}`);
+}
+
+export const processScenarios: readonly ChaosScenario[] = [
+  {
+    name: 'leader-kill',
+    summary: 'kill -9 of the leader of a shard',
+    round: async (stage) => killNode(stage, await stage.leader()),
+    isSmooth: true,
+  },
+  {
+    name: 'metadata-leader-kill',
+    summary: 'kill -9 of the leader of the metadata shard',
+    round: async (stage) => killNode(stage, await stage.leader(0)),
+    isSmooth: true,
+  },
+  {
+    name: 'all-nodes-kill',
+    summary: 'kill -9 of all nodes at once',
+    round: (stage) =>
+      stage.fault('kill all nodes', founders, () => killed(stage, founders), { blocks: true }),
+  },
+  {
+    name: 'leader-kill-in-commit',
+    summary: 'a leader is killed in the commit of a transaction over several shards',
+    round: (stage) => killInCommit(stage, 'leader'),
+  },
+  {
+    name: 'client-kill-in-commit',
+    summary: 'a client is killed in such a commit',
+    round: (stage) => killInCommit(stage, 'client'),
+  },
+  {
+    name: 'double-kill-in-commit',
+    summary: 'a client and a leader are killed together in such a commit',
+    round: (stage) => killInCommit(stage, 'both'),
+  },
+  {
+    name: 'client-kill',
+    summary: 'a client is killed; others take over its sagas',
+    round: killClient,
+    isSmooth: true,
+  },
+  {
+    name: 'leader-stop',
+    summary: 'a leader stands still (SIGSTOP), and continues',
+    round: async (stage) => stopNode(stage, await stage.leader()),
+  },
+  {
+    name: 'leader-long-stop',
+    summary: 'the same for 12 seconds, longer than clients wait for a leader',
+    round: async (stage) => stopNode(stage, await stage.leader(), longStopMs),
+    roundsMax: 1,
+  },
+  {
+    name: 'all-nodes-stop',
+    summary: 'all nodes stand still, as when their virtual machines are paused',
+    round: (stage) =>
+      stage.fault('stop all nodes', founders, () => stopped(stage, founders), { blocks: true }),
+  },
+  {
+    name: 'client-stop',
+    summary: 'a client stands still with all that it holds, and continues',
+    round: stopClient,
+  },
+  {
+    name: 'lease-holder-stop',
+    summary: 'the holder of a lease stands still while others take it, and then writes on',
+    round: stopLeaseHolder,
+    needs: 'leases',
+  },
+  {
+    name: 'node-started-twice',
+    summary: 'a copy of a folder starts beside its node, then while that is cut off',
+    round: startTwice,
+    roundsMax: 1,
+    moreAddresses: 1,
+  },
+];

@@ -1,0 +1,164 @@
+/**
+ * The means of a scenario in one of its rounds. Each round draws from a stream of its own, and no
+ * draw depends on the cluster: so a seed repeats kinds, targets and lengths of the faults. A target
+ * is a role, such as the leader of shard 2; the node that has the role may differ between runs.
+ */
+import { must } from '../../../runtime/base/index.js';
+import { machineMs, type RandomStream, seededRandom } from '../../../runtime/io/index.js';
+import { type Clients, clientHosts } from '../rig/clients.js';
+import { firstShards, founders, type OwnCluster } from '../rig/own-cluster.js';
+import type { Site } from '../rig/site.js';
+import type { WorkloadPlace } from '../workloads/workload.js';
+import type { WorkloadName } from '../workloads/workload-names.js';
+
+export interface ChaosScenario {
+  readonly name: string;
+  /** One line for the list. */
+  readonly summary: string;
+  /** A round begins with a healthy cluster, and must leave one that becomes healthy by itself. */
+  readonly round: (stage: Stage) => Promise<void>;
+  /** Default: one round every five seconds. */
+  readonly roundsMax?: number;
+  /** No put may fail. Transactions and scans may, with an error that allows a retry. */
+  readonly isSmooth?: boolean;
+  /** Addresses that it takes besides those of the three founders. */
+  readonly moreAddresses?: number;
+  /** The founders start with the program of `--from`. */
+  readonly isUpgrade?: boolean;
+  /** Flags of the founders. */
+  readonly flags?: (site: Site) => readonly string[];
+  /** A workload that runs in it, whichever others are chosen. */
+  readonly needs?: WorkloadName;
+  /** Workloads that cannot run in it. */
+  readonly without?: readonly WorkloadName[];
+}
+
+/** A fault or an operation, on the machine's monotonic clock. */
+export interface FaultSpan {
+  /** The same in every run with this seed. */
+  readonly plan: string;
+  readonly hosts: readonly string[];
+  readonly startMs: number;
+  endMs: number;
+}
+
+export interface StageDeps {
+  readonly site: Site;
+  readonly cluster: OwnCluster;
+  readonly clients: Clients;
+  readonly place: WorkloadPlace;
+  readonly seed: number;
+  readonly roundMs: number;
+  readonly spans: FaultSpan[];
+  /** Violations that a scenario finds itself. */
+  readonly violations: string[];
+}
+
+export interface StageTarget {
+  readonly role: string;
+  readonly host: string;
+  /** The other founders. */
+  readonly peers: readonly string[];
+}
+
+export class Stage {
+  readonly deps: StageDeps;
+  readonly site: Site;
+  readonly cluster: OwnCluster;
+  readonly clients: Clients;
+  readonly random: RandomStream;
+  /** From 0. */
+  readonly round: number;
+  /** The planned length of this round's fault. */
+  readonly holdMs: number;
+
+  constructor(deps: StageDeps, round: number, track = 'main') {
+    this.deps = deps;
+    this.site = deps.site;
+    this.cluster = deps.cluster;
+    this.clients = deps.clients;
+    this.round = round;
+    this.random = seededRandom(deps.seed).stream(`round ${round} ${track}`);
+    this.holdMs = 100 * Math.ceil((deps.roundMs * (0.3 + 0.25 * this.random.float())) / 100);
+  }
+
+  /** For faults that run beside those of this stage. */
+  fork(track: string): Stage {
+    return new Stage(this.deps, this.round, track);
+  }
+
+  pick<T>(items: readonly T[]): T {
+    return must(items[this.random.below(items.length)], 'there is a choice');
+  }
+
+  /** Shard 0 holds the metadata. */
+  async leader(shard = 1 + this.random.below(firstShards)): Promise<StageTarget> {
+    const leaderOf = (groups: readonly { group: number; leader: number | null }[]) =>
+      groups.find(({ group }) => group === shard)?.leader ?? null;
+    const name = shard === 0 ? 'the metadata shard' : `shard ${shard}`;
+    const groups = await this.cluster.until(
+      `${name} has a leader`,
+      (all) => leaderOf(all) !== null,
+    );
+    return targetOf(`the leader of ${name}`, `node-${leaderOf(groups)}`);
+  }
+
+  node(host = this.pick(founders)): StageTarget {
+    return targetOf(host, host);
+  }
+
+  client(): string {
+    return this.pick(clientHosts);
+  }
+
+  /** Runs `work`, and shows it on the timeline of the hosts. */
+  async act<T>(plan: string, hosts: readonly string[], work: () => Promise<T>): Promise<T> {
+    const span: FaultSpan = { plan, hosts, startMs: machineMs(), endMs: Number.NaN };
+    this.deps.spans.push(span);
+    this.site.deps.note(planText(span));
+    try {
+      return await work();
+    } finally {
+      span.endMs = machineMs();
+    }
+  }
+
+  /**
+   * Keeps a fault up for `ms`, and until writes go on despite it, unless it `blocks` them.
+   * `begin` returns the function that ends the fault.
+   */
+  fault(
+    plan: string,
+    hosts: readonly string[],
+    begin: () => Promise<() => unknown> | (() => unknown),
+    { ms = this.holdMs, blocks = false } = {},
+  ): Promise<void> {
+    return this.act(`${plan} for ${(ms / 1000).toFixed(1)} s`, hosts, async () => {
+      const end = await begin();
+      try {
+        await Promise.all([this.site.sleep(ms), blocks || this.clients.writesGoOn()]);
+      } finally {
+        await end();
+      }
+    });
+  }
+
+  /** Runs a command of an operator against the nodes. */
+  operate(...words: readonly (string | number)[]): Promise<string> {
+    return this.site.command(...words.map(String), ...this.cluster.reach());
+  }
+
+  expect(holds: boolean, violation: string): void {
+    if (!holds) this.deps.violations.push(violation);
+  }
+}
+
+/** The plan, and the host that had the role. */
+export function planText({ plan, hosts }: Pick<FaultSpan, 'plan' | 'hosts'>): string {
+  const [host] = hosts;
+  return host !== undefined && plan.includes('the leader') ? `${plan} (${host})` : plan;
+}
+
+function targetOf(role: string, host: string): StageTarget {
+  return { role, host, peers: founders.filter((other) => other !== host) };
+}

@@ -1,0 +1,188 @@
+/** A client process of a run: it follows orders, makes calls, and writes each record at once. */
+import { connect } from '../../../api/client/index.js';
+import {
+  type FileSystem,
+  machineMs,
+  pause,
+  seededRandom,
+  type Timers,
+  writeWhole,
+} from '../../../runtime/io/index.js';
+import { allWorkloads, placeIn, type SharedPlace } from './all-workloads.js';
+import { transferAmongAll } from './api-client.js';
+import { watchLists } from './lists-and-bank.js';
+import { registerCounterSaga } from './sagas.js';
+import {
+  type CallTiming,
+  outcomeOfCall,
+  type RecordSource,
+  timed,
+  type WorkloadLane,
+  type WorkloadPlace,
+} from './workload.js';
+import type { WorkloadName } from './workload-names.js';
+
+export interface ClientJob extends SharedPlace {
+  readonly endpoints: string | readonly string[];
+  readonly certificates: string | null;
+  readonly workloads: readonly WorkloadName[];
+  readonly seed: number;
+  readonly seat: number;
+  /** Counts the client processes of the run. */
+  readonly life: number;
+  /** Gets a line of JSON for each record. */
+  readonly file: string;
+  /** The position of the watch, after a restart. */
+  readonly since: string | null;
+}
+
+/**
+ * `commit`: one transfer among all accounts; the reply comes when its commit begins.
+ * `hold`: the reply comes when this client next has the lease, and it keeps that for a moment.
+ * `probe`: writes to every shard; the reply has the same number, and comes when they succeeded.
+ */
+export type ClientOrder = 'work' | 'rest' | 'commit' | 'hold' | `probe ${number}`;
+export type ClientReply =
+  | 'connected'
+  | 'working'
+  | 'resting'
+  | 'committing'
+  | 'holding'
+  | `probed ${number}`;
+
+export interface ChaosClientDeps {
+  readonly fileSystem: FileSystem;
+  readonly timers: Timers;
+  readonly orders: AsyncIterable<string>;
+  readonly reply: (reply: ClientReply) => void;
+}
+
+/** Even, and at least the lanes of every workload. */
+const lanesOfLife = 2;
+/** Keys are spread by a hash: so many reach every shard. */
+const probeKeys = 32;
+const probeRetryMs = 100;
+const holdMs = 200;
+const yieldMsMax = 1_000;
+
+/** Ends with its orders. Rejects when the watch fails. */
+export async function runChaosClient(job: ClientJob, deps: ChaosClientDeps): Promise<void> {
+  const { endpoints, certificates, workloads } = job;
+  const options = certificates === null ? { insecure: true } : { certificates };
+  const db = await connect<string, string>(endpoints, options);
+  try {
+    const client = new ChaosClient(job, deps, placeIn(db, job));
+    if (workloads.includes('sagas')) registerCounterSaga(client.place);
+    const watch =
+      workloads.includes('watch') && job.seat === 0
+        ? await watchLists(client.place, job.since, (commit) => client.record('watch', commit))
+        : null;
+    deps.reply('connected');
+    await Promise.race([client.obey(), ...(watch === null ? [] : [watch.ended])]);
+  } finally {
+    await db.close();
+  }
+}
+
+class ChaosClient {
+  readonly place: WorkloadPlace;
+  readonly #job: ClientJob;
+  readonly #deps: ChaosClientDeps;
+  readonly #append: (bytes: Buffer) => void;
+  #isWorking = false;
+  #reportsLease = false;
+
+  constructor(job: ClientJob, deps: ChaosClientDeps, place: WorkloadPlace) {
+    this.#job = job;
+    this.#deps = deps;
+    this.place = place;
+    const file = deps.fileSystem.open(job.file, { access: 'read-write' });
+    let position = 0;
+    this.#append = (bytes) => {
+      writeWhole(file, bytes, bytes.length, position);
+      position += bytes.length;
+    };
+  }
+
+  record(source: RecordSource, entry: unknown): void {
+    this.#append(Buffer.from(`${JSON.stringify([source, entry])}\n`));
+  }
+
+  async obey(): Promise<void> {
+    const { orders, reply } = this.#deps;
+    const loops = this.#job.workloads.flatMap((name) =>
+      Array.from({ length: allWorkloads[name].lanes }, (_, at) => this.#loopOf(name, at)),
+    );
+    const running: Promise<unknown>[] = [];
+    for await (const order of orders) {
+      if (order === 'work') {
+        this.#isWorking = true;
+        running.push(...loops.map((loop) => loop()));
+        reply('working');
+      } else if (order === 'commit') {
+        const { keys, protocol } = this.place;
+        const transfer = () => transferAmongAll(keys, protocol, () => reply('committing'));
+        running.push(timed(this.#laneOf('bank', 0), transfer));
+      } else if (order === 'hold') {
+        this.#reportsLease = true;
+      } else if (order.startsWith('probe')) {
+        running.push(this.#probe(Number(order.split(' ')[1])));
+      } else {
+        this.#isWorking = false;
+        await Promise.all(running.splice(0));
+        reply('resting');
+      }
+    }
+    this.#isWorking = false;
+  }
+
+  async #probe(number: number): Promise<void> {
+    const put = (_: unknown, at: number) =>
+      this.place.keys.put(`probe/${this.#job.seat}/${at}`, '');
+    do {
+      const puts = await Promise.allSettled(Array.from({ length: probeKeys }, put));
+      const isWritten = puts.every(({ status }) => status === 'fulfilled');
+      if (isWritten) return this.#deps.reply(`probed ${number}`);
+      await pause(this.#deps.timers, probeRetryMs);
+    } while (this.#isWorking);
+  }
+
+  #loopOf(name: WorkloadName, at: number): () => Promise<void> {
+    const [workload, lane] = [allWorkloads[name], this.#laneOf(name, at)];
+    const step = workload.open(lane);
+    return async () => {
+      while (this.#isWorking) {
+        const startMs = machineMs();
+        await step();
+        // On a busy machine the load falls, and the writes that measure gaps keep their pace.
+        const yieldMs = name === 'writes' ? 0 : Math.min(yieldMsMax, machineMs() - startMs);
+        await lane.sleep(lane.random.below(workload.pauseMsMax) + yieldMs);
+      }
+    };
+  }
+
+  #laneOf(workload: WorkloadName, at: number): WorkloadLane<unknown> {
+    const { seed, seat, life } = this.#job;
+    const number = life * lanesOfLife + at;
+    return {
+      ...{ ...this.place, number, seat },
+      random: seededRandom(seed).stream(`${workload} ${number}`),
+      sleep: (ms) => pause(this.#deps.timers, ms),
+      record: (entry) => this.record(workload, entry),
+      holding: async () => {
+        if (!this.#reportsLease) return;
+        this.#reportsLease = false;
+        this.#deps.reply('holding');
+        await pause(this.#deps.timers, holdMs);
+      },
+      finished: (startMs, fault) => {
+        const outcome = outcomeOfCall(fault);
+        const timing: CallTiming = { workload, seat, startMs, endMs: machineMs(), outcome };
+        this.record(
+          'calls',
+          fault === null || outcome === 'answered' ? timing : { ...timing, fault },
+        );
+      },
+    };
+  }
+}

@@ -1,0 +1,139 @@
+/** List-append and the bank of api-client.ts, and a watch of the lists, as workloads. */
+import { ThemisError } from '../../../runtime/base/index.js';
+import { machineMs, seededRandom } from '../../../runtime/io/index.js';
+import {
+  type Anomaly,
+  allLists,
+  findWatchAnomalies,
+  forbiddenOf,
+  type WatchedChange,
+} from '../../checker/index.js';
+import { ApiClient } from './api-client.js';
+import {
+  type ClientRecord,
+  callsOf,
+  expectedCalls,
+  isolationOf,
+  judge,
+  tallyOf,
+} from './observations.js';
+import type {
+  CallFault,
+  Workload,
+  WorkloadEnding,
+  WorkloadLane,
+  WorkloadPlace,
+} from './workload.js';
+
+export interface WatchedCommit {
+  readonly position: string;
+  readonly changes: readonly WatchedChange[];
+}
+
+const readPauseMsMax = 20;
+/** A history of this length that lacks a kind of call has checked less than it claims. */
+const recordsForEveryCall = 5_000;
+/** No lane has it. */
+const lastReader = 1_000_000;
+
+export const lists: Workload<ClientRecord> = {
+  lanes: 2,
+  pauseMsMax: 80,
+  open: (lane) => stepOf(lane, (client) => client.callOnLists()),
+  async judge(records, ending) {
+    const all = [...records, ...(await lastReads(ending))].filter(({ kind }) => kind === 'call');
+    const found = textsOf(forbiddenOf(judge(all), isolationOf(ending.protocol)));
+    const { done } = tallyOf(all);
+    const missing = expectedCalls.lists.filter((call) => !done.has(call));
+    if (found.length > 0 || missing.length === 0 || all.length < recordsForEveryCall) return found;
+    throw new ThemisError('THEMIS_TASK_FAILED', `No ${missing.join(', no ')} succeeded`);
+  },
+};
+
+export const bank: Workload<ClientRecord> = {
+  lanes: 1,
+  pauseMsMax: 80,
+  open: (lane) => stepOf(lane, (client) => client.callOnBank()),
+  async judge(records, ending) {
+    const all = [...records, ...(await lastReads(ending))];
+    return textsOf(judge(all.filter(({ kind }) => kind === 'audit')));
+  },
+};
+
+/** It has no lanes: the first client runs `watchLists` for as long as it lives. */
+export const watch: Workload<WatchedCommit> = {
+  lanes: 0,
+  pauseMsMax: 0,
+  open: () => async () => undefined,
+  async judge(_, ending) {
+    const calls = callsOf([...ending.records<ClientRecord>('lists'), ...(await lastReads(ending))]);
+    const find = (): Anomaly[] => {
+      const changes = ending.records<WatchedCommit>('watch').flatMap((commit) => commit.changes);
+      return findWatchAnomalies(calls, changes);
+    };
+    await ending.comesTrue(() => {
+      const anomalies = find();
+      // A gap closes if the watch is only behind.
+      return anomalies.length === 0 || anomalies.some(({ name }) => name !== 'watch-gap');
+    });
+    return textsOf(find());
+  },
+};
+
+/** Resolves when the watch has started; `ended` rejects with its failure. */
+export async function watchLists(
+  { db, name }: WorkloadPlace,
+  since: string | null,
+  record: (commit: WatchedCommit) => void,
+): Promise<{ readonly ended: Promise<void> }> {
+  const sublevel = db.sublevel(name);
+  const commits = db.watch({ ...allLists, sublevel, ...(since !== null && { since }) });
+  record({ position: await commits.started(), changes: [] });
+  const follow = async (): Promise<void> => {
+    for await (const { position, changes } of commits) {
+      const own = changes.map((one): WatchedChange => {
+        return [one.key, one.type === 'put' ? `${one.value}` : null];
+      });
+      record({ position, changes: own });
+    }
+  };
+  return { ended: follow() };
+}
+
+function stepOf(lane: WorkloadLane<ClientRecord>, call: (client: ApiClient) => Promise<void>) {
+  const { keys: db, number, protocol, random, generation } = lane;
+  let fault: CallFault | null = null;
+  const client = new ApiClient({
+    ...{ db, number, protocol, random, generation, now: machineMs },
+    // A list that is written without a read has one writer: the first lane of its client.
+    seat: number % lists.lanes === 0 ? lane.seat : -1,
+    pause: async () => (random.chance(0.2) ? lane.sleep(random.below(readPauseMsMax)) : undefined),
+    record: (record) => {
+      if (record.kind === 'failure') fault = { code: record.code, text: record.text };
+      else lane.record(record);
+    },
+  });
+  return async () => {
+    const startMs = machineMs();
+    fault = null;
+    await call(client);
+    lane.finished(startMs, fault);
+  };
+}
+
+/** Reads every list and the bank. */
+async function lastReads({ keys: db, protocol, generation }: WorkloadEnding) {
+  const records: ClientRecord[] = [];
+  const reader = new ApiClient({
+    ...{ db, protocol, generation, number: lastReader, seat: -1, now: machineMs },
+    random: seededRandom(0).stream('last reads'),
+    pause: async () => undefined,
+    record: (record) => records.push(record),
+  });
+  await reader.readAll(generation());
+  return records;
+}
+
+function textsOf(anomalies: readonly Anomaly[]): string[] {
+  return anomalies.map(({ text }) => text);
+}

@@ -1,0 +1,90 @@
+/** The records of clients (api-client.ts) and of watches, as plain JSON, and the verdict on them. */
+
+import type { ProtocolName } from '../../../protocols/transaction/index.js';
+import {
+  type Anomaly,
+  anomaly,
+  type CheckedIsolation,
+  findAnomalies,
+  type RecordedTransaction,
+} from '../../checker/index.js';
+
+/** A later record with the same `process` and `id` replaces this one. */
+interface ListCall extends Omit<RecordedTransaction, 'returnedAt'> {
+  readonly kind: 'call';
+  readonly id: number;
+  readonly call: string;
+  readonly returnedAt: number | null;
+  /** Moving lists that it found under both of their keys. */
+  readonly torn: readonly string[];
+}
+
+export type ClientRecord =
+  | ListCall
+  | { readonly kind: 'transfer' }
+  | {
+      readonly kind: 'audit';
+      readonly call: string;
+      readonly balances: readonly (readonly [account: string, balance: string])[];
+    }
+  | {
+      readonly kind: 'failure';
+      readonly call: string;
+      readonly code: string | null;
+      readonly text: string;
+    };
+
+export function isolationOf(protocol: ProtocolName): CheckedIsolation {
+  return protocol === 'percolator' ? 'snapshot' : 'serializable';
+}
+
+export function callsOf(observations: readonly ClientRecord[]) {
+  const calls = new Map<string, Omit<ListCall, 'returnedAt'> & RecordedTransaction>();
+  for (const one of observations) {
+    if (one.kind !== 'call') continue;
+    const returnedAt = one.returnedAt ?? Number.POSITIVE_INFINITY;
+    calls.set(`${one.process} ${one.id}`, { ...one, returnedAt });
+  }
+  return [...calls.values()];
+}
+
+/** Anomalies against strict serializability; `mustBeClean` drops those that a level allows. */
+export function judge(observations: readonly ClientRecord[]): Anomaly[] {
+  const calls = callsOf(observations);
+  const torn = calls.flatMap((call) => {
+    return call.torn.map((list) => anomaly('torn', `${list} is under both of its keys`, [call]));
+  });
+  return [...torn, ...findAnomalies(calls), ...observations.flatMap(judgeOne)];
+}
+
+function judgeOne(one: ClientRecord): Anomaly[] {
+  if (one.kind === 'failure' && (one.code === null || one.code === 'THEMIS_ASSERTION')) {
+    return [anomaly('error', `${one.call} failed with ${one.text}`, [])];
+  }
+  if (one.kind !== 'audit') return [];
+  const sum = one.balances.reduce((total, [, balance]) => total + Number(balance), 0);
+  const seen = one.balances.map(([account, balance]) => `${account}=${balance}`).join(' ');
+  return sum === 0 ? [] : [anomaly('invariant', `${one.call} found a sum of ${sum}: ${seen}`, [])];
+}
+
+/** Successes by call, and failures by code. */
+export function tallyOf(observations: readonly ClientRecord[]) {
+  const done = new Map<string, number>();
+  const failed = new Map<string, number>();
+  const count = (map: Map<string, number>, name: string) => map.set(name, 1 + (map.get(name) ?? 0));
+  for (const one of observations) {
+    if (one.kind === 'failure') count(failed, one.code ?? 'no code');
+    else if (one.kind !== 'call') count(done, one.kind);
+    else if (one.outcome === 'committed') count(done, one.call);
+  }
+  return { done, failed };
+}
+
+/** A run in which one of these never succeeds has checked less than it claims. */
+export const expectedCalls = {
+  lists: [
+    ...['transaction', 'getMany', 'scan', 'snapshot', 'get', 'put', 'batch'],
+    ...['conditional put', 'conditional batch'],
+  ],
+  bank: ['transfer', 'audit'],
+};

@@ -1,0 +1,77 @@
+/**
+ * Sagas whose steps each add one to a counter, and whose compensations subtract it. Every saga
+ * ends, also when its client is killed: with each counter at 1, or each at 0, as reported.
+ */
+
+import type { Transaction } from '../../../api/database/index.js';
+import type { SagaContext } from '../../../protocols/saga/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import { rangeOf } from '../../checker/index.js';
+import { timed, type Workload, type WorkloadPlace } from './workload.js';
+
+interface SagaEntry {
+  readonly id: string;
+  /** A later entry of the saga replaces `begun`. */
+  readonly state: 'begun' | 'completed' | 'compensated';
+  readonly isDoomed: boolean;
+}
+
+/** The input says whether the saga is to fail. */
+type CounterContext = SagaContext<boolean, unknown, Transaction<string, string>>;
+
+const stepNames = ['reserve', 'charge'];
+const doomedShare = 0.3;
+
+/** Every client does this, so that it takes over the sagas of one that was killed. */
+export function registerCounterSaga({ db, name }: WorkloadPlace): void {
+  const sublevel = db.sublevel(name);
+  const add = (step: string, amount: number) => (context: CounterContext) =>
+    context.transaction(async (tx) => {
+      const [own, key] = [tx.in(sublevel), counterOf(context.id, step)];
+      await own.put(key, `${Number((await own.get(key)) ?? 0) + amount}`);
+    });
+  const confirm = async ({ input: isDoomed }: CounterContext): Promise<void> => {
+    if (isDoomed) throw new ThemisError('THEMIS_TASK_FAILED', 'This saga is meant to fail.');
+  };
+  const steps = stepNames.map((step) => {
+    return { name: step, run: add(step, 1), compensate: add(step, -1) };
+  });
+  db.registerSaga<boolean>(name, { steps: [...steps, { name: 'confirm', run: confirm }] });
+}
+
+export const sagas: Workload<SagaEntry> = {
+  lanes: 1,
+  pauseMsMax: 600,
+  open(lane) {
+    let count = 0;
+    return async () => {
+      const id = `${lane.name}/${lane.number}/${count++}`;
+      const isDoomed = lane.random.chance(doomedShare);
+      lane.record({ id, isDoomed, state: 'begun' });
+      const call = await timed(lane, () => lane.db.saga(lane.name, isDoomed, { id }));
+      if (call.kind === 'done') lane.record({ id, isDoomed, state: 'completed' });
+      else if (call.code === 'THEMIS_SAGA_COMPENSATED') {
+        lane.record({ id, isDoomed, state: 'compensated' });
+      }
+    };
+  },
+  async judge(entries, { db, keys, name, comesTrue }) {
+    const unfinished = async () => (await db.sagas.list()).filter((saga) => saga.name === name);
+    if (!(await comesTrue(async () => (await unfinished()).length === 0))) {
+      return (await unfinished()).map(({ id, state, error }) => `${id} stays ${state}: ${error}`);
+    }
+    const found = new Map(await keys.iterator(rangeOf('saga/')).all());
+    const last = new Map(entries.map((entry) => [entry.id, entry]));
+    return [...last.values()].flatMap(({ id, state, isDoomed }) => {
+      const counters = stepNames.map((step) => found.get(counterOf(id, step)) ?? '0');
+      const isDone = counters.every((count) => count === '1') && !isDoomed;
+      const isUndone = counters.every((count) => count === '0');
+      const isRight = { begun: isDone || isUndone, completed: isDone, compensated: isUndone };
+      return isRight[state] ? [] : [`${id} was ${state}, and its steps count ${counters}`];
+    });
+  },
+};
+
+function counterOf(id: string, step: string): string {
+  return `saga/${id}/${step}`;
+}

@@ -1,0 +1,115 @@
+/** The contract of a workload: its part in a client process, and its verdict on the records. */
+
+import type { Themis } from '../../../api/database/index.js';
+import type { ProtocolName } from '../../../protocols/transaction/index.js';
+import { codeOf, errorCodes, isErrorCode, messageOf } from '../../../runtime/base/index.js';
+import { machineMs, type RandomStream } from '../../../runtime/io/index.js';
+import { isAbort } from '../../checker/index.js';
+import type { WorkloadKeys } from './reads.js';
+import type { WorkloadName } from './workload-names.js';
+
+/** `calls` holds a CallTiming for each call of every workload. */
+export type RecordSource = WorkloadName | 'calls';
+
+export interface CallFault {
+  readonly code: string | null;
+  readonly text: string;
+}
+
+export interface CallTiming {
+  readonly workload: WorkloadName;
+  readonly seat: number;
+  readonly startMs: number;
+  readonly endMs: number;
+  /** A conflict is an answer. `refused`: it had no effect. `unknown`: it may have had one. */
+  readonly outcome: 'answered' | 'refused' | 'unknown';
+  readonly fault?: CallFault;
+}
+
+/** The store, as the clients and the judge of a run share it. */
+export interface WorkloadPlace {
+  readonly db: Themis;
+  /** The sublevel that holds all keys of the run. */
+  readonly keys: WorkloadKeys;
+  /** Of that sublevel; the names of sagas and leases begin with it. */
+  readonly name: string;
+  readonly protocol: ProtocolName;
+  /** Rises every two seconds, in all processes at once. */
+  readonly generation: () => number;
+}
+
+/** A lane makes one call at a time. */
+export interface WorkloadLane<Entry> extends WorkloadPlace {
+  /** Unique in a run, also over restarts. */
+  readonly number: number;
+  /** The client process, from 0; a restart keeps it. */
+  readonly seat: number;
+  readonly random: RandomStream;
+  readonly sleep: (ms: number) => Promise<void>;
+  /** Keeps the entry even if the process is killed next. */
+  readonly record: (entry: Entry) => void;
+  /** Called by the holder of the lease; resolves when a fault that waits for one has begun. */
+  readonly holding: () => Promise<void>;
+  readonly finished: (startMs: number, fault: CallFault | null) => void;
+}
+
+/** The end of a run: the faults are over, and clients make no more calls. */
+export interface WorkloadEnding extends WorkloadPlace {
+  readonly records: <Entry>(source: RecordSource) => readonly Entry[];
+  /** Polls; false when it did not come true within a minute. */
+  readonly comesTrue: (holds: () => boolean | Promise<boolean>) => Promise<boolean>;
+}
+
+export interface Workload<Entry> {
+  /** In each client process. */
+  readonly lanes: number;
+  /** The longest pause between two calls of a lane. */
+  readonly pauseMsMax: number;
+  /** Returns the function that makes the lane's next call. */
+  open(lane: WorkloadLane<Entry>): () => Promise<void>;
+  /** One text for each violation. Rejects when it cannot tell. */
+  judge(entries: readonly Entry[], ending: WorkloadEnding): Promise<string[]>;
+}
+
+export type TimedCall<T> =
+  | { readonly kind: 'done'; readonly value: T }
+  | { readonly kind: 'refused' | 'unknown'; readonly code: string | null };
+
+/** Makes a call and records its timing. Never rejects. */
+export async function timed<T>(
+  lane: Pick<WorkloadLane<never>, 'finished'>,
+  call: () => Promise<T>,
+): Promise<TimedCall<T>> {
+  const startMs = machineMs();
+  try {
+    const value = await call();
+    lane.finished(startMs, null);
+    return { kind: 'done', value };
+  } catch (error) {
+    const code = codeOf(error) ?? null;
+    const text = code === null && error instanceof Error ? `${error.stack}` : messageOf(error);
+    lane.finished(startMs, { code, text });
+    return { kind: isAbort(error) ? 'refused' : 'unknown', code };
+  }
+}
+
+/** Errors by which a working store answers the workloads. */
+const answers: ReadonlySet<string | null> = new Set([
+  'THEMIS_FENCED',
+  'THEMIS_LEASE_HELD',
+  'THEMIS_SAGA_COMPENSATED',
+  'THEMIS_TRANSACTION_CONFLICT',
+  'THEMIS_VERSION_CONFLICT',
+]);
+
+export function outcomeOfCall(fault: CallFault | null): CallTiming['outcome'] {
+  if (fault === null || answers.has(fault.code)) return 'answered';
+  const isRefusal = isErrorCode(fault.code) && errorCodes[fault.code].outcome === undefined;
+  return isRefusal ? 'refused' : 'unknown';
+}
+
+/** Whether no fault of a machine or a network excuses the error. */
+export function isDefect({ code }: CallFault): boolean {
+  if (code === null || code === 'THEMIS_ASSERTION') return true;
+  return isErrorCode(code) && ['DATA_LOSS', 'INVALID_ARGUMENT'].includes(errorCodes[code].status);
+}

@@ -1,0 +1,9 @@
+/** Tells failures without effect from those of unknown outcome. */
+import { errorCodes, isThemisError } from '../../../runtime/base/index.js';
+
+/** Whether the error promises that nothing was written. */
+export function isAbort(error: unknown): boolean {
+  if (!isThemisError(error)) return false;
+  if (error.code === 'THEMIS_VERSION_CONFLICT') return true;
+  return error.retryable && errorCodes[error.code].outcome === undefined;
+}

@@ -1,0 +1,60 @@
+/**
+ * Is a history of transactions isolated? It appends numbers to lists and reads them, and its
+ * dependencies have no cycle unless it broke a rule. Linear in the length of the history.
+ * `findAnomalies(transactionsOf(history))` judges a recorded history.
+ */
+import { assert } from '../../../runtime/base/index.js';
+import { type Anomaly, anomaly } from './anomaly.js';
+import { findCycles } from './cycles.js';
+import { dependenciesOf, edgeKinds } from './dependencies.js';
+import { findInKey, leavesOrderOpen } from './key-anomalies.js';
+import { keyHistoriesOf, type ListHistory } from './key-history.js';
+import type { RecordedTransaction } from './transactions.js';
+
+/** Which order the transactions have to keep beside that of their reads. */
+export type KeptOrder = 'none' | 'process' | 'realtime';
+
+const kindsOf: Readonly<Record<KeptOrder, number>> = {
+  none: 0,
+  process: edgeKinds.process,
+  realtime: edgeKinds.process | edgeKinds.realtime,
+};
+
+export function findAnomalies(
+  transactions: readonly RecordedTransaction[],
+  order: KeptOrder = 'realtime',
+): Anomaly[] {
+  const anomalies: Anomaly[] = [];
+  const keys = keyHistoriesOf(transactions, (key, transaction) => {
+    anomalies.push(anomaly('internal', `its reads of ${key} contradict each other`, [transaction]));
+  });
+  const certain: ListHistory[] = [];
+  for (const key of keys) {
+    const found = findInKey(key, transactions);
+    anomalies.push(...found);
+    if (!found.some(({ name }) => leavesOrderOpen.has(name))) certain.push(key);
+  }
+  const graph = dependenciesOf(transactions, certain);
+  const keyOf = (label: number): string => certain[label]?.key ?? '';
+  return [...anomalies, ...findCycles(graph, kindsOf[order], transactions, keyOf)];
+}
+
+export type CheckedIsolation = 'serializable' | 'snapshot';
+
+/** How many anomalies are shown. */
+const shownMax = 5;
+
+/** Throws what was found, unless the level of isolation allows it. */
+export function mustBeClean(
+  anomalies: readonly Anomaly[],
+  isolation: CheckedIsolation = 'serializable',
+): void {
+  const bad = forbiddenOf(anomalies, isolation);
+  const shown = bad.slice(0, shownMax).map(({ text }) => text);
+  assert(bad.length === 0, `${bad.length} anomalies\n${shown.join('\n')}`);
+}
+
+/** Snapshot isolation allows write skew. */
+export function forbiddenOf(anomalies: readonly Anomaly[], isolation: CheckedIsolation): Anomaly[] {
+  return anomalies.filter(({ name }) => isolation === 'serializable' || !name.startsWith('G2'));
+}

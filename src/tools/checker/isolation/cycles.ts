@@ -1,0 +1,158 @@
+/**
+ * Cycles of dependencies, named by the worst one of each knot (a strongly connected component).
+ * One pass finds the knots; only they are looked at again, so a history without any is cheap.
+ */
+import { must } from '../../../runtime/base/index.js';
+import type { Anomaly, CycleName } from './anomaly.js';
+import { edgeKinds } from './dependencies.js';
+import { type Edge, Graph } from './graph.js';
+import { describeTransaction, type RecordedTransaction } from './transactions.js';
+
+const { ww, wr, rw, process, realtime } = edgeKinds;
+const allKinds = ww | wr | rw | process | realtime;
+
+interface CyclePattern {
+  readonly name: CycleName;
+  /** Kinds of the cycle's edges beside those of order. */
+  readonly along: number;
+  /** The kind of one edge that it has to have. */
+  readonly through: number;
+  /** The edges of kind `rw` follow others: such a cycle breaks snapshot isolation, too. */
+  readonly isApart?: boolean;
+}
+
+/** The worst first. */
+const patterns: readonly CyclePattern[] = [
+  { name: 'G0', along: ww, through: ww },
+  { name: 'G1c', along: ww | wr, through: wr },
+  { name: 'G-single', along: ww | wr, through: rw },
+  { name: 'G-nonadjacent', along: ww | wr | rw, through: rw, isApart: true },
+  { name: 'G2', along: ww | wr | rw, through: rw },
+];
+
+const orders = [
+  { suffix: '', kinds: 0 },
+  { suffix: '-process', kinds: process },
+  { suffix: '-realtime', kinds: process | realtime },
+] as const;
+
+/** Edges of a large knot that are tried for a cycle with them. */
+const triesMax = 100;
+
+/** `orderKinds`: which edges of order count, `process` and `realtime`. */
+export function findCycles(
+  graph: Graph,
+  orderKinds: number,
+  transactions: readonly RecordedTransaction[],
+  keyOf: (label: number) => string,
+): Anomaly[] {
+  return knotsOf(graph, ww | wr | rw | orderKinds).map((knot) => {
+    for (const { name, ...pattern } of patterns) {
+      for (const { suffix, kinds } of orders) {
+        const cycle = findCycle(knot.graph, pattern, kinds);
+        if (cycle === null) continue;
+        const nodes = cycle.map(({ from }) => must(knot.nodes[from], 'a node of the knot'));
+        const text = describeCycle(cycle, nodes, transactions, keyOf);
+        return { name: `${name}${suffix}`, text: `${name}${suffix}\n${text}` };
+      }
+    }
+    throw new RangeError('a knot has a cycle');
+  });
+}
+
+interface Knot {
+  readonly graph: Graph;
+  /** The ids of its nodes in the outer graph. */
+  readonly nodes: readonly number[];
+}
+
+function knotsOf(graph: Graph, kinds: number): Knot[] {
+  const component = graph.components(kinds);
+  const members = new Map<number, number[]>();
+  const inner = graph.edges.filter(
+    ({ from, to, kind }) => (kind & kinds) !== 0 && component[from] === component[to],
+  );
+  const place = new Map<number, number>();
+  const placeOf = (node: number): number => {
+    const known = place.get(node);
+    if (known !== undefined) return known;
+    const own = members.get(component[node] ?? -1) ?? [];
+    members.set(component[node] ?? -1, own);
+    place.set(node, own.push(node) - 1);
+    return own.length - 1;
+  };
+  for (const { from, to } of inner) {
+    placeOf(from);
+    placeOf(to);
+  }
+  const knots = new Map(
+    [...members].map(([id, nodes]) => [id, { graph: new Graph(nodes.length), nodes }]),
+  );
+  for (const { from, to, kind, label } of inner) {
+    const knot = must(knots.get(component[from] ?? -1), 'a knot');
+    knot.graph.add(placeOf(from), placeOf(to), kind, label);
+  }
+  return [...knots.values()];
+}
+
+function findCycle(
+  graph: Graph,
+  { along, through, isApart = false }: Omit<CyclePattern, 'name'>,
+  order: number,
+): readonly Edge[] | null {
+  if (isApart) return findCycleApart(graph, order);
+  const component = graph.components(along | through | order);
+  const starts = graph.edges.filter(
+    ({ from, to, kind }) => kind === through && component[from] === component[to],
+  );
+  for (const start of starts.slice(0, triesMax)) {
+    const back = graph.path(start.to, start.from, along | order);
+    if (back !== null) return [start, ...back];
+  }
+  return null;
+}
+
+/**
+ * In a graph that has every node twice, an `rw` edge leads to the second one, which only other
+ * edges leave. So its cycles are those without two `rw` edges in a row.
+ */
+function findCycleApart(graph: Graph, order: number): readonly Edge[] | null {
+  const { nodes } = graph;
+  const doubled = new Graph(2 * nodes);
+  for (const { from, to, kind, label } of graph.edges) {
+    if (kind === rw) {
+      doubled.add(from, nodes + to, kind, label);
+    } else if ((kind & (ww | wr | order)) !== 0) {
+      doubled.add(from, to, kind, label);
+      doubled.add(nodes + from, to, kind, label);
+    }
+  }
+  const cycle = findCycle(doubled, { along: allKinds, through: rw }, 0);
+  return cycle?.map((edge) => ({ ...edge, from: edge.from % nodes, to: edge.to % nodes })) ?? null;
+}
+
+const reasons = new Map<number, (key: string) => string>([
+  [ww, (key) => `wrote ${key} before`],
+  [wr, (key) => `wrote what was read of ${key} by`],
+  [rw, (key) => `read ${key} as it was before`],
+]);
+
+/** Each transaction with the reason why it came before the next one, back to the first. */
+function describeCycle(
+  cycle: readonly Edge[],
+  nodes: readonly number[],
+  transactions: readonly RecordedTransaction[],
+  keyOf: (label: number) => string,
+): string {
+  const first = nodes.findIndex((node) => node < transactions.length);
+  const lines = nodes.flatMap((_, offset) => {
+    const at = (first + offset) % nodes.length;
+    const transaction = transactions[nodes[at] ?? -1];
+    // A moment of real time: the edge to it has said that the transaction ended before.
+    if (transaction === undefined) return [];
+    const { kind, label } = must(cycle[at], 'an edge');
+    const reason = reasons.get(kind)?.(keyOf(label)) ?? 'ended before';
+    return [`  ${describeTransaction(transaction)}`, `    ${reason}`];
+  });
+  return [...lines, '  the first one'].join('\n');
+}

@@ -1,0 +1,113 @@
+/**
+ * The history of one key: which transaction appended each value, and which lists were read. The
+ * longest list is the order of the versions; every other one must be a prefix of it.
+ */
+import { assert } from '../../../runtime/base/index.js';
+import type { ListStep, ListSteps, RecordedTransaction } from './transactions.js';
+
+export interface ListWriter {
+  readonly transaction: number;
+  /** The transaction's previous append to the key. */
+  readonly before: number | undefined;
+  /** False when it appended to the key again. */
+  isLast: boolean;
+}
+
+export interface ListRead {
+  readonly transaction: number;
+  readonly list: readonly number[];
+  /** Length of the list without what the reader itself had appended: the version that it saw. */
+  readonly version: number;
+  /** The reader appended to the key afterwards. */
+  readonly isUpdate: boolean;
+}
+
+export class ListHistory {
+  readonly key: string;
+  readonly writers = new Map<number, ListWriter>();
+  /** Those of committed transactions. */
+  readonly reads: ListRead[] = [];
+  order: readonly number[] = [];
+  #lastAppend: (ListWriter & { readonly value: number }) | null = null;
+
+  constructor(key: string) {
+    this.key = key;
+  }
+
+  addAppend(value: number, transaction: number): void {
+    assert(!this.writers.has(value), `${value} is appended to ${this.key} once`);
+    const last = this.#lastAppend?.transaction === transaction ? this.#lastAppend : null;
+    if (last !== null) last.isLast = false;
+    this.#lastAppend = { value, transaction, before: last?.value, isLast: true };
+    this.writers.set(value, this.#lastAppend);
+  }
+
+  /** Takes the steps of a transaction on this key. False if they contradict each other. */
+  addReads(steps: ListSteps, transaction: number): boolean {
+    const appended: number[] = [];
+    const lastAppend = steps.findLastIndex(({ f }) => f === 'append');
+    let known: readonly number[] | null = null;
+    for (const [at, step] of steps.entries()) {
+      if (step.f === 'append') {
+        appended.push(step.value);
+        continue;
+      }
+      const list = listOf(step);
+      const version = list.length - appended.length;
+      const start: readonly number[] = known ?? list.slice(0, Math.max(0, version));
+      if (version !== start.length || !isEqual(list, [...start, ...appended])) return false;
+      if (known === null && start.some((value) => this.#isOf(value, transaction))) return false;
+      known = start;
+      this.reads.push({ transaction, list, version, isUpdate: at < lastAppend });
+      if (list.length > this.order.length) this.order = list;
+    }
+    return true;
+  }
+
+  #isOf(value: number, transaction: number): boolean {
+    return this.writers.get(value)?.transaction === transaction;
+  }
+
+  /** The transaction whose append made this version, unless it is unknown or did not commit. */
+  writerOf(version: number, transactions: readonly RecordedTransaction[]): ListWriter | undefined {
+    const writer = this.writers.get(this.order[version - 1] ?? Number.NaN);
+    if (writer === undefined) return undefined;
+    return transactions[writer.transaction]?.outcome === 'aborted' ? undefined : writer;
+  }
+}
+
+function listOf({ key, list }: Extract<ListStep, { f: 'read' }>): readonly number[] {
+  assert(list !== null, `an answered read of ${key} has its list`);
+  return list;
+}
+
+function isEqual(a: readonly number[], b: readonly number[]): boolean {
+  return a.length === b.length && a.every((value, at) => value === b[at]);
+}
+
+/** By key, over all transactions; `contradict` gets each one whose reads of a key do. */
+export function keyHistoriesOf(
+  transactions: readonly RecordedTransaction[],
+  contradict: (key: string, transaction: RecordedTransaction) => void,
+): ListHistory[] {
+  const histories = new Map<string, ListHistory>();
+  const historyOf = (key: string): ListHistory => {
+    const known = histories.get(key) ?? new ListHistory(key);
+    histories.set(key, known);
+    return known;
+  };
+  transactions.forEach((transaction, at) => {
+    const byKey = new Map<string, ListStep[]>();
+    for (const step of transaction.steps) {
+      if (step.f === 'append') historyOf(step.key).addAppend(step.value, at);
+      const own = byKey.get(step.key);
+      if (own === undefined) byKey.set(step.key, [step]);
+      else own.push(step);
+    }
+    if (transaction.outcome !== 'committed') return;
+    for (const [key, steps] of byKey) {
+      if (!historyOf(key).addReads(steps, at)) contradict(key, transaction);
+    }
+  });
+  return [...histories.values()];
+}

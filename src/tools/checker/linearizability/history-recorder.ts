@@ -1,0 +1,80 @@
+/**
+ * Writes down what clients do while they do it. A client is a process, which does one thing at a
+ * time; after an unknown outcome it goes on as another one, with a number of its own.
+ */
+import { assert, must } from '../../../runtime/base/index.js';
+import type { HistoryEvent } from './history.js';
+
+export class HistoryRecorder<Input, Output> {
+  readonly #nanoseconds: () => number;
+  readonly #onEvent: (event: HistoryEvent<Input, Output>) => void;
+  readonly #events: HistoryEvent<Input, Output>[] = [];
+  /** Process by the number of its unanswered operation. */
+  readonly #running = new Map<number, number>();
+  readonly #busy = new Set<number>();
+  #next = 0;
+
+  /**
+   * `nanoseconds` never goes back, and recordings that are merged share it. `onEvent` gets each
+   * event at once, for a process that writes it out before it goes on.
+   */
+  constructor(
+    nanoseconds: () => number,
+    onEvent: (event: HistoryEvent<Input, Output>) => void = () => undefined,
+  ) {
+    this.#nanoseconds = nanoseconds;
+    this.#onEvent = onEvent;
+  }
+
+  /** To be called before the operation starts. Returns its number. */
+  invoke(process: number, input: Input): number {
+    assert(!this.#busy.has(process), `process ${process} is idle`);
+    this.#busy.add(process);
+    const id = this.#next++;
+    this.#running.set(id, process);
+    this.#add({ process, time: this.#nanoseconds(), type: 'invoke', input });
+    return id;
+  }
+
+  /** To be called after the answer has arrived. */
+  ok(id: number, output: Output): void {
+    const process = this.#end(id);
+    this.#busy.delete(process);
+    this.#add({ process, time: this.#nanoseconds(), type: 'ok', output });
+  }
+
+  /** The operation certainly had no effect, and never will. */
+  failed(id: number): void {
+    const process = this.#end(id);
+    this.#busy.delete(process);
+    this.#add({ process, time: this.#nanoseconds(), type: 'fail' });
+  }
+
+  /** It may take effect at any time from its invocation on, or never. Its process is retired. */
+  unknown(id: number): void {
+    const process = this.#end(id);
+    this.#add({ process, time: this.#nanoseconds(), type: 'info' });
+  }
+
+  /** Operations without an answer so far; to be made unknown when their client is gone. */
+  running(): number[] {
+    return [...this.#running.keys()];
+  }
+
+  events(): readonly HistoryEvent<Input, Output>[] {
+    return this.#events;
+  }
+
+  #end(id: number): number {
+    const process = must(this.#running.get(id), `operation ${id} is running`);
+    this.#running.delete(id);
+    return process;
+  }
+
+  #add(event: HistoryEvent<Input, Output>): void {
+    const last = this.#events.at(-1);
+    assert(last === undefined || last.time <= event.time, 'time never goes back');
+    this.#events.push(event);
+    this.#onEvent(event);
+  }
+}

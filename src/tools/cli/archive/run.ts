@@ -1,0 +1,129 @@
+/** themis archive status, verify and release. */
+import { isUrl } from '../../../runtime/config/index.js';
+import { holdProcess } from '../../../runtime/io/index.js';
+import {
+  type ArchiveObjects,
+  keysText,
+  lackingKeys,
+  openArchive,
+  readContents,
+  rehearse,
+  releaseArchive,
+  restoredMsOf,
+  type TimeSpan,
+  timeText,
+  wholeTimes,
+} from '../../../store/backup/index.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { startProgress } from '../text/progress.js';
+import { type Pair, renderPairs } from '../text/table.js';
+import { durationText, plural } from '../text/units-text.js';
+
+/** Opens the archive that the command names. */
+export async function withArchive<T>(
+  context: CommandContext,
+  use: (archive: ArchiveObjects) => Promise<T>,
+): Promise<T> {
+  const { words, settings, signal } = context;
+  const [word = ''] = words;
+  const given = settings.text('archiveKeyFile');
+  const keyFile = given ? absolute(context, given) : undefined;
+  const letGo = holdProcess();
+  try {
+    const location = isUrl(word) ? word : absolute(context, word);
+    return await use(await openArchive(location, { keyFile, signal }));
+  } finally {
+    letGo();
+  }
+}
+
+export function status(context: CommandContext): Promise<Answer> {
+  return withArchive(context, async (archive) => {
+    const { location, isEncrypted } = archive;
+    const contents = await readContents(archive);
+    const { head, spans } = contents;
+    const { times, damage: hole } = await wholeTimes(archive, spans);
+    const damage = contents.damage ?? hole;
+    const owner = head?.header.owner ?? null;
+    const newestMs = times.at(-1)?.toMs;
+    const ageMs = newestMs === undefined ? null : context.environment.clock.wallMs() - newestMs;
+    const bases = spans.flatMap((span) => span.bases).map(({ timeMs }) => timeText(timeMs));
+    const problem = damage?.message ?? (ageMs === null ? 'It has no complete base.' : null);
+    const pairs: Pair[] = [
+      ['archive', `${location}${isEncrypted ? ', encrypted' : ''}`],
+      ['store', owner ?? 'none yet'],
+      ...spanPairs(times),
+    ];
+    if (ageMs !== null) {
+      pairs.push(['newest', `${durationText(Math.max(0, ageMs))} ago`]);
+      pairs.push(['bases', `${bases.length}, the newest of ${bases.at(-1)}`]);
+    }
+    const restoredMs = restoredMsOf(contents);
+    const restoredTo = restoredMs === null ? null : timeText(restoredMs);
+    if (restoredTo !== null) pairs.push(['restored', `to ${restoredTo}, and not continued yet`]);
+    const keys = await lackingKeys(archive);
+    if (keys.length > 0) pairs.push(['lacks', `at some moments, ${keysText(keys)}`]);
+    if (problem !== null) pairs.push(['problem', problem]);
+    return {
+      value: {
+        ...{ location, isEncrypted, owner, spans: times.map(timesOf), ageMs, bases, problem },
+        restoredTo,
+        lacking: keys.map(textOf),
+      },
+      text: renderPairs(pairs, context.terminal.columns),
+      exitCode: problem === null ? exitCodes.ok : exitCodes.unhealthy,
+    };
+  });
+}
+
+export function verify(context: CommandContext): Promise<Answer> {
+  const { terminal, environment } = context;
+  return withArchive(context, async (archive) => {
+    const progress = startProgress(terminal, environment.clock, 'Verify');
+    const onStep = (timeMs: number) => progress.update(0, () => timeText(timeMs));
+    const report = await rehearse(archive, onStep).finally(() => progress.clear());
+    const { spans, hashes, entries, largeValues } = report;
+    const hashedAt = timeText(report.hashedMs);
+    const pairs: Pair[] = [
+      ...spanPairs(spans),
+      ['rehearsed', `${plural(hashes, 'state')} with the store's hash, the newest of ${hashedAt}`],
+      ['newest', `${plural(entries, 'entry', 'entries')}, ${plural(largeValues, 'large value')}`],
+    ];
+    const { location } = archive;
+    const isWhole = report.lacking.length === 0;
+    if (!isWhole) pairs.push(['lacks', `at the newest moment, ${keysText(report.lacking)}`]);
+    const verdict = isWhole ? terminal.style.good('verified') : terminal.style.bad('incomplete');
+    return {
+      value: {
+        ...{ location, spans: spans.map(timesOf), hashes, hashedAt, entries, largeValues },
+        lacking: report.lacking.map(textOf),
+      },
+      exitCode: isWhole ? exitCodes.ok : exitCodes.unhealthy,
+      text: `${verdict} ${location}\n${renderPairs(pairs, terminal.columns)}`,
+    };
+  });
+}
+
+export function release(context: CommandContext): Promise<Answer> {
+  return withArchive(context, async (archive) => {
+    const { location } = archive;
+    const owner = await releaseArchive(archive);
+    const next = `the next copy of the store ${owner} that runs with it goes on from a new base`;
+    const text = `${context.terminal.style.good('released')} ${location}: ${next}`;
+    return { value: { location, owner }, isLine: true, text };
+  });
+}
+
+function textOf(key: Uint8Array): string {
+  return Buffer.from(key).toString();
+}
+
+function timesOf({ fromMs, toMs }: TimeSpan): { from: string; to: string } {
+  return { from: timeText(fromMs), to: timeText(toMs) };
+}
+
+function spanPairs(spans: readonly TimeSpan[]): Pair[] {
+  return spans.map(timesOf).map(({ from, to }) => ['restores', `${from} to ${to}`]);
+}

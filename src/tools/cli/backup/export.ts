@@ -1,0 +1,130 @@
+/** themis export */
+
+import { readStoppedNode, storeOf } from '../../../api/database/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import { chunksOfKey } from '../../../storage/blob/index.js';
+import { BlobReference, type KeyRange, readBy, userRange } from '../../../storage/state/index.js';
+import {
+  type CopiedStore,
+  EntryReader,
+  HeldSource,
+  isOutage,
+  type RestoreSource,
+  repeated,
+  sourceOfStore,
+  withoutLost,
+} from '../../../store/backup/index.js';
+import { refuseHalfRestored, unfinishedRestore } from '../../../store/contract/index.js';
+import type { CommandContext } from '../common/command.js';
+import { rangeOf } from '../common/key-range.js';
+import { readStore, throwIfAborted } from '../common/with-store.js';
+import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
+import { type EntryMarks, entryText, exportHeader } from './entry-line.js';
+
+export async function run(context: CommandContext): Promise<void> {
+  const range = userRange(rangeOf(context));
+  const write = (store: CopiedStore) => new Exporter(context, store, range).run();
+  const node = stoppedNodeOf(context);
+  const written =
+    node === null ? readStore(context, (db) => write(storeOf(db))) : readStoppedNode(node, write);
+  await written.catch(adviseOnLost);
+}
+
+/** The part of a range that follows a key. */
+function restOf(range: KeyRange, key: Uint8Array): KeyRange {
+  const { gte: _, ...upwards } = range;
+  return range.reverse === true ? { ...range, lt: key } : { ...upwards, gt: key };
+}
+
+class Exporter {
+  readonly #context: CommandContext;
+  readonly #store: CopiedStore;
+  /** The keys that are not written yet. */
+  #range: KeyRange;
+  #entries = 0;
+  /** Snapshots that entries were written of. */
+  #moments = 0;
+
+  constructor(context: CommandContext, store: CopiedStore, range: KeyRange) {
+    this.#context = context;
+    this.#store = store;
+    this.#range = range;
+  }
+
+  /** A snapshot is lost with a node that holds it; the rest then comes from a new one. */
+  async run(): Promise<void> {
+    const { terminal, signal, environment } = this.#context;
+    const { clock, timers } = environment;
+    const outages = { clock, timers, check: () => throwIfAborted(signal) };
+    refuseHalfRestored(await repeated(outages, () => unfinishedRestore(this.#store)));
+    await terminal.write(`${JSON.stringify(exportHeader)}\n`);
+    let before = 0;
+    await repeated({ ...outages, hasAdvanced: () => this.#entries > before }, async () => {
+      before = this.#entries;
+      const held = new HeldSource(this.#store);
+      try {
+        await this.#writeRest(sourceOfStore(this.#store, '', held.version));
+      } finally {
+        held.release();
+      }
+    });
+    const moments = this.#moments > 1 ? { moments: this.#moments } : {};
+    await terminal.write(`${JSON.stringify({ entries: this.#entries, ...moments })}\n`);
+  }
+
+  async #writeRest(whole: RestoreSource): Promise<void> {
+    const { terminal, signal, settings } = this.#context;
+    const { onLost } = lostListener(this.#context);
+    const source = onLost === undefined ? whole : withoutLost(whole, onLost);
+    const first = this.#entries;
+    const limit = settings.number('limit') ?? Infinity;
+    const cursor = source.iterate(this.#range);
+    const limited = readBy(cursor, async (count) => {
+      return this.#entries < limit ? cursor.nextv(Math.min(count, limit - this.#entries)) : [];
+    });
+    await new EntryReader(limited, async (entries) => {
+      if (this.#entries === first && ++this.#moments > 1) {
+        terminal.note(
+          `note: a node was lost; after ${first} entries, the export is of a later moment\n`,
+        );
+      }
+      for (const [key, value, expiresMs] of entries) {
+        throwIfAborted(signal);
+        if (value instanceof BlobReference) {
+          await this.#writeLarge(key, chunksOfKey(key, source.readLarge(value)), expiresMs);
+        } else await terminal.write(entryText(key, value, { expiresMs }));
+        this.#entries++;
+        this.#range = restOf(this.#range, key);
+      }
+    }).readAll();
+  }
+
+  /** In parts, a line each. */
+  async #writeLarge(
+    key: Uint8Array,
+    chunks: AsyncIterable<Uint8Array>,
+    expiresMs: number | undefined,
+  ): Promise<void> {
+    const { terminal, signal } = this.#context;
+    let marks: EntryMarks = { expiresMs };
+    let part: Buffer | null = null;
+    let isBegun = false;
+    try {
+      for await (const chunk of chunks) {
+        throwIfAborted(signal);
+        if (part !== null) {
+          isBegun = true;
+          await terminal.write(entryText(key, part, { ...marks, more: true }));
+          marks = {};
+        }
+        part = Buffer.from(chunk);
+      }
+    } catch (error) {
+      if (!isBegun || !isOutage(error)) throw error;
+      // A new snapshot may have another value under the key.
+      const message = `The export broke off within a large value (${error.message}). Repeat it.`;
+      throw new ThemisError('THEMIS_IO', message, error);
+    }
+    await terminal.write(entryText(key, part ?? Buffer.alloc(0), marks));
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * themis bench [suite]: delegates to the benchmarks, which are not part of the engine and parse
+ * their own flags. The flags given here are passed on as arguments.
+ */
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { codeOf, ThemisError } from '../../../runtime/base/index.js';
+import { packageFolder } from '../../../runtime/io/index.js';
+import type { CommandContext } from '../common/command.js';
+import { type ExitCode, exitCodes } from '../common/exit-codes.js';
+import { settingWords } from '../common/settings.js';
+import { type OverviewRow, overviewText } from './overview-text.js';
+
+/** The part of the benchmarks that is used here. */
+interface Benchmarks {
+  parseBenchArguments(words: readonly string[]): { readonly options: object };
+  runBench(options: object): Promise<BenchReport>;
+  renderReport(report: BenchReport): string;
+}
+
+interface BenchReport {
+  readonly suite: string;
+  readonly notes: readonly string[];
+  readonly rows: readonly OverviewRow[];
+  readonly verdicts: readonly { readonly grade: string }[];
+}
+
+const entry = pathToFileURL(join(packageFolder, 'dist', 'bundle', 'bench', 'main.cjs'));
+
+export async function run(context: CommandContext): Promise<ExitCode> {
+  const { parseBenchArguments, runBench, renderReport } = await load();
+  const { terminal } = context;
+  const { options } = parseBenchArguments(benchWords(context));
+  const report = await runBench({
+    ...options,
+    signal: context.signal,
+    progress: (line: string) => terminal.note(`${line}\n`),
+  });
+  if (context.isJson) await terminal.write(`${JSON.stringify(report, null, 2)}\n`);
+  else if (report.suite !== 'overview') await terminal.write(renderReport(report));
+  else {
+    for (const note of report.notes) terminal.note(`note: ${note}\n`);
+    await terminal.write(overviewText(report.rows, terminal.style));
+  }
+  const isFailed = report.verdicts.some(({ grade }) => grade === 'FAIL');
+  return isFailed ? exitCodes.unhealthy : exitCodes.ok;
+}
+
+/** The suite and every flag that was given, as the benchmarks' own command line has them. */
+export function benchWords(
+  context: Pick<CommandContext, 'command' | 'settings' | 'words'>,
+): string[] {
+  const { command, settings } = context;
+  const words = [context.words[0] ?? 'overview'];
+  const dir = settings.text('dir');
+  if (dir !== null) words.push('--dir', dir);
+  return [...words, ...settingWords(settings, command.flags)];
+}
+
+async function load(): Promise<Benchmarks> {
+  const loaded = await importEntry();
+  const names = ['parseBenchArguments', 'runBench', 'renderReport'];
+  if (names.every((name) => typeof Reflect.get(loaded, name) === 'function')) {
+    return loaded as Benchmarks;
+  }
+  throw new ThemisError('THEMIS_ASSERTION', `${entry.pathname} lacks one of ${names.join(', ')}`);
+}
+
+async function importEntry(): Promise<object> {
+  try {
+    return await import(entry.href);
+  } catch (error) {
+    if (codeOf(error) !== 'ERR_MODULE_NOT_FOUND') throw error;
+    const advice = 'clone the repository and run npm ci there';
+    throw new ThemisError('THEMIS_USAGE', `the benchmarks are not installed; ${advice}`, error);
+  }
+}

@@ -1,0 +1,85 @@
+/** The files of a folder of certificates, as `themis cert` writes them. */
+import type { X509Certificate } from 'node:crypto';
+import { join } from 'node:path';
+import { certificatesIn, identityOf } from '../../../network/security/index.js';
+import { decodeFileText, must, ThemisError } from '../../../runtime/base/index.js';
+import type { FileSystem } from '../../../runtime/io/index.js';
+import { absolute } from '../common/absolute.js';
+import type { CommandContext } from '../common/command.js';
+import { readWholeFile } from '../common/read-file.js';
+import { writeText } from '../object/target-file.js';
+
+export const revokedHeader =
+  '# Serial numbers of certificates that are refused, one a line, in hexadecimal.\n';
+
+export function certsFolder(context: CommandContext): string {
+  const { settings, terminal } = context;
+  const folder = absolute(context, must(settings.text('certs'), '--certs has a default'));
+  if (settings.source('dir') === 'flag' && settings.source('certs') === 'default') {
+    terminal.note(`note: --dir names a store; certificates are in --certs, which is ${folder}\n`);
+  }
+  return folder;
+}
+
+/** Throws THEMIS_USAGE if one of the files exists and `--overwrite` was not given. */
+export function checkAbsent(
+  context: CommandContext,
+  folder: string,
+  names: readonly string[],
+): void {
+  const paths = names.map((name) => join(folder, name));
+  const taken = paths.find((path) => context.environment.fileSystem.stat(path) !== null);
+  if (taken === undefined || context.settings.isOn('overwrite')) return;
+  throw new ThemisError('THEMIS_USAGE', `${taken} exists; --overwrite replaces it`);
+}
+
+export function writeFiles(
+  fileSystem: FileSystem,
+  folder: string,
+  texts: Readonly<Record<string, string>>,
+): void {
+  if (fileSystem.stat(folder) === null) fileSystem.makeDirectory(folder);
+  for (const [name, text] of Object.entries(texts)) {
+    writeText(fileSystem, join(folder, name), text);
+  }
+}
+
+export function readText(fileSystem: FileSystem, path: string): string | null {
+  return fileSystem.stat(path) === null ? null : decodeFileText(readWholeFile(fileSystem, path));
+}
+
+/** The text with further lines, each of which ends with a line break. */
+export function withLines(text: string, lines: readonly string[]): string {
+  if (lines.length === 0) return text;
+  return `${text}${text === '' || text.endsWith('\n') ? '' : '\n'}${lines.join('')}`;
+}
+
+/** The certificates of these files of the folder; missing files have none. */
+export function certificatesOfFiles(
+  fileSystem: FileSystem,
+  folder: string,
+  names: readonly string[],
+): X509Certificate[] {
+  return names.flatMap((name) => {
+    const path = join(folder, name);
+    const text = readText(fileSystem, path);
+    return text === null ? [] : certificatesIn({ path, text });
+  });
+}
+
+export const holderFiles = ['node.crt', 'client.crt', 'tls.crt'];
+
+/** The cluster of `--cluster`, or else that of the first certificate in the folders. */
+export function clusterOf(
+  { settings, environment }: CommandContext,
+  folders: readonly string[],
+): string {
+  const given = must(settings.text('cluster'), '--cluster has a default');
+  if (settings.source('cluster') !== 'default') return given;
+  for (const path of folders.flatMap((folder) => holderFiles.map((name) => join(folder, name)))) {
+    const text = readText(environment.fileSystem, path);
+    const identity = text === null ? null : identityOf(certificatesIn({ path, text })[0]);
+    if (identity !== null) return identity.cluster;
+  }
+  return given;
+}

@@ -1,0 +1,196 @@
+/** themis cert init and issue. */
+import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import { basename, join } from 'node:path';
+import {
+  CertificateFolder,
+  type CertificateIdentity,
+  identityOf,
+  identityText,
+  type Role,
+  roles,
+  subjectNamesOf,
+  urisOf,
+} from '../../../network/security/index.js';
+import { isThemisError, messageOf, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { SystemError } from '../../../runtime/io/index.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import {
+  certificatesOfFiles,
+  certsFolder,
+  checkAbsent,
+  clusterOf,
+  readText,
+  revokedHeader,
+  writeFiles,
+} from './certificate-files.js';
+import { type Issued, issueCertificate } from './issue-certificate.js';
+import { readAuthority } from './read-authority.js';
+import { sharedFiles } from './shared-files.js';
+
+const nodes = [1, 2, 3, 4, 5, 6, 7, 8, 9];
+const clientName = 'admin';
+
+export async function init(context: CommandContext): Promise<Answer> {
+  const { fileSystem } = context.environment;
+  const folder = certsFolder(context);
+  const cluster = must(context.settings.text('cluster'), '--cluster has a default');
+  const authority = issueAuthority(context, cluster);
+  const node = { kind: 'node', cluster, numbers: new Set(nodes) } as const;
+  const client = { kind: 'client', cluster, name: clientName, roles: new Set(roles) } as const;
+  const files = {
+    ...filesOf(node, issueFor(context, node, authority, folder)),
+    ...filesOf(client, issueFor(context, client, authority, folder)),
+    'ca.crt': authority.certificate,
+    'ca.key': authority.key,
+    revoked: readText(fileSystem, join(folder, 'revoked')) ?? revokedHeader,
+  };
+  checkAbsent(context, folder, Object.keys(files));
+  writeFiles(fileSystem, folder, files);
+  const names = Object.keys(files).sort();
+  const text = `Wrote ${names.join(', ')} to ${folder}.\nKeep ca.key secret: it issues certificates.`;
+  return { value: { folder, files: names }, text };
+}
+
+/** Nodes that one certificate may name. */
+const numbersMax = 100;
+
+export async function issue(context: CommandContext): Promise<Answer> {
+  const { settings, environment } = context;
+  const { fileSystem } = environment;
+  const source = certsFolder(context);
+  const out = settings.text('out');
+  const folder = out === null ? source : absolute(context, out);
+  const identity = identityIn(context, clusterOf(context, [source, folder]));
+  const authority = readAuthority(context, source);
+  const { certificate, key } = issueFor(context, identity, authority, folder);
+  const own = filesOf(identity, { certificate: certificate + authority.intermediates, key });
+  checkAbsent(context, folder, Object.keys(own));
+  const shared = folder === source ? {} : sharedFiles(fileSystem, source, folder);
+  // Trust first: a running process refuses a certificate whose CA it lacks.
+  const files = { ...shared, ...own };
+  await checkUsable(context, folder, identity.kind, files);
+  writeFiles(fileSystem, folder, files);
+  const names = Object.keys(files).sort();
+  return { value: { folder, files: names }, text: `Wrote ${names.join(', ')} to ${folder}.` };
+}
+
+function identityIn({ words, settings }: CommandContext, cluster: string): CertificateIdentity {
+  const [kind, name = ''] = words;
+  if (kind === 'node') return { kind, cluster, numbers: new Set(numbersIn(name)) };
+  const given = must(settings.text('roles'), '--roles has a default').split(',');
+  return { kind: 'client', cluster, name, roles: new Set(given.map(roleOf)) };
+}
+
+function roleOf(text: string): Role {
+  const role = roles.find((one) => one === text.trim());
+  if (role !== undefined) return role;
+  throw new ThemisError('THEMIS_USAGE', `--roles: "${text}" is none of ${roles.join(', ')}`);
+}
+
+/** `4`, `1,3` or `1-9`. */
+function numbersIn(text: string): number[] {
+  const numbers = text.split(',').flatMap((part) => {
+    const [, first, last = first] = /^([1-9]\d{0,8})(?:-([1-9]\d{0,8}))?$/.exec(part) ?? [];
+    const count = Number(last) - Number(first) + 1;
+    if (!(count >= 1 && count <= numbersMax && Number(last) <= limits.nodeNumberMax))
+      return [Number.NaN];
+    return Array.from({ length: count }, (_, index) => Number(first) + index);
+  });
+  if (numbers.length <= numbersMax && !numbers.includes(Number.NaN)) return numbers;
+  const example = `give up to ${numbersMax} numbers from 1 to ${limits.nodeNumberMax}, such as 4 or 1-9`;
+  throw new ThemisError('THEMIS_USAGE', `"${text}" names no nodes; ${example}`);
+}
+
+const dayMs = 24 * 60 * 60 * 1000;
+/** Clocks of other machines may be behind. */
+const backdateMs = 5 * 60 * 1000;
+const authorityDays = 397;
+const hostPattern = /^(?=.{1,253}$)(?:\*\.)?[a-z0-9-]{1,63}(?:\.[a-z0-9-]{1,63})*$/i;
+
+function issueAuthority(context: CommandContext, cluster: string): Issued {
+  const nowMs = context.environment.clock.wallMs();
+  const endMs = nowMs + authorityDays * dayMs;
+  const name = `Themis CA of ${cluster}`;
+  const use = 'authority';
+  const startMs = nowMs - backdateMs;
+  return issueCertificate({ name, use, uris: [], hosts: [], startMs, endMs }, null);
+}
+
+/** Throws THEMIS_USAGE for an identity that no peer would accept. */
+function issueFor(
+  context: CommandContext,
+  identity: CertificateIdentity,
+  authority: Issued,
+  folder: string,
+): Issued {
+  const { environment, settings } = context;
+  const { kind } = identity;
+  const nowMs = environment.clock.wallMs();
+  const days = must(settings.number('days'), '--days has a default');
+  const authorityEndMs = Date.parse(new X509Certificate(authority.certificate).validTo);
+  const request = {
+    name: identityText(identity),
+    use: kind,
+    uris: urisOf(identity),
+    hosts: kind === 'node' ? hostsOf(context, folder) : [],
+    startMs: nowMs - backdateMs,
+    endMs: Math.min(nowMs + days * dayMs, authorityEndMs),
+  };
+  const { certificate, key } = issueCertificate(request, authority);
+  if (identityOf(new X509Certificate(certificate)) === null) {
+    const advice = 'use small letters, digits and hyphens, and numbers from 1 on';
+    throw new ThemisError('THEMIS_USAGE', `"${request.name}" cannot be a name; ${advice}`);
+  }
+  return { certificate, key };
+}
+
+function filesOf({ kind }: CertificateIdentity, issued: Issued): Readonly<Record<string, string>> {
+  return { [`${kind}.crt`]: issued.certificate, [`${kind}.key`]: issued.key };
+}
+
+/** Opens the folder as it will be after `written`, so that nothing unusable is written. */
+async function checkUsable(
+  { environment }: CommandContext,
+  path: string,
+  kind: CertificateIdentity['kind'],
+  written: Readonly<Record<string, string>>,
+): Promise<void> {
+  const { fileSystem, clock, timers } = environment;
+  const read = async (file: string, bytesMax: number): Promise<Uint8Array | null> => {
+    const text = written[basename(file)] ?? readText(fileSystem, file);
+    if (text === null) return null;
+    if (Buffer.byteLength(text) > bytesMax) throw new SystemError('EFBIG', 'read', file);
+    return Buffer.from(text);
+  };
+  try {
+    (await CertificateFolder.open({ path, kind, files: { read }, clock, timers })).close();
+  } catch (error) {
+    const message = `Nothing was written, since the folder could not be used: ${messageOf(error)}`;
+    throw new ThemisError('THEMIS_CERTIFICATE_INVALID', message, error);
+  }
+}
+
+/** The hosts of `--hosts`, or else those of the certificate that is replaced. */
+function hostsOf({ environment, settings }: CommandContext, folder: string): string[] {
+  const given = hostsIn(must(settings.text('hosts'), '--hosts has a default'));
+  if (settings.source('hosts') !== 'default') return given;
+  try {
+    const [former] = certificatesOfFiles(environment.fileSystem, folder, ['node.crt']);
+    if (former === undefined) return given;
+    const { hosts, addresses } = subjectNamesOf(former);
+    return hosts.length + addresses.length > 0 ? [...hosts, ...addresses] : given;
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_CERTIFICATE_INVALID')) return given;
+    throw error;
+  }
+}
+
+function hostsIn(text: string): string[] {
+  const hosts = text.split(',').map((host) => host.trim());
+  const wrong = hosts.find((host) => isIP(host) === 0 && !hostPattern.test(host));
+  if (wrong === undefined) return hosts;
+  throw new ThemisError('THEMIS_USAGE', `--hosts: "${wrong}" is no host name and no address`);
+}

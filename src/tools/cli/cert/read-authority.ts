@@ -1,0 +1,62 @@
+/** The CA that issues: `ca.key`, and the certificate in `ca.crt` that belongs to it. */
+import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { join } from 'node:path';
+import { Authorities, endOf, isRoot } from '../../../network/security/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import { absolute } from '../common/absolute.js';
+import type { CommandContext } from '../common/command.js';
+import { readText } from './certificate-files.js';
+import type { Issued } from './issue-certificate.js';
+
+export interface IssuingAuthority extends Issued {
+  /** In PEM: sent with each certificate, for peers that have the root alone. */
+  readonly intermediates: string;
+}
+
+/** Throws THEMIS_USAGE for a missing file, and THEMIS_CERTIFICATE_INVALID for an unusable one. */
+export function readAuthority(context: CommandContext, folder: string): IssuingAuthority {
+  const [path, keyPath] = [join(folder, 'ca.crt'), join(folder, 'ca.key')];
+  const advice = '"themis cert init" makes a CA';
+  const authorities = new Authorities({ path, text: required(context, path, advice) });
+  const key = keyIn(context, keyPath, required(context, keyPath, advice));
+  const owners = authorities.certificates.filter((one) => one.checkPrivateKey(key));
+  const [own] = owners.toSorted((a, b) => endOf(b) - endOf(a));
+  if (own === undefined) throw invalid(`${keyPath} belongs to no CA in ${path}; add that CA`);
+  const nowMs = context.environment.clock.wallMs();
+  if (endOf(own) <= nowMs)
+    throw invalid(`The CA of ${keyPath} expired on ${own.validTo}; renew it`);
+  const chain = authorities.chainOf([own], nowMs) ?? [own];
+  return {
+    certificate: own.toString(),
+    key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    intermediates: chain.filter((link) => !isRoot(link)).join(''),
+  };
+}
+
+function keyIn(context: CommandContext, path: string, key: string): KeyObject {
+  const file = context.settings.text('passphraseFile');
+  const isEncrypted = key.includes('ENCRYPTED');
+  if (isEncrypted !== (file !== null)) {
+    const why = isEncrypted ? 'is encrypted; give' : 'is not encrypted; leave out';
+    throw new ThemisError('THEMIS_USAGE', `${path} ${why} --passphrase-file`);
+  }
+  const text = file === null ? '' : required(context, absolute(context, file), 'correct the path');
+  try {
+    // The first line, as openssl reads it.
+    return createPrivateKey({ key, passphrase: text.replace(/\r?\n[\s\S]*/, '') });
+  } catch {
+    // The cause may quote the file.
+    const why = isEncrypted ? 'cannot be decrypted with this passphrase' : 'holds no key in PEM';
+    throw invalid(`${path} ${why}`);
+  }
+}
+
+function required({ environment }: CommandContext, path: string, advice: string): string {
+  const text = readText(environment.fileSystem, path);
+  if (text !== null) return text;
+  throw new ThemisError('THEMIS_USAGE', `${path} is missing; ${advice}`);
+}
+
+function invalid(why: string): ThemisError {
+  return new ThemisError('THEMIS_CERTIFICATE_INVALID', `${why}.`);
+}

@@ -1,0 +1,82 @@
+/** themis cert show */
+import { join } from 'node:path';
+import {
+  CertificateFolder,
+  type HolderKind,
+  identityText,
+} from '../../../network/security/index.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { backgroundFilesOver } from '../../../runtime/io/index.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { renderTable } from '../text/table.js';
+import { certsFolder } from './certificate-files.js';
+
+interface ShownCertificate {
+  readonly file: string;
+  readonly holder: string;
+  readonly roles: readonly string[];
+  readonly serial: string;
+  readonly expires: string;
+  /** Advice to the user; empty when the certificate is valid. */
+  readonly findings: readonly string[];
+  readonly isUsable: boolean;
+}
+
+const otherKinds = { node: 'client', client: 'node', any: 'any' } as const;
+
+export async function run(context: CommandContext): Promise<Answer> {
+  const path = certsFolder(context);
+  const has = (stem: string): boolean =>
+    context.environment.fileSystem.stat(join(path, `${stem}.crt`)) !== null;
+  const kinds: HolderKind[] = (['node', 'client'] as const).filter(has);
+  // Beside a file of one kind, tls.crt is used for the other.
+  if (has('tls') && kinds.length < 2) kinds.push(otherKinds[kinds[0] ?? 'any']);
+  if (kinds.length === 0) {
+    const message = `${path} has no node.crt, client.crt or tls.crt`;
+    throw new ThemisError('THEMIS_USAGE', `${message}; "themis cert init" makes certificates`);
+  }
+  const shown = await Promise.all(
+    kinds.map((kind) => inspect(context, path, kind, `${has(kind) ? kind : 'tls'}.crt`)),
+  );
+  const exitCode = shown.every(({ isUsable }) => isUsable) ? exitCodes.ok : exitCodes.unhealthy;
+  return { value: { folder: path, shown }, text: textOf(shown), exitCode };
+}
+
+async function inspect(
+  { environment }: CommandContext,
+  path: string,
+  kind: HolderKind,
+  file: string,
+): Promise<ShownCertificate> {
+  const { fileSystem, clock, timers } = environment;
+  try {
+    const files = backgroundFilesOver(fileSystem);
+    const folder = await CertificateFolder.open({ path, kind, files, clock, timers });
+    folder.close();
+    const { identity, serial, expiresMs } = folder.material;
+    return {
+      file,
+      holder: identityText(identity),
+      roles: identity.kind === 'client' ? [...identity.roles] : [],
+      serial,
+      expires: new Date(expiresMs).toISOString(),
+      findings: folder.findings(),
+      isUsable: true,
+    };
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    const unknown = { holder: '', roles: [], serial: '', expires: '' };
+    return { file, ...unknown, findings: [error.message], isUsable: false };
+  }
+}
+
+function textOf(shown: readonly ShownCertificate[]): string {
+  const titles = ['File', 'For', 'Roles', 'Expires', 'Serial number'];
+  const rows = shown.map(({ file, holder, roles, expires, serial }) => {
+    return [file, holder, roles.join(', '), expires.slice(0, 10), serial];
+  });
+  const findings = shown.flatMap((one) => one.findings.map((finding) => `${finding}\n`));
+  const table = renderTable(titles, rows);
+  return `${table}${findings.length === 0 ? '' : '\n'}${findings.join('')}`;
+}

@@ -1,0 +1,238 @@
+/** The commands `themis cluster ...` as data. */
+import { eventLevels } from '../../../runtime/events/index.js';
+import type { Command, CommandArgument } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { connectionFlags } from '../common/shared-flags.js';
+
+const { ok, failure, usage, unhealthy } = exitCodes;
+
+const status: Command = {
+  path: ['cluster', 'status'],
+  summary: 'say whether a cluster is healthy, and what may still fail',
+  about:
+    'Asks every node. The first sentence says whether all data can be read and written, and how ' +
+    'many further nodes may fail; then come the nodes and shards. Ends with 3 when a part of the ' +
+    'data is unavailable. With --dir it takes address and certificates from the folder of a node.',
+  arguments: [],
+  flags: connectionFlags,
+  examples: [
+    {
+      line: 'themis cluster status --endpoints 10.0.0.7:7101 --certs ./certs',
+      what: 'as a client',
+    },
+    { line: 'themis cluster status --dir ./n1', what: 'on the machine of a node' },
+    { line: 'themis cluster status --dir ./n1 -o json', what: 'for a program' },
+  ],
+  exits: [ok, failure, usage, unhealthy],
+  isOfNode: true,
+  load: async () => (await import('./status.js')).run,
+};
+
+const events: Command = {
+  path: ['cluster', 'events'],
+  summary: 'list recent events: elections, joins, certificates, clears, repairs',
+  about:
+    'Asks every node, and needs no majority. Each node keeps up to 1,000 events, also over a ' +
+    'restart. An event that several nodes saw within 5 s is listed once.',
+  arguments: [],
+  flags: [
+    ...connectionFlags,
+    {
+      key: 'since',
+      kind: 'text',
+      placeholder: 'age|time',
+      description: 'from then on: 30m, 2d, 2026-06-01T12:00Z',
+    },
+    {
+      key: 'level',
+      kind: 'choice',
+      choices: eventLevels,
+      default: 'info',
+      description: 'this level and above',
+    },
+    {
+      key: 'limit',
+      kind: 'number',
+      placeholder: 'n',
+      isWhole: true,
+      min: 1,
+      max: 1_000_000,
+      default: 100,
+      description: 'at most so many, the newest',
+    },
+  ],
+  examples: [
+    { line: 'themis cluster events --dir ./n1', what: 'on the machine of a node' },
+    { line: 'themis cluster events --dir ./n1 --since 1h --level warn', what: 'recent trouble' },
+  ],
+  exits: [ok, failure, usage],
+  isOfNode: true,
+  load: async () => (await import('./events.js')).run,
+};
+
+const nodeArgument: CommandArgument = {
+  name: 'node',
+  description: 'the number of the node (see themis cluster status)',
+  isOptional: false,
+};
+
+/** A change that the leader of the metadata shard records and all nodes carry out. */
+function change(
+  path: string,
+  words: readonly CommandArgument[],
+  texts: Pick<Command, 'summary' | 'about' | 'examples'>,
+): Command {
+  return {
+    ...texts,
+    path: path.split(' '),
+    arguments: words,
+    flags: connectionFlags,
+    exits: [ok, failure, usage],
+    isOfNode: true,
+    load: async () => (await import('./change.js')).run,
+  };
+}
+
+const leave = change('cluster leave', [nodeArgument], {
+  summary: 'take a node out of the cluster',
+  about:
+    'The replicas of the node move to others while clients go on. When themis cluster status ' +
+    'does not list it any more, it may be stopped for good. Three nodes have no place ' +
+    'for them: add a node first.',
+  examples: [
+    { line: 'themis cluster leave 3 --dir ./n1', what: 'on the machine of any node' },
+    { line: 'themis cluster leave 3 --endpoints a:7101 --certs ./certs', what: 'as a client' },
+  ],
+});
+
+const stay = change('cluster stay', [nodeArgument], {
+  summary: 'keep a node that was to leave',
+  about:
+    'Cancels themis cluster leave, as long as the node is listed by themis cluster status. It ' +
+    'keeps the replicas that have not moved yet.',
+  examples: [
+    { line: 'themis cluster stay 3 --dir ./n1', what: 'on the machine of any node' },
+    { line: 'themis cluster stay 3 --endpoints a:7101 --certs ./certs', what: 'as a client' },
+  ],
+});
+
+const drain = change('node drain', [nodeArgument], {
+  summary: 'move leadership away from a node before it is stopped',
+  about:
+    'Other nodes take over, and no call fails. The node keeps its replicas and copies writes, ' +
+    'but leads only if no other node can, until it is started again. The answer says whether ' +
+    'it may be stopped. One that gets a signal does this by itself.',
+  examples: [
+    { line: 'themis node drain 3 --dir ./n1', what: 'on the machine of any node' },
+    { line: 'themis node drain 3 --endpoints a:7101 --certs ./certs', what: 'as a client' },
+  ],
+});
+
+const fence: Command = {
+  ...change('node fence', [nodeArgument], {
+    summary: 'end a node at once, and rebuild its data on others',
+    about:
+      'For a node that misbehaves or is gone. All others refuse its process from then on, and it ' +
+      'exits when it reaches one. Started again, it rejoins without its data. Refused if a shard ' +
+      'would lose its majority, or a value its only copy.',
+    examples: [
+      { line: 'themis node fence 3 --dir ./n1', what: 'on the machine of any node' },
+      { line: 'themis node fence 3 --dir ./n1 --dry-run', what: 'ask whether it is safe' },
+    ],
+  }),
+  flags: [
+    ...connectionFlags,
+    { key: 'dryRun', kind: 'switch', description: 'check the fence, and change nothing' },
+  ],
+};
+
+const shards: Command = {
+  path: ['shard', 'list'],
+  summary: 'show where each shard is, and who leads it',
+  about:
+    'Asks every node. Behind is the lag of the slowest responding replica, in entries of the ' +
+    'log. A shard without a leader waits for a majority of its nodes.',
+  arguments: [],
+  flags: connectionFlags,
+  examples: [
+    { line: 'themis shard list --dir ./n1', what: 'on the machine of any node' },
+    { line: 'themis shard list --endpoints a:7101 --certs ./certs', what: 'as a client' },
+  ],
+  exits: [ok, failure, usage],
+  isOfNode: true,
+  load: async () => (await import('./status.js')).listShards,
+};
+
+const move = change(
+  'shard move',
+  [
+    { name: 'shard', description: 'the number of the shard', isOptional: false },
+    { name: 'from', description: 'a node that has a replica of it', isOptional: false },
+    { name: 'to', description: 'a node that has none', isOptional: false },
+  ],
+  {
+    summary: 'move one replica of a shard to another node',
+    about:
+      'The new replica learns and votes before the old one goes, while clients go on. Nodes ' +
+      'spread replicas by themselves when one joins or leaves; this is for single ones.',
+    examples: [
+      { line: 'themis shard move 2 1 4 --dir ./n1', what: 'shard 2 from node 1 to node 4' },
+      { line: 'themis shard move 2 1 4 --endpoints a:7101 --certs ./certs', what: 'as a client' },
+    ],
+  },
+);
+
+const split = change(
+  'shard split',
+  [{ name: 'shard', description: 'the number of the shard', isOptional: false }],
+  {
+    summary: 'move half of the keys of a shard to a new one',
+    about:
+      'Other nodes may lead the new shard, so that it takes a half of the work, too. Clients go ' +
+      'on meanwhile. themis shard list shows the slots of each shard. All nodes have to run, and ' +
+      'one shard is split at a time.',
+    examples: [
+      { line: 'themis shard split 2 --dir ./n1', what: 'on the machine of any node' },
+      { line: 'themis shard split 2 --endpoints a:7101 --certs ./certs', what: 'as a client' },
+    ],
+  },
+);
+
+const recover: Command = {
+  path: ['cluster', 'recover'],
+  summary: 'go on from the folders that are left after a majority was lost',
+  about:
+    'Reads the folders of all surviving nodes, which must be stopped, and says what may be lost; ' +
+    'without --yes it changes nothing and ends with 1. With --yes the survivors become the ' +
+    'cluster, and refuse the other nodes unless those rejoin without their data.',
+  arguments: [
+    { name: 'folder...', description: 'those of the survivors (default: --dir)', isOptional: true },
+  ],
+  flags: [
+    { key: 'yes', kind: 'switch', description: 'accept the loss, and change the folders' },
+    {
+      key: 'ignoreRunning',
+      kind: 'switch',
+      description: 'give up nodes whose addresses accept connections',
+    },
+  ],
+  examples: [
+    { line: 'themis cluster recover ./n1', what: 'what may be lost' },
+    { line: 'themis cluster recover ./n1 ./n4 --yes', what: 'go on with two of five nodes' },
+  ],
+  exits: [ok, failure, usage, unhealthy],
+  load: async () => (await import('./recover.js')).run,
+};
+
+export const clusterCommands: readonly Command[] = [
+  status,
+  events,
+  leave,
+  stay,
+  recover,
+  drain,
+  fence,
+  shards,
+  move,
+  split,
+];

@@ -1,0 +1,131 @@
+/**
+ * Channels for the calls that change a cluster. The node that gets such a call audits it, so it
+ * is never relayed: it takes the listed address, or a given one that leads to the node.
+ */
+
+import {
+  clusterAt,
+  type KnownCluster,
+  type RpcChannel,
+  type RpcClient,
+  statusOf,
+} from '../../../network/rpc/index.js';
+import { checkCluster, notRelayed } from '../../../network/session/index.js';
+import type { NodeRecord } from '../../../protocols/metadata/index.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+
+export interface GivenCluster {
+  readonly cluster: KnownCluster;
+  readonly endpoints: readonly string[];
+  readonly client: RpcClient;
+}
+
+/** Forwarded ports, load balancers and other names. */
+export function unlistedOf({ cluster, endpoints }: GivenCluster): string[] {
+  return endpoints.filter((one) => !cluster.nodes.some(({ address }) => address === one));
+}
+
+/** `call` must begin at once, so that it gets the connection on which the node named itself. */
+export function callNode(
+  given: GivenCluster,
+  record: NodeRecord,
+  call: (channel: RpcChannel) => Promise<void>,
+): Promise<void> {
+  return withDirectChannels(given, [record], async (channelTo) => {
+    const channel = await channelTo(record.address).catch((error: unknown) => {
+      const isForwarded = unlistedOf(given).length > 0;
+      throw isForwarded && isThemisError(error, 'THEMIS_UNAVAILABLE')
+        ? notRelayed(record.node, error)
+        : error;
+    });
+    return call(channel);
+  });
+}
+
+/** Looks for all `nodes` at once. `channelTo` takes the listed address of one of them. */
+export async function withDirectChannels<T>(
+  given: GivenCluster,
+  nodes: readonly NodeRecord[],
+  use: (channelTo: (address: string) => Promise<RpcChannel>) => Promise<T>,
+): Promise<T> {
+  const search = new ChannelSearch(given, nodes);
+  return use((address) => search.channelTo(address)).finally(() => search.close());
+}
+
+class ChannelSearch {
+  readonly #given: GivenCluster;
+  /** By listed address. */
+  readonly #results = new Map<string, Promise<RpcChannel>>();
+  /** By node, until it is found. */
+  readonly #missing = new Map<number, (channel: RpcChannel) => void>();
+  readonly #found: RpcChannel[] = [];
+
+  constructor(given: GivenCluster, nodes: readonly NodeRecord[]) {
+    this.#given = given;
+    // Behind a load balancer, each connection may lead to another node.
+    const tries = limits.balancedTriesMax * given.cluster.nodes.length;
+    const forwards = unlistedOf(given).map((address) => this.#look(address, tries));
+    for (const { node, address } of nodes) {
+      const result = new Promise<RpcChannel>((resolve, reject) => {
+        this.#missing.set(node, resolve);
+        Promise.all([this.#look(address, 1), ...forwards]).then((failures) => {
+          reject(unreached(address, failures));
+        }, reject);
+      });
+      result.catch(() => undefined); // The caller may not need this node.
+      this.#results.set(address, result);
+    }
+  }
+
+  channelTo(address: string): Promise<RpcChannel> {
+    return must(this.#results.get(address), 'the node is looked for');
+  }
+
+  close(): void {
+    this.#missing.clear();
+    for (const channel of this.#found) channel.close();
+  }
+
+  /** Resolves with the error that ended the search there, or with null. */
+  async #look(address: string, tries: number): Promise<unknown> {
+    const { client, cluster } = this.#given;
+    try {
+      const { clusterId } = await clusterAt(client, address, tries > 1);
+      checkCluster(address, clusterId, cluster.clusterId);
+    } catch (error) {
+      return error;
+    }
+    let failure: unknown = null;
+    for (let left = tries, failures = 0; left > 0 && this.#missing.size > 0; left--) {
+      try {
+        await this.#ask(client.channel(address));
+      } catch (error) {
+        failure = error;
+        if (isThemisError(error, 'THEMIS_UNAUTHENTICATED')) continue;
+        if (++failures === limits.balancedTriesMax) break;
+      }
+    }
+    return failure;
+  }
+
+  async #ask(channel: RpcChannel): Promise<void> {
+    try {
+      const { node } = await statusOf(channel);
+      const resolve = this.#missing.get(node);
+      if (!this.#missing.delete(node)) return;
+      this.#found.push(channel);
+      resolve?.(channel);
+    } finally {
+      if (!this.#found.includes(channel)) channel.close();
+    }
+  }
+}
+
+/** A refusal says more than the silence of the listed address, whose failure is the first. */
+function unreached(address: string, failures: readonly unknown[]): ThemisError {
+  const errors = failures.filter((one) => isThemisError(one));
+  const refusal = errors.find(({ code }) => code === 'THEMIS_UNAUTHENTICATED');
+  const message = errors.map((one) => one.message).join(' ') || `${address} leads to another node.`;
+  return refusal ?? new ThemisError('THEMIS_UNAVAILABLE', message, errors[0], { wasSent: false });
+}

@@ -1,0 +1,47 @@
+/** themis cluster events: the recent events of all nodes that answer, oldest first. */
+import { isoTimeOf, ThemisError } from '../../../runtime/base/index.js';
+import type { EventLevel, ThemisEvent } from '../../../runtime/events/index.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { renderTable } from '../text/table.js';
+import { withObserver } from './read.js';
+
+const unitMs: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3600e3, d: 86_400e3 };
+
+export async function run(context: CommandContext): Promise<Answer> {
+  const { settings, terminal } = context;
+  const limit = settings.number('limit') ?? Number.MAX_SAFE_INTEGER - 1;
+  const query = {
+    sinceMs: sinceOf(context),
+    level: settings.text('level') as EventLevel,
+    limit: limit + 1,
+  };
+  const { events: found, missing } = await withObserver(context, (observer) =>
+    observer.events(query),
+  );
+  const events = found.slice(-limit);
+  if (found.length > limit)
+    terminal.note(`note: these are the newest ${limit}; --limit shows more\n`);
+  for (const { node, why } of missing) {
+    terminal.note(`note: the events of node ${node} are missing: ${why}\n`);
+  }
+  return { value: events, text: events.length === 0 ? 'No events.' : eventTable(events) };
+}
+
+/** Throws THEMIS_USAGE. */
+function sinceOf({ settings, environment }: CommandContext): number | undefined {
+  const text = settings.text('since');
+  if (text === null) return undefined;
+  const [, count, unit = ''] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
+  if (count !== undefined) return environment.clock.wallMs() - Number(count) * (unitMs[unit] ?? 0);
+  const time = isoTimeOf(text);
+  if (time?.hasZone) return time.ms;
+  const advice = 'write an age such as 30m, or a time with its zone such as 2026-06-01T12:00Z';
+  throw new ThemisError('THEMIS_USAGE', `--since is ${JSON.stringify(text)}; ${advice}`);
+}
+
+function eventTable(events: readonly ThemisEvent[]): string {
+  const rows = events.map(({ timeMs, level, node, message }) => {
+    return [new Date(timeMs).toISOString(), level, String(node ?? '-'), message];
+  });
+  return renderTable(['Time', 'Level', '>Node', 'Event'], rows);
+}

@@ -1,0 +1,89 @@
+/** Finds the cluster that the endpoints of a command lead to, and checks that it is one. */
+
+import { noAnswer } from '../../../api/client/index.js';
+import { readNodeFile } from '../../../cluster/replica/index.js';
+import { clusterAt, type KnownCluster, type RpcClient } from '../../../network/rpc/index.js';
+import { codeOf, groupBy, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type FileSystem, runTimers, within } from '../../../runtime/io/index.js';
+import { loadKernel } from '../../../runtime/kernel/index.js';
+import { absolute } from '../common/absolute.js';
+import type { CommandContext } from '../common/command.js';
+import { settingsPath } from '../node/last-settings.js';
+
+interface EndpointAnswer {
+  readonly address: string;
+  readonly cluster: KnownCluster;
+}
+
+/**
+ * Asks all endpoints, and waits briefly for the others once one has answered. Resolves with the
+ * view of the first in the list that did. Throws as `noAnswer`, and THEMIS_CLUSTER_FOREIGN.
+ */
+export async function findCluster(
+  context: CommandContext,
+  client: RpcClient,
+  endpoints: readonly string[],
+): Promise<KnownCluster> {
+  const views = new Map<string, KnownCluster>();
+  const asked = endpoints.map(async (address) => {
+    views.set(address, await clusterAt(client, address, endpoints.length === 1));
+  });
+  await Promise.any(asked).catch(({ errors }: AggregateError) => {
+    const denial = errors.find((one) => isThemisError(one, 'THEMIS_PERMISSION_DENIED'));
+    throw denial ?? noAnswer(new Map(endpoints.map((address, at) => [address, errors[at]])));
+  });
+  const timers = runTimers(context.environment.timers);
+  await within(timers, limits.metadataCallMs + client.slackMs, Promise.allSettled(asked));
+  const answers = endpoints.flatMap((address) => {
+    const cluster = views.get(address);
+    return cluster === undefined ? [] : { address, cluster };
+  });
+  requireOneCluster(answers);
+  const first = must(answers[0], 'an endpoint has answered');
+  requireOfFolder(context, first);
+  // The only node that answers may have the address of a member whose whole cluster is down.
+  const listed = first.cluster.nodes.map(({ address }) => address);
+  const unknown = endpoints.filter((one) => !views.has(one) && !listed.includes(one));
+  if (unknown.length > 0 && listed.length < endpoints.length) {
+    const doubt = `the cluster of ${first.address} has no such node: it may be another cluster`;
+    context.terminal.note(`note: ${unknown.join(', ')} did not answer, and ${doubt}\n`);
+  }
+  return first.cluster;
+}
+
+function requireOneCluster(answers: readonly EndpointAnswer[]): void {
+  const byId = groupBy(answers, ({ cluster }) => cluster.clusterId);
+  if (byId.size === 1) return;
+  const parts = [...byId].map(([id, same]) => {
+    return `${same.map(({ address }) => address).join(', ')} to ${id}`;
+  });
+  const message =
+    `The endpoints belong to different clusters: ${parts.join('; ')}. Stop the node that ` +
+    'has the address of another, or name the nodes of one cluster in --endpoints.';
+  throw new ThemisError('THEMIS_CLUSTER_FOREIGN', message);
+}
+
+/** For the address that the folder of `--dir` remembers: another node may have it by now. */
+function requireOfFolder(context: CommandContext, { address, cluster }: EndpointAnswer): void {
+  const { settings, environment } = context;
+  const folder = absolute(context, settings.text('dir') ?? '');
+  if (settings.place('endpoints') !== settingsPath(folder)) return;
+  const own = clusterOfFolder(environment.fileSystem, folder);
+  if (own === undefined || own === cluster.clusterId) return;
+  const message =
+    `${address} belongs to cluster ${cluster.clusterId}, and the node in ${folder} to ${own}. ` +
+    'Stop the node that has taken its address, or name other nodes in --endpoints.';
+  throw new ThemisError('THEMIS_CLUSTER_FOREIGN', message);
+}
+
+/** Undefined if the caller may read only the settings, or the node has lost its file. */
+function clusterOfFolder(fileSystem: FileSystem, folder: string): string | undefined {
+  const { kernel } = loadKernel({ force: undefined });
+  try {
+    return readNodeFile({ fileSystem, kernel }, folder)?.clusterId;
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return undefined;
+  }
+}

@@ -1,0 +1,64 @@
+/** themis cluster status: one sentence, then nodes and shards. themis shard list: shards only. */
+import {
+  type ClusterReport,
+  type GroupHealth,
+  type Health,
+  judge,
+  type NodeReport,
+} from '../../../store/contract/index.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { readReport } from './read.js';
+import { clusterText, shardTable } from './text.js';
+
+export async function run(context: CommandContext): Promise<Answer> {
+  const { clusterId, report } = await readReport(context);
+  const health = judge(report);
+  const { verdict, sentence, mayFail, findings, activities, groups } = health;
+  const nodes = nodesOf(report, health);
+  const shards = shardsOf(health).map(({ group, nodes, slots }) => ({
+    shard: group,
+    nodes,
+    slots,
+  }));
+  return {
+    value: { verdict, sentence, mayFail, findings, activities, clusterId, nodes, shards, groups },
+    text: clusterText(health, context.terminal),
+    exitCode: verdict === 'failed' ? exitCodes.unhealthy : exitCodes.ok,
+  };
+}
+
+export async function listShards(context: CommandContext): Promise<Answer> {
+  const health = judge((await readReport(context)).report);
+  const value = shardsOf(health).map(({ group, nodes, slots, leader, mayFail, behind }) => {
+    return { shard: group, nodes, slots, leader, spare: mayFail, behind };
+  });
+  return { value, text: shardTable(health) };
+}
+
+function shardsOf({ groups }: Health): GroupHealth[] {
+  return groups.filter(({ group }) => group !== 0);
+}
+
+/** Each node's record, its verdict, and its answer. */
+function nodesOf(cluster: ClusterReport, health: Health): object[] {
+  return cluster.nodes.map((reported, at) => {
+    const { report, ...record } = reported;
+    const why = report === null ? { why: reported.why } : {};
+    return { ...record, ...health.nodes[at], ...why, answer: report && answerOf(report) };
+  });
+}
+
+function answerOf({ version, groups, shards = [] }: NodeReport): object {
+  const voting = groups.filter(({ role }) => role !== 'learner');
+  const replicas = voting.map(({ group: shard, leader, applied }) => {
+    const values = shards.find(({ shardId }) => shardId === `${shard}`);
+    const largeValues = values && {
+      degraded: values.documentsDegraded,
+      lost: values.documentsUnrecoverable,
+      redundancyLeft: values.redundancyLeft ?? 0,
+    };
+    return { shard, leader: leader ?? 0, applied, largeValues };
+  });
+  return { version, replicas };
+}

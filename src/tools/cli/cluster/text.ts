@@ -1,0 +1,61 @@
+/** A cluster for people: a sentence, then its nodes and shards. */
+import { nodeStateText } from '../../../protocols/metadata/index.js';
+
+import type { Health, NodeHealth } from '../../../store/contract/index.js';
+import { escapedLine } from '../text/escapes.js';
+import { type Pair, renderPairs, renderTable } from '../text/table.js';
+import type { Terminal } from '../text/terminal.js';
+import { countText } from '../text/units-text.js';
+
+export function clusterText(health: Health, terminal: Terminal): string {
+  const { sentence, findings, nodes } = health;
+  const silent = nodes.filter(({ condition }) => condition === 'silent');
+  const reasons = silent.map(({ node, why }): Pair => [`node ${node}`, why.replace(/^.*?: /, '')]);
+  const further = findings
+    .filter((finding) => !sentence.includes(finding) && silent.every(({ why }) => why !== finding))
+    .map((finding): Pair => ['finding', finding]);
+  const pairs = renderPairs([...activityPairs(health), ...reasons, ...further], terminal.columns);
+  return [headline(health, terminal), '', nodeTable(health), shardTable(health), pairs]
+    .join('\n')
+    .trimEnd();
+}
+
+export function headline({ verdict, sentence }: Health, { style }: Terminal): string {
+  const paint = { healthy: style.good, degraded: style.warn, failed: style.bad }[verdict];
+  return paint(escapedLine(sentence));
+}
+
+export function activityPairs({ activities }: Health): Pair[] {
+  return activities.map(({ kind, sentence }) => [kind, sentence]);
+}
+
+function nodeTable({ nodes }: Health): string {
+  const rows = nodes.map((node) => [
+    String(node.node),
+    node.address,
+    node.zone,
+    stateText(node),
+    node.version ?? '-',
+    String(node.leads.length),
+    String(node.holds.length),
+  ]);
+  const titles = ['>Node', 'Address', 'Zone', 'State', 'Version', '>Leads', '>Shards'];
+  return renderTable(titles, rows);
+}
+
+function stateText(node: NodeHealth): string {
+  if (node.condition === 'draining') return node.leads.length > 0 ? 'draining' : 'drained';
+  const isGone = node.isFenced === true || (node.state === 'LOST' && node.condition === 'silent');
+  return node.condition === 'ok' || isGone ? nodeStateText(node) : node.condition;
+}
+
+/** Each shard's nodes, its leader, and the lag of its slowest replica. */
+export function shardTable({ groups }: Health): string {
+  const shards = groups.filter(({ group }) => group !== 0);
+  const rows = shards.map(({ group, leader, nodes, slots, behind }) => {
+    const place = leader === null ? 'none' : `node ${leader}`;
+    return [String(group), place, nodes.join(', '), countText(slots), countText(behind)];
+  });
+  const titles = ['>Shard', 'Leader', 'Nodes', '>Slots', '>Behind'];
+  return renderTable(titles, rows);
+}

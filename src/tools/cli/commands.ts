@@ -1,0 +1,263 @@
+/** Every command of `themis`, as data; implementations are loaded when they run. */
+
+import { limits } from '../../runtime/config/index.js';
+import { archiveCommands } from './archive/commands.js';
+import { backupCommands } from './backup/commands.js';
+import { benchCommand } from './bench/commands.js';
+import { certCommands } from './cert/commands.js';
+import { chaosCommands } from './chaos/commands.js';
+import { clusterCommands } from './cluster/commands.js';
+import type { Command } from './common/command.js';
+import { textEncodings } from './common/encoding.js';
+import { demoEngineFlags } from './common/engine-flags.js';
+import { exitCodes } from './common/exit-codes.js';
+import type { Flag } from './common/flag.js';
+import { keyArgument, keyEncodingFlag, rangeFlags, secondsFlag } from './common/shared-flags.js';
+import { storeCommand } from './common/store-command.js';
+import { consoleCommand, consolePortFlag } from './console/commands.js';
+import { deviceCommands } from './device/commands.js';
+import { leaseCommands } from './lease/commands.js';
+import { nodeCommands } from './node/commands.js';
+import { objectCommands } from './object/commands.js';
+import { sagaCommands } from './saga/commands.js';
+import { sloCommands } from './slo/commands.js';
+import { transactionCommands } from './transaction/commands.js';
+
+const seed: Flag = {
+  key: 'seed',
+  kind: 'number',
+  placeholder: 'n',
+  isWhole: true,
+  min: 0,
+  max: Number.MAX_SAFE_INTEGER,
+  default: 1,
+  description: 'decides every random choice',
+};
+
+const { ok, failure, usage, unhealthy } = exitCodes;
+
+const get = storeCommand('get', async () => (await import('./value.js')).get, {
+  summary: 'print the value of a key',
+  about:
+    'Prints the value of one key, byte for byte, so that it can be piped into a file or another ' +
+    'program. Its checksum was verified before the first byte is printed: what you see is what ' +
+    'was stored, or you see an error.',
+  arguments: [keyArgument],
+  flags: [
+    {
+      key: 'encoding',
+      kind: 'choice',
+      choices: ['raw', ...textEncodings],
+      description: 'how the value is printed (default: raw, and utf8 with -o json)',
+    },
+    keyEncodingFlag,
+  ],
+  examples: [
+    { line: 'themis get greeting --dir ./data', what: 'print a value' },
+    { line: 'themis get photo.jpg --dir ./data > photo.jpg', what: 'back into a file' },
+    { line: 'themis get photo.jpg --dir ./data -o json', what: 'as JSON; base64 if not text' },
+  ],
+  exits: [exitCodes.notFound],
+});
+
+const put = storeCommand('put', async () => (await import('./value.js')).put, {
+  summary: 'store a value under a key',
+  about:
+    'Stores a value: the second word, a file of any length, or what arrives on stdin. When the ' +
+    'command ends with 0 the value is on the disk, whatever happens next (unless --durability ' +
+    'buffered was chosen). The folder becomes a store if it is none yet.',
+  arguments: [keyArgument, { name: 'value', description: 'the value', isOptional: true }],
+  flags: [
+    { key: 'file', kind: 'text', placeholder: 'path', description: 'take the value from a file' },
+    {
+      key: 'ttlMs',
+      kind: 'number',
+      placeholder: 'ms',
+      isWhole: true,
+      min: 1,
+      max: limits.ttlMsMax,
+      description: 'milliseconds until the value expires (default: never)',
+    },
+    {
+      key: 'encoding',
+      kind: 'choice',
+      choices: textEncodings,
+      default: 'utf8',
+      description: 'how the value is written on the command line',
+    },
+    keyEncodingFlag,
+  ],
+  examples: [
+    { line: 'themis put greeting hello --dir ./data', what: 'a value from the command line' },
+    { line: 'themis put photo.jpg --file photo.jpg --dir ./data', what: 'a file' },
+    { line: 'themis put code 4711 --ttl-ms 60000 --dir ./data', what: 'gone after a minute' },
+    { line: 'tar c src | themis put src.tar --dir ./data', what: 'whatever a program prints' },
+  ],
+});
+
+const remove = storeCommand('delete', async () => (await import('./value.js')).remove, {
+  summary: 'delete a key',
+  about:
+    'Deletes one key. Deleting a key that is not there succeeds too, so that scripts may repeat ' +
+    'it; with -o json the answer says whether there was something to delete.',
+  arguments: [keyArgument],
+  flags: [keyEncodingFlag],
+  examples: [
+    { line: 'themis delete greeting --dir ./data', what: 'delete a key' },
+    { line: 'themis delete 00ff --key-encoding hex --dir ./data', what: 'a key that is no text' },
+  ],
+});
+
+const scan = storeCommand('scan', async () => (await import('./scan.js')).run, {
+  summary: 'list entries in the order of their keys',
+  about:
+    'Lists keys and values in bytewise order of the keys, as they were at one moment: writes ' +
+    'that happen meanwhile are not seen. One line each, a tab between key and value, control ' +
+    'characters as \\xNN; with -o json one JSON object a line. Values that lie on devices (above ' +
+    '64 KiB, in a cluster above 1 MiB) are named with their size and not read, unless --large ' +
+    'asks for them. Stops early and quietly when its reader does.',
+  flags: [
+    ...rangeFlags,
+    { key: 'keysOnly', kind: 'switch', description: 'without the values' },
+    { key: 'large', kind: 'switch', description: 'also the values that lie on devices' },
+    {
+      key: 'encoding',
+      kind: 'choice',
+      choices: textEncodings,
+      default: 'utf8',
+      description: 'how values are printed',
+    },
+    keyEncodingFlag,
+  ],
+  examples: [
+    { line: 'themis scan --dir ./data --prefix user/ --limit 10', what: 'the first ten users' },
+    { line: 'themis scan --dir ./data --reverse --limit 1', what: 'the last entry' },
+    { line: 'themis scan --dir ./data --keys-only | wc -l', what: 'count the keys' },
+    { line: 'themis scan --dir ./data -o json', what: 'one JSON object a line' },
+  ],
+});
+
+const status = storeCommand('status', async () => (await import('./status.js')).run, {
+  summary: 'show how a store is doing',
+  about:
+    'Opens a store and shows its health first, in one sentence, then the log, the applied ' +
+    'state, and what the open had to repair. Programs read -o json: it has everything. For a ' +
+    'folder that does not open, use themis doctor.',
+  examples: [
+    { line: 'themis status --dir ./data', what: 'for people' },
+    { line: 'themis status --dir ./data -o json', what: 'for programs' },
+  ],
+});
+
+const demo: Command = {
+  path: ['demo'],
+  summary: 'watch it crash, rot, lose devices and nodes, and heal',
+  about:
+    'Stores thousands of real files and records, kills a writing process with kill -9 several ' +
+    'times, flips bits in the files of the store, deletes a device and lets another rot while ' +
+    'clients read, kills the leader of three nodes while clients write, and after each of these ' +
+    'compares every byte with a ledger of what was acknowledged. Ends with 0 only when every ' +
+    'byte was there. Works in a temporary folder that it removes again, with devices of its own. ' +
+    'On a terminal the nodes then serve a light load, with a console, until Ctrl-C.',
+  arguments: [],
+  flags: [
+    {
+      key: 'from',
+      kind: 'text',
+      placeholder: 'folder',
+      description: 'the files to store (default: the dependencies of this package)',
+    },
+    {
+      key: 'nodes',
+      kind: 'number',
+      placeholder: 'n',
+      isWhole: true,
+      min: 3,
+      max: limits.nodesOfClusterMax,
+      description: 'only the cluster, with so many nodes, to try it',
+    },
+    {
+      key: 'stay',
+      kind: 'switch',
+      description: 'only start a cluster, and serve until a signal, also without a terminal',
+    },
+    {
+      key: 'http',
+      kind: 'text',
+      placeholder: 'port',
+      description:
+        'the HTTP port of node 1; the next nodes take the next ports (default: free ones)',
+    },
+    consolePortFlag,
+    secondsFlag('about how long it may take', 45),
+    seed,
+    { key: 'keep', kind: 'switch', description: 'leave the folder behind to look around' },
+    ...demoEngineFlags,
+  ],
+  examples: [
+    { line: 'themis demo', what: 'about a minute' },
+    { line: 'themis demo --nodes 3 --stay', what: 'a cluster to try, with mutual TLS' },
+    { line: 'themis demo --seconds 10 --from ./src', what: 'shorter, with files of your own' },
+    { line: 'themis demo --dir ./themis-demo', what: 'in a new folder that stays' },
+  ],
+  exits: [ok, failure, usage, unhealthy],
+  load: async () => (await import('./demo/run.js')).run,
+};
+
+/** The process that `demo` kills. */
+const demoWriter: Command = {
+  path: ['demo-writer'],
+  summary: 'write until killed',
+  about: 'Started by themis demo: writes to its store until it is killed.',
+  arguments: [],
+  flags: [
+    seed,
+    { ...seed, key: 'round', description: 'which of the kills this is for' },
+    ...demoEngineFlags,
+  ],
+  examples: [],
+  exits: [ok, failure, usage],
+  isHidden: true,
+  load: async () => (await import('./demo/writer.js')).run,
+};
+
+const doctor = storeCommand('doctor', async () => (await import('./doctor/run.js')).run, {
+  isLocal: true,
+  summary: 'say what this machine is good for, and what is wrong with a folder',
+  about:
+    'Checks what decides speed and safety here: the kernel for checksums and why it is not a ' +
+    'better one, what a sync costs in each mode, file system, free space, Node.js. With --dir it ' +
+    'also checks every checksum of a store without writing to it. Each line ends in OK, WARN or ' +
+    'FAIL, and says what to do.',
+  examples: [
+    { line: 'themis doctor', what: 'this machine, in the current folder' },
+    { line: 'themis doctor --dir ./data', what: 'this machine, and that store' },
+    { line: 'themis doctor --dir ./data -o json', what: 'for a program; exit code 3 on FAIL' },
+  ],
+});
+
+/** In the order of the help. */
+export const commands: readonly Command[] = [
+  demo,
+  get,
+  put,
+  remove,
+  scan,
+  ...objectCommands,
+  ...deviceCommands,
+  ...backupCommands,
+  ...archiveCommands,
+  ...sagaCommands,
+  ...leaseCommands,
+  ...transactionCommands,
+  ...certCommands,
+  status,
+  ...sloCommands,
+  consoleCommand,
+  doctor,
+  benchCommand,
+  ...nodeCommands,
+  ...clusterCommands,
+  ...chaosCommands,
+  demoWriter,
+];

@@ -1,0 +1,110 @@
+/** The declaration of a command, and the context that it runs in. */
+
+import type { ConnectOptions } from '../../../api/client/index.js';
+import type { Themis, Unattached } from '../../../api/database/index.js';
+import type { NodeOptions, RunningNode } from '../../../cluster/member/index.js';
+import type { ThemisOptions } from '../../../runtime/config/index.js';
+import type { Clock, FileSystem, Random, Timers } from '../../../runtime/io/index.js';
+import type { Terminal } from '../text/terminal.js';
+import type { ExitCode } from './exit-codes.js';
+import type { Flag } from './flag.js';
+import type { Settings } from './settings.js';
+
+export interface CommandArgument {
+  readonly name: string;
+  readonly description: string;
+  readonly isOptional: boolean;
+  /** The only words allowed, if there are any. */
+  readonly choices?: readonly string[];
+}
+
+export interface CommandExample {
+  readonly line: string;
+  readonly what: string;
+}
+
+/**
+ * A command as data. Nothing of its implementation is loaded before it runs, so that `--help`
+ * starts no engine.
+ */
+export interface Command {
+  /** The words that call it: `['get']`; later nouns and verbs, `['object', 'put']`. */
+  readonly path: readonly string[];
+  /** One line for the list of commands. */
+  readonly summary: string;
+  /** One paragraph on the command's effect and purpose. */
+  readonly about: string;
+  readonly arguments: readonly CommandArgument[];
+  readonly flags: readonly Flag[];
+  readonly examples: readonly CommandExample[];
+  /** The codes it can end with, besides 130. */
+  readonly exits: readonly ExitCode[];
+  /** Hidden from help: for internal use by the command line. */
+  readonly isHidden?: boolean;
+  /**
+   * The command concerns the node in `--dir`: the settings of its last start apply, and an unknown
+   * THEMIS_ variable is refused.
+   */
+  readonly isOfNode?: boolean;
+  load(): Promise<RunCommand>;
+}
+
+/** The command returns it, and the program prints it. */
+export interface Answer {
+  /** For programs: JSON, over several lines unless `isLine`. */
+  readonly value: unknown;
+  readonly isLine?: boolean;
+  /** For people; a line feed follows if it has none. Null for nothing. */
+  readonly text: string | null;
+  /** Default: 0. */
+  readonly exitCode?: ExitCode;
+}
+
+/** Without an answer or a code it ends with 0. */
+export type RunCommand = (
+  context: CommandContext,
+) => Promise<Answer | ExitCode | undefined> | Promise<void>;
+
+export interface CommandContext {
+  /** By the command's `arguments`; an optional one that was not given is missing at the end. */
+  readonly words: readonly string[];
+  readonly command: Command;
+  readonly settings: Settings;
+  readonly isJson: boolean;
+  readonly terminal: Terminal;
+  /** Fires on Ctrl-C: unwind, clean up, throw THEMIS_ABORTED. */
+  readonly signal: AbortSignal;
+  readonly environment: CommandEnvironment;
+}
+
+/** Everything outside the process that a command may touch. */
+export interface CommandEnvironment {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly fileSystem: FileSystem;
+  /** A seeded family of random streams. */
+  readonly random: (seed: number) => Random;
+  readonly stdin: AsyncIterable<Uint8Array> & { destroy?(): unknown };
+  /** False if stdin is a terminal or the null device. */
+  readonly hasInput: () => boolean;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly openStore: (folder: string, options: ThemisOptions) => Promise<Themis>;
+  readonly connectStore: (
+    endpoints: string | readonly string[],
+    options: ConnectOptions,
+  ) => Promise<Themis>;
+  /** For a store that another process has open. */
+  readonly attachStore: (folder: string) => Promise<Themis | Unattached>;
+  readonly startNode: (options: NodeOptions) => Promise<RunningNode>;
+  /**
+   * Forces the process to exit after this delay, if it has not exited by then.
+   * Default code: that of the command, or a failure if it has not ended.
+   */
+  readonly exitWithin: (delayMs: number, exitCode?: ExitCode) => void;
+  /** For blocking work: a signal exits the process instead of aborting the command. */
+  readonly exitOnSignal: () => void;
+  readonly workingFolder: string;
+  readonly temporaryFolder: string;
+  /** The program and first words that start this command line again, for child processes. */
+  readonly self: readonly [program: string, ...words: string[]];
+}

@@ -1,0 +1,97 @@
+/**
+ * The engine's options as flags of the commands that open a store, generated from the option table:
+ * a new option becomes a flag automatically.
+ */
+import {
+  archiveOptionNames,
+  type Option,
+  optionTable,
+  rangeText,
+  redundancyInWords,
+  redundancyOf,
+} from '../../../runtime/config/index.js';
+import type { Flag, FlagValue } from './flag.js';
+import type { Settings } from './settings.js';
+
+/** Options that the commands set themselves, or that make no sense on a command line. */
+const left: ReadonlySet<string> = new Set([
+  'location',
+  'createIfMissing',
+  'errorIfExists',
+  'readOnly',
+  'keyEncoding',
+  'valueEncoding',
+  'passive',
+  'registry',
+  'onEvent',
+  'tracing',
+]);
+
+const options = optionTable.filter(({ name }) => !left.has(name));
+
+export const engineFlags: readonly Flag[] = options.map(flagOf);
+
+const decidedByDemo: ReadonlySet<string> = new Set([
+  ...archiveOptionNames,
+  'replicas',
+  'shards',
+  'devices',
+  'spares',
+  'redundancy',
+  'redundancyByPrefix',
+  'inlineBytesMax',
+]);
+
+/** The demo deletes devices and nodes, so it never accepts the user's. */
+export const demoEngineFlags: readonly Flag[] = engineFlags.filter(
+  ({ key }) => !decidedByDemo.has(key),
+);
+
+/** The options to open a store with. Only those that were given: the engine has the defaults. */
+export function engineOptions(
+  settings: Settings,
+  flags = engineFlags,
+): Readonly<Record<string, FlagValue>> {
+  const given: Record<string, FlagValue> = {};
+  for (const { key } of flags) {
+    const value = settings.value(key);
+    if (value !== null) given[key] = value;
+  }
+  return given;
+}
+
+function flagOf({ name, range, help, default: fallback }: Option): Flag {
+  const shown = fallback === null ? {} : { defaultText: defaultText(range.kind, fallback) };
+  const base = { key: name, description: help, ...shown };
+  switch (range.kind) {
+    case 'boolean':
+      return { ...base, kind: 'switch' };
+    case 'choice':
+      return { ...base, kind: 'choice', choices: range.choices };
+    case 'bytes':
+      return { ...base, kind: 'size', min: range.min, max: range.max };
+    case 'integer': {
+      const { min, max } = range;
+      return { ...base, kind: 'number', placeholder: 'n', isWhole: true, min, max };
+    }
+    case 'paths':
+      return { ...base, kind: 'list', placeholder: 'folder,folder' };
+    case 'redundancy':
+    case 'redundancyByPrefix':
+    case 'objectives':
+    case 'registry':
+    case 'function':
+    case 'text':
+    case 'encoding':
+      return { ...base, kind: 'text', placeholder: 'text' };
+  }
+}
+
+/** Sizes in the unit in which they are given: the table prints its own ranges that way. */
+function defaultText(kind: Option['range']['kind'], fallback: unknown): string {
+  const redundancy = kind === 'redundancy' ? redundancyOf(fallback) : null;
+  if (redundancy !== null) return redundancyInWords(redundancy);
+  if (kind !== 'bytes') return String(fallback);
+  const bytes = Number(fallback);
+  return rangeText({ kind, min: bytes, max: bytes }).split(' to ')[0] ?? String(bytes);
+}

@@ -1,0 +1,208 @@
+/** Opens the store that a command names, runs something on it, and always closes it again. */
+import { once } from 'node:events';
+import type { Themis, Unattached } from '../../../api/database/index.js';
+import { Deadline } from '../../../network/resilience/index.js';
+import { codeOf, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { FileSystem } from '../../../runtime/io/index.js';
+import { absolute } from './absolute.js';
+import { certificatesOf } from './certificates-of.js';
+import type { CommandContext } from './command.js';
+import { engineFlags, engineOptions } from './engine-flags.js';
+import { flagName } from './flag.js';
+import { globalFlags } from './global-flags.js';
+
+/** Keys and values of the command line are bytes. */
+export const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
+
+/** The folder given by `--dir`, absolute. Throws THEMIS_USAGE when none was given. */
+export function storeFolder(context: CommandContext): string {
+  return absolute(context, context.settings.requiredText('dir', globalFlags));
+}
+
+/**
+ * `createIfMissing` is for commands that store something: for others a mistyped folder must not
+ * become a new, empty store.
+ */
+export async function withStore<T>(
+  context: CommandContext,
+  work: (store: Themis) => Promise<T>,
+  { createIfMissing = false, isReading = false, restoring = false } = {},
+): Promise<T> {
+  const use = (store: Themis): Promise<T> => {
+    // Opening may have waited for seconds.
+    if (!isReading) throwIfAborted(context.signal);
+    return work(store);
+  };
+  const endpoints = endpointsOf(context);
+  if (endpoints !== null) return useOpened(connected(context, endpoints, restoring), use);
+  const folder = storeFolder(context);
+  const { fileSystem } = context.environment;
+  const kind = kindOfFolder(fileSystem, folder);
+  if (kind === null && !createIfMissing) throw noStore(folder, 'does not exist');
+  if (kind !== null && kind !== 'directory') throw noStore(folder, 'is no folder');
+  const readOnly = isReading && (await wouldMigrate(fileSystem, folder));
+  const flags = { createIfMissing, readOnly, isReading };
+  const opening = openOrAttach(context, folder, flags).catch((error: unknown) => {
+    const isInvalid = isThemisError(error, 'THEMIS_FOLDER_INVALID') && !createIfMissing;
+    // The engine's message names an option that the command line does not have.
+    throw isInvalid && isEmpty(fileSystem, folder) ? noStore(folder, 'is empty') : error;
+  });
+  return useOpened(opening, use);
+}
+
+/** For commands that change nothing: a store of an earlier release keeps its format. */
+export function readStore<T>(
+  context: CommandContext,
+  use: (store: Themis) => Promise<T>,
+): Promise<T> {
+  return withStore(context, use, { isReading: true });
+}
+
+/** Loaded on demand, like the engine. */
+async function wouldMigrate(fileSystem: FileSystem, folder: string): Promise<boolean> {
+  return (await import('../../../cluster/member/index.js')).needsMigration(fileSystem, folder);
+}
+
+/** False for a folder that may not be listed. */
+function isEmpty(fileSystem: FileSystem, folder: string): boolean {
+  try {
+    return fileSystem.list(folder).length === 0;
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return false;
+  }
+}
+
+/** Folder, file or other; null when the path leads to nothing. Throws THEMIS_FOLDER_INVALID. */
+export function kindOfFolder(fileSystem: FileSystem, folder: string): string | null {
+  try {
+    return fileSystem.stat(folder)?.kind ?? null;
+  } catch (error) {
+    const message = `${folder} cannot be reached (${messageOf(error)}); check --dir and permissions`;
+    throw new ThemisError('THEMIS_FOLDER_INVALID', message, error);
+  }
+}
+
+/** `--endpoints`; null when a folder was meant. Throws THEMIS_USAGE for both. */
+export function endpointsOf({ settings }: CommandContext): string | null {
+  const endpoints = settings.text('endpoints') || null;
+  const [ofNodes, ofFolder] = [settings.source('endpoints'), settings.source('dir')];
+  if (endpoints === null || ofFolder === null) return endpoints;
+  // Flags win over the environment.
+  if (ofNodes !== 'flag' && ofFolder === 'flag') return null;
+  if (ofNodes === 'flag' && ofFolder !== 'flag') return endpoints;
+  const message = '--dir and --endpoints exclude each other: a store is a folder or a cluster';
+  throw new ThemisError('THEMIS_USAGE', message);
+}
+
+function connected(
+  context: CommandContext,
+  endpoints: string,
+  restoring: boolean,
+): Promise<Themis> {
+  noteUnused(context, 'the store is a cluster');
+  const certificates = certificatesOf(context);
+  const options = certificates === null ? { insecure: true } : { certificates };
+  return context.environment.connectStore(
+    endpoints,
+    restoring ? { ...options, restoring } : options,
+  );
+}
+
+/** The system's codes for a read-only disk, and for a folder without permission to write. */
+const unwritable: ReadonlySet<string | undefined> = new Set(['EROFS', 'EACCES', 'EPERM']);
+
+interface FolderUse {
+  readonly createIfMissing: boolean;
+  readonly readOnly: boolean;
+  readonly isReading: boolean;
+}
+
+/** Concurrent commands take turns on the folder; an application that has it open shares it. */
+async function openOrAttach(
+  context: CommandContext,
+  folder: string,
+  flags: FolderUse,
+): Promise<Themis> {
+  const { clock } = context.environment;
+  let deadline = Deadline.after(clock, limits.folderWaitMs);
+  for (let { readOnly } = flags; ; ) {
+    try {
+      return await opened(context, folder, { ...flags, readOnly });
+    } catch (error) {
+      if (!isThemisError(error, 'LEVEL_LOCKED')) throw error;
+      const store = await attached(context, folder);
+      if (typeof store === 'object') return store;
+      // A process that has the store open with readOnly answers no calls, and admits other readers.
+      if (store === 'silent' && flags.isReading) readOnly = true;
+      if (store === 'ended') deadline = Deadline.after(clock, limits.folderWaitMs);
+      if (deadline.isPassed) throw unanswered(folder, error);
+    }
+  }
+}
+
+/** A folder that cannot be written can still be read. */
+async function opened(
+  { environment, settings }: CommandContext,
+  folder: string,
+  { createIfMissing, readOnly }: FolderUse,
+): Promise<Themis> {
+  const options = engineOptions(settings);
+  try {
+    return await environment.openStore(folder, { ...options, createIfMissing, readOnly });
+  } catch (error) {
+    const isUnwritable = isThemisError(error) && unwritable.has(codeOf(error.cause));
+    if (createIfMissing || !isUnwritable) throw error;
+    return environment.openStore(folder, { ...options, readOnly: true });
+  }
+}
+
+function unanswered(folder: string, { code, message }: ThemisError): ThemisError {
+  const advice = 'it may be busy, or run an older Themis';
+  return new ThemisError(code, `${message} No process answered for ${folder}: ${advice}.`);
+}
+
+/** Attaches to the process that has the store open. That process's options apply. */
+async function attached(context: CommandContext, folder: string): Promise<Themis | Unattached> {
+  const store = await context.environment.attachStore(folder);
+  if (typeof store === 'string') return store;
+  noteUnused(context, 'another process has the store open');
+  return store;
+}
+
+/** The options of a store are chosen where it is opened. */
+export function noteUnused({ settings, terminal }: CommandContext, why: string): void {
+  const given = engineFlags.filter(({ key }) => settings.source(key) === 'flag');
+  if (given.length === 0) return;
+  const names = given.map(flagName).join(', ');
+  terminal.note(`note: ${why}; ${names} changes nothing\n`);
+}
+
+function noStore(folder: string, what: string): ThemisError {
+  const advice = 'check --dir, or create a store with themis put';
+  return new ThemisError('THEMIS_FOLDER_INVALID', `${folder} ${what}; ${advice}`);
+}
+
+/** Runs something on a store as soon as it is open, and closes it whatever happens. */
+export async function useOpened<T>(
+  opening: Promise<Themis> | Themis,
+  use: (store: Themis) => Promise<T>,
+): Promise<T> {
+  const store = await opening;
+  try {
+    return await use(store);
+  } finally {
+    await store.close();
+  }
+}
+
+/** For commands whose normal end is Ctrl-C. */
+export async function untilSignal(signal: AbortSignal): Promise<void> {
+  if (!signal.aborted) await once(signal, 'abort');
+}
+
+/** Throws THEMIS_ABORTED after Ctrl-C. */
+export function throwIfAborted(signal: AbortSignal): void {
+  if (signal.aborted) throw new ThemisError('THEMIS_ABORTED', 'interrupted');
+}

@@ -1,0 +1,36 @@
+/** themis console: serves the page until a signal. */
+import { type ConsoleTarget, serveConsole } from '../../console/index.js';
+import type { CommandContext } from '../common/command.js';
+import { untilSignal } from '../common/with-store.js';
+import { withTarget } from './targets.js';
+
+/** Calls to a cluster without a majority may not end for long. */
+const closeMsMax = 10_000;
+
+export function run(context: CommandContext): Promise<void> {
+  return withTarget(context, (target) => serve(context, target));
+}
+
+async function serve(context: CommandContext, target: ConsoleTarget): Promise<void> {
+  const { environment, settings, terminal, isJson, signal } = context;
+  const announce = (lead: string, url: string): Promise<void> => {
+    const text = isJson ? JSON.stringify({ url }) : `${lead}\n  ${terminal.style.bold(url)}`;
+    return terminal.write(`${text}\n`);
+  };
+  const running = await serveConsole({
+    ...{ clock: environment.clock, timers: environment.timers, fileSystem: environment.fileSystem },
+    target,
+    port: settings.number('port') ?? 0,
+    signedIn: (url) => {
+      // A reader that has taken the first address and left must not end the console.
+      announce('A browser has signed in. For another one:', url).catch(() => null);
+    },
+  });
+  try {
+    await announce(`The console of ${target.location} runs until Ctrl-C. Open, once:`, running.url);
+    await untilSignal(signal);
+    environment.exitWithin(closeMsMax);
+  } finally {
+    await running.close();
+  }
+}

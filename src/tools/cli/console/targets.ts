@@ -1,0 +1,144 @@
+/** The cluster or store of a console. Both are reached again after an outage. */
+
+import { observeCluster } from '../../../api/client/index.js';
+import type { Themis } from '../../../api/database/index.js';
+import { roles } from '../../../network/security/index.js';
+import { isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.js';
+import type { ClusterControl, ConsoleTarget } from '../../console/index.js';
+import { changeCluster, drainNode, fenceNode, openCertificates } from '../cluster/read.js';
+import { certificatesOf } from '../common/certificates-of.js';
+import type { CommandContext } from '../common/command.js';
+import { endpointsOf, readStore, storeFolder } from '../common/with-store.js';
+
+type TargetUse = (target: ConsoleTarget) => Promise<void>;
+
+/** Operators start a console when nodes are in trouble, and those may answer late. */
+const startAttempts = 5;
+
+/** Throws if the target cannot be reached at the start. */
+export function withTarget(context: CommandContext, use: TargetUse): Promise<void> {
+  const { settings } = context;
+  // The folder of a node names its endpoint.
+  const isNode = settings.source('endpoints') === 'file';
+  const endpoints = isNode ? settings.text('endpoints') : endpointsOf(context);
+  return endpoints === null ? withFolder(context, use) : withNodes(context, endpoints, use);
+}
+
+/** A store that is opened on demand, and again after a failure. */
+class ReopenedStore {
+  readonly #open: () => Promise<Themis>;
+  #opening: Promise<Themis> | null;
+
+  constructor(open: () => Promise<Themis>, first: Themis | null) {
+    this.#open = open;
+    this.#opening = first && Promise.resolve(first);
+  }
+
+  get(): Promise<Themis> {
+    this.#opening ??= this.#open().catch((error: unknown) => {
+      this.#opening = null;
+      throw error;
+    });
+    return this.#opening;
+  }
+
+  /** The next `get` opens it again. */
+  async close(): Promise<void> {
+    const opening = this.#opening;
+    this.#opening = null;
+    // The callers of `get` receive a failure to open.
+    await (await opening?.catch(() => null))?.close();
+  }
+}
+
+async function withNodes(context: CommandContext, endpoints: string, use: TargetUse) {
+  const certificates = certificatesOf(context);
+  const options = certificates === null ? { insecure: true } : { certificates };
+  const observe = (attemptsLeft: number): ReturnType<typeof observeCluster> =>
+    observeCluster(endpoints, options).catch((error: unknown) => {
+      if (attemptsLeft === 1 || !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+      return observe(attemptsLeft - 1);
+    });
+  const observer = await untilAborted(context.signal, observe(startAttempts));
+  // All nodes, since those that were named may fail later.
+  let addresses = observer.given;
+  const store = new ReopenedStore(() => context.environment.connectStore(addresses, options), null);
+  const security = certificates === null ? ['--insecure'] : ['--certs', certificates];
+  try {
+    await use({
+      location: endpoints,
+      flags: ['--endpoints', endpoints, ...security],
+      cluster: controlOf(() => ({
+        ...context,
+        settings: context.settings.with('endpoints', addresses.join(',')),
+      })),
+      async health() {
+        const health = await observer.health();
+        const answering = health.nodes.filter(({ condition }) => condition !== 'silent');
+        addresses = [...new Set([...observer.given, ...answering.map((one) => one.address)])];
+        return health;
+      },
+      events: (limit) => observer.events({ limit }),
+      store: () => store.get(),
+    });
+  } finally {
+    await observer.close();
+    await store.close();
+  }
+}
+
+function controlOf(context: () => CommandContext): ClusterControl {
+  return {
+    async roles() {
+      const certificates = await openCertificates(context());
+      certificates?.close();
+      const identity = certificates?.material.identity;
+      return identity?.kind === 'client' ? identity.roles : new Set(roles);
+    },
+    async change(action) {
+      if ('shard' in action) return changeCluster(context(), action);
+      const { kind, node } = action;
+      if (kind === 'drain') return drainNode(context(), node);
+      if (kind === 'fence') return void (await fenceNode(context(), node, false));
+      return changeCluster(context(), { kind: kind === 'leave' ? 'remove' : 'keep', node });
+    },
+    rehearseFence: async (node) => void (await fenceNode(context(), node, true)),
+  };
+}
+
+/** After its program has ended, a store is not opened: the lock would keep the program out. */
+async function withFolder(context: CommandContext, use: TargetUse): Promise<void> {
+  const { environment, terminal } = context;
+  const location = storeFolder(context);
+  const targetOf = (store: () => Promise<Themis>): ConsoleTarget => ({
+    location,
+    flags: ['--dir', location],
+    cluster: null,
+    health: async () => (await store()).health(),
+    events: async (limit) => (await store()).events({ limit }),
+    store,
+  });
+  const first = await environment.attachStore(location);
+  if (typeof first === 'string') {
+    return readStore(context, (opened) => {
+      terminal.note(
+        'note: no program has this store open; none can open it while the console runs\n',
+      );
+      return use(targetOf(async () => opened));
+    });
+  }
+  const store = new ReopenedStore(async () => {
+    const attached = await environment.attachStore(location);
+    if (typeof attached === 'object') return attached;
+    const message = `No program has ${location} open. The console waits for one.`;
+    throw new ThemisError('THEMIS_UNAVAILABLE', message);
+  }, first);
+  const target = targetOf(() => store.get());
+  const health = async () => {
+    const attached = await store.get();
+    // In version 0.1, a store that its program has closed still reports its health, but no size.
+    await attached.approximateSize('a', 'b').catch(() => store.close());
+    return target.health();
+  };
+  await use({ ...target, health }).finally(() => store.close());
+}

@@ -1,0 +1,128 @@
+/**
+ * Act 5: three nodes in processes of their own. The one that leads is killed while clients write,
+ * and comes back with an empty folder.
+ */
+import { dirname, join } from 'node:path';
+import type { Themis } from '../../../api/database/index.js';
+import { inLanes, isThemisError, must } from '../../../runtime/base/index.js';
+import { useOpened } from '../common/with-store.js';
+import { durationText, plural } from '../text/units-text.js';
+import { byteValues, Ledger } from './ledger.js';
+import { NodeProcesses } from './node-processes.js';
+import { now, type Scene, say, waitFor } from './scene.js';
+
+const writers = 32;
+const keysPerWriter = 64;
+const shareOfBudget = 0.1;
+
+/** Starts the nodes, and ends them after `use` whatever happens. */
+export async function onNodes(
+  scene: Scene,
+  count: number,
+  use: (nodes: NodeProcesses) => Promise<void>,
+): Promise<void> {
+  const { context } = scene;
+  const folder = join(dirname(scene.folder), 'cluster');
+  context.environment.fileSystem.makeDirectory(folder);
+  const nodes = await NodeProcesses.start(context, folder, count);
+  try {
+    const ports = nodes.endpoints.map((address) => address.split(':')[1]).join(', ');
+    await say(scene, `   ${count} processes with mutual TLS on 127.0.0.1, ports ${ports}`);
+    await use(nodes);
+    if (!context.signal.aborted) await nodes.stop();
+  } finally {
+    await nodes.killAll();
+  }
+}
+
+export async function nodesAct(scene: Scene, nodes: NodeProcesses) {
+  const { endpoints, certificates } = nodes;
+  const opening = scene.context.environment.connectStore(endpoints, { certificates });
+  const report = await useOpened(opening, (store) => killUnderLoad(scene, store, nodes));
+  return { nodes: endpoints.length, ...report };
+}
+
+async function killUnderLoad(scene: Scene, store: Themis, nodes: NodeProcesses) {
+  const { signal } = scene.context;
+  const ledger = new Ledger();
+  const load = new Load(scene, store, ledger);
+  const phaseMs = scene.budgetMs * shareOfBudget;
+  const run = async (): Promise<number> => {
+    const until = now(scene) + phaseMs;
+    const before = load.writes;
+    await waitFor(scene, async () => now(scene) > until && load.writes > before);
+    return load.writes;
+  };
+  const killLeader = async () => {
+    await run();
+    const leader = await leaderOf(store);
+    await nodes.kill(leader.node);
+    await run();
+    return leader;
+  };
+  const { node, led } = await killLeader().finally(() => load.stop());
+  const { writes, failed, longestMs } = load;
+  const shards = plural(led, 'shard');
+  await say(scene, `   killed node ${node}, which led ${shards}, while ${writers} clients wrote`);
+  const pause = `the longest waited ${durationText(longestMs)}`;
+  await say(scene, `   clients saw ${plural(writes, 'write')}, ${failed} failed; ${pause}`);
+  scene.context.environment.fileSystem.removeTree(nodes.folderOf(node));
+  const startedAt = now(scene);
+  await nodes.begin(node);
+  const learntMs = now(scene) - startedAt;
+  const verifiedBytes = await ledger.verify(store, signal);
+  await say(scene, `   deleted its folder; it serves again after ${durationText(learntMs)}`);
+  return { writes, failed, longestMs, learntMs, verifiedBytes };
+}
+
+/** The node that leads most shards. */
+async function leaderOf(store: Themis): Promise<{ readonly node: number; readonly led: number }> {
+  const { groups = [] } = await store.info();
+  const leaders = groups.flatMap(({ group, leader }) => (group === 0 || !leader ? [] : [leader]));
+  const led = (node: number): number => leaders.filter((leader) => leader === node).length;
+  const node = must(leaders.toSorted((a, b) => led(b) - led(a))[0], 'a cluster that serves');
+  return { node, led: led(node) };
+}
+
+/** Clients that each overwrite their own keys, one write after the other. */
+class Load {
+  writes = 0;
+  failed = 0;
+  longestMs = 0;
+  readonly #scene: Scene;
+  readonly #store: Themis;
+  readonly #ledger: Ledger;
+  readonly #done: Promise<void>;
+  #isOver = false;
+
+  constructor(scene: Scene, store: Themis, ledger: Ledger) {
+    this.#scene = scene;
+    this.#store = store;
+    this.#ledger = ledger;
+    this.#done = inLanes(writers, writers, (writer) => this.#write(writer));
+  }
+
+  stop(): Promise<void> {
+    this.#isOver = true;
+    return this.#done;
+  }
+
+  async #write(writer: number): Promise<void> {
+    for (let i = 0; !this.#isOver && !this.#scene.context.signal.aborted; i++) {
+      const key = `cluster/${writer}/${i % keysPerWriter}`;
+      const value = Buffer.from(`write ${i} of ${writer}`);
+      const startedAt = now(this.#scene);
+      try {
+        await this.#store.put<string, Uint8Array>(key, value, byteValues);
+        this.#ledger.acknowledged(key, value);
+        this.writes++;
+      } catch (error) {
+        if (!isThemisError(error)) throw error;
+        // It may have happened or not; the ledger allows both.
+        this.#ledger.inFlight(key, value);
+        this.failed++;
+      }
+      this.longestMs = Math.max(this.longestMs, now(this.#scene) - startedAt);
+    }
+  }
+}

@@ -1,0 +1,55 @@
+/** State and helpers that the acts of the demo share. */
+
+import type { Themis } from '../../../api/database/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import { pause } from '../../../runtime/io/index.js';
+import type { CommandContext } from '../common/command.js';
+import { engineOptions } from '../common/engine-flags.js';
+import { throwIfAborted, useOpened } from '../common/with-store.js';
+import type { Ledger } from './ledger.js';
+
+export interface Scene {
+  readonly context: CommandContext;
+  /** The folder of the store. */
+  readonly folder: string;
+  readonly ledger: Ledger;
+  readonly seed: number;
+  /** For the whole demo, in milliseconds; each act takes its share. */
+  readonly budgetMs: number;
+}
+
+/** Writes a line for people; nothing with -o json. */
+export async function say({ context }: Scene, line: string): Promise<void> {
+  throwIfAborted(context.signal);
+  if (!context.isJson) await context.terminal.write(`${line}\n`);
+}
+
+export function now({ context }: Scene): number {
+  return context.environment.clock.monotonicMs();
+}
+
+/** Opens the store, runs something on it, and closes it whatever happens. */
+export function onStore<T>(
+  { context, folder }: Scene,
+  use: (store: Themis) => Promise<T>,
+): Promise<T> {
+  throwIfAborted(context.signal);
+  return useOpened(context.environment.openStore(folder, engineOptions(context.settings)), use);
+}
+
+const pollMs = 20;
+/** Beyond the budget of the whole demo. */
+const waitMsMax = 120_000;
+
+/** Polls until `isDone`. Throws THEMIS_DEADLINE_EXCEEDED, which means that something is broken. */
+export async function waitFor(scene: Scene, isDone: () => Promise<boolean>): Promise<void> {
+  const { signal, environment } = scene.context;
+  for (const endMs = now(scene) + scene.budgetMs + waitMsMax; !(await isDone()); ) {
+    throwIfAborted(signal);
+    if (now(scene) > endMs) {
+      const message = 'the demo makes no progress; themis doctor checks this machine';
+      throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+    }
+    await pause(environment.timers, pollMs);
+  }
+}

@@ -1,0 +1,352 @@
+/**
+ * Checks a closed store with the code that opens it, over a file system that drops all changes.
+ * The findings are those of the next open. Nothing on the disk changes, except for the lock that
+ * is held meanwhile.
+ *
+ *   identity    both copies, format, permissions
+ *   superblock  its four copies
+ *   log         every record of every segment: torn tail, repairs, damage
+ *   snapshots   every byte
+ *   state       every block of LevelDB
+ *   devices     their table, their identities, every fragment
+ *
+ * A node has snapshots and a state for each shard. In a store with replicas, each node's folder is
+ * looked at, and first whether it belongs there: not another one's, and not an older copy.
+ */
+
+import {
+  findCluster,
+  findNodes,
+  holdsCluster,
+  isNodeFolder,
+  nodeFolder,
+} from '../../../cluster/member/index.js';
+import { readNodeFile, shardFolder } from '../../../cluster/replica/index.js';
+import { codeOf, messageOf, must } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { alignedBytes, type FileSystem, unchangedFiles } from '../../../runtime/io/index.js';
+import { type LoadedKernel, loadKernel } from '../../../runtime/kernel/index.js';
+import { auditLevelDb } from '../../../storage/state/index.js';
+import {
+  type Identity,
+  type LogIdentity,
+  listSnapshots,
+  readSuperblock,
+  recoverLog,
+  segmentBytesOf,
+} from '../../../storage/wal/index.js';
+import {
+  acquireFolderLock,
+  acquireReadLock,
+  type FolderLock,
+  findState,
+  openFolder,
+} from '../../../store/core/index.js';
+import type { CommandContext } from '../common/command.js';
+import { kindOfFolder, useOpened } from '../common/with-store.js';
+import { bytesText, countText, plural } from '../text/units-text.js';
+import { checkDevices } from './device-checks.js';
+import { type Finding, fail, good, warn } from './finding.js';
+
+/** Blocks this process: from now on a signal ends it at once. */
+export async function examineFolder(context: CommandContext, folder: string): Promise<Finding[]> {
+  const { fileSystem, exitOnSignal } = context.environment;
+  exitOnSignal();
+  const kind = kindOfFolder(fileSystem, folder);
+  if (kind === 'directory')
+    return [good('folder', folder), ...(await checkFolder(context, folder))];
+  const what = kind === null ? 'does not exist' : 'is not a folder';
+  return [fail('folder', `${folder} ${what}`, 'check --dir; themis put creates a store')];
+}
+
+async function checkFolder(context: CommandContext, folder: string): Promise<Finding[]> {
+  const { fileSystem } = context.environment;
+  const isCluster = holdsCluster(fileSystem, folder);
+  if (!isCluster && fileSystem.stat(`${folder}/identity`) === null) {
+    return [fail('identity', 'there is none', 'this is no store of Themis; check --dir')];
+  }
+  try {
+    const kernel = context.settings.text('kernel') ?? undefined;
+    const lock = await lockToLook(folder, kernel);
+    try {
+      const check = checkOf(context, folder);
+      const findings = isCluster ? checkCluster(check) : checkClosed(check);
+      return [good('lock', 'nobody has it open'), ...findings];
+    } finally {
+      await lock.release();
+    }
+  } catch (error) {
+    if (codeOf(error) !== 'LEVEL_LOCKED') throw error;
+    return [await checkInUse(context, folder)];
+  }
+}
+
+/** A read-only disk allows a shared lock only. */
+async function lockToLook(folder: string, kernel: string | undefined): Promise<FolderLock> {
+  try {
+    return await acquireFolderLock(folder, kernel);
+  } catch (error) {
+    if (codeOf(error) !== 'THEMIS_IO') throw error;
+    return acquireReadLock(folder, kernel);
+  }
+}
+
+/** The files of an open store keep changing, so this queries its process instead. */
+async function checkInUse({ environment }: CommandContext, folder: string): Promise<Finding> {
+  try {
+    const store = await environment.attachStore(folder);
+    if (typeof store === 'string')
+      return warn('store', 'another process has it open', 'close it there');
+    const { verdict, findings } = await useOpened(store, (opened) => opened.health());
+    const text = `another process has it open, and says that it is ${verdict}`;
+    if (verdict === 'healthy') return good('store', text);
+    const advice = 'see themis status';
+    return (verdict === 'failed' ? fail : warn)('store', `${text}: ${findings.join(' ')}`, advice);
+  } catch (error) {
+    return warn('store', messageOf(error), 'close it there and ask again');
+  }
+}
+
+interface Check {
+  readonly context: CommandContext;
+  readonly folder: string;
+  readonly files: FileSystem;
+  readonly kernel: LoadedKernel;
+  readonly segmentBytes: number | null;
+}
+
+function checkOf(context: CommandContext, folder: string): Check {
+  const { settings, environment } = context;
+  return {
+    context,
+    folder,
+    files: unchangedFiles(environment.fileSystem),
+    kernel: loadKernel({ force: settings.text('kernel') ?? undefined }),
+    segmentBytes: settings.number('segmentBytes'),
+  };
+}
+
+const missingAdvice = {
+  lost: 'with a majority left, the next open lets it rejoin',
+  away: 'with a majority left, the store opens without it; repair or mount its drive',
+};
+
+/** Whether each node can take part, and whether they are enough. */
+function checkCluster(check: Check): Finding[] {
+  const { folder, files, kernel } = check;
+  const ports = { fileSystem: files, kernel: kernel.kernel };
+  const findings: Finding[] = [];
+  const cluster = attempt('cluster', () => {
+    const { manifest } = must(findCluster(ports, folder), 'a cluster lies there');
+    const { nodes, groups } = manifest;
+    const { present, missing } = findNodes(ports, folder, manifest);
+    const left = present.length;
+    for (let node = 1; node <= nodes; node++) {
+      const topic = `node ${node}`;
+      const gone = missing.find((one) => one.node === node);
+      if (gone === undefined) {
+        findings.push(good(topic, 'its folder is the newest'));
+        const own = { ...check, folder: nodeFolder(folder, node) };
+        findings.push(...named(topic, checkClosed(own, groups)));
+      } else findings.push(fail(topic, gone.why, missingAdvice[gone.kind]));
+    }
+    const text = `${left} of ${nodes} nodes have their folders, ${plural(groups - 1, 'shard')}`;
+    if (2 * left > nodes) return good('cluster', text);
+    const advice = 'put the newest folders back; --recovery unsafe-recover goes on without them';
+    return fail('cluster', `${text}: a majority is lost`, advice);
+  });
+  return [cluster, ...findings];
+}
+
+/** Problems only: a node may have many shards. */
+function checkShards(check: Check, identity: Identity, expected: number): Finding[] {
+  const { files, folder } = check;
+  const names = files.stat(`${folder}/shards`) === null ? [] : files.list(`${folder}/shards`);
+  const found = names.flatMap((name) => /^group-(\d+)$/.exec(name)?.slice(1).map(Number) ?? []);
+  const groups = [...new Set([...found, ...Array(expected).keys()])];
+  const problems = groups
+    .sort((a, b) => a - b)
+    .flatMap((group) => {
+      const findings = checkState({ ...check, folder: shardFolder(folder, group) }, identity);
+      return named(`group ${group}`, findings).filter(({ verdict }) => verdict !== 'OK');
+    });
+  if (problems.length > 0) return problems;
+  return [good('shards', `the states and snapshots of ${plural(groups.length, 'group')}`)];
+}
+
+function named(whose: string, findings: readonly Finding[]): Finding[] {
+  return findings.map((finding) => ({ ...finding, topic: `${whose} ${finding.topic}` }));
+}
+
+/** `groups`: how many a node is known to have, whichever folders are there. */
+function checkClosed(check: Check, groups = 0): Finding[] {
+  const { folder, files, kernel } = check;
+  const [identity, findings] = checkIdentity(check);
+  if (identity === null) return findings;
+  return [
+    ...findings,
+    ...checkLog(check, identity),
+    ...(isNodeFolder(files, folder)
+      ? [
+          nodeFileFinding(check),
+          ...attemptAll('shards', () => checkShards(check, identity, groups)),
+        ]
+      : checkState(check, identity)),
+    ...attemptAll('devices', () => checkDevices({ files, folder, kernel: kernel.kernel })),
+  ];
+}
+
+function nodeFileFinding({ files, folder, kernel }: Check): Finding {
+  return attempt('membership', () => {
+    const membership = readNodeFile({ fileSystem: files, kernel: kernel.kernel }, folder);
+    if (membership !== null) return good('membership', `of node ${membership.self.node}`);
+    return fail('membership', 'the file node is damaged', 'the node has to rejoin its cluster');
+  });
+}
+
+/** The identity is null if it cannot be read. */
+function checkIdentity(check: Check): [Identity | null, Finding[]] {
+  const { clock, random } = check.context.environment;
+  let identity: Identity | null = null;
+  const findings = [
+    attempt('identity', () => {
+      const ports = { fileSystem: check.files, clock, random: random(0), kernel: check.kernel };
+      const options = { location: check.folder, createIfMissing: false, errorIfExists: false };
+      const found = openFolder(ports, options);
+      identity = found;
+      const since = new Date(found.createdMs).toISOString().slice(0, 10);
+      return copiesFinding('identity', found.repaired, `created ${since}`);
+    }),
+  ];
+  return [identity, findings];
+}
+
+function checkLog(check: Check, identity: Identity): Finding[] {
+  const { folder, files, kernel } = check;
+  let incarnation = 0;
+  let reachedPosition = 0;
+  const superblock = attempt('superblock', () => {
+    const found = readSuperblock(files, `${folder}/superblock`, kernel.kernel, identity);
+    if (found.kind === 'absent') return missingSuperblock(files, folder);
+    incarnation = found.superblock.incarnation;
+    reachedPosition = found.superblock.logPosition;
+    return copiesFinding(
+      'superblock',
+      found.repaired,
+      `start ${countText(found.superblock.sequence)}`,
+    );
+  });
+  const log =
+    superblock.verdict === 'FAIL'
+      ? warn('log', 'not checked', 'it can be read only with its superblock')
+      : attempt('log', () => logFinding(check, { ...identity, incarnation }, reachedPosition));
+  return [superblock, log];
+}
+
+function checkState(check: Check, identity: Identity): Finding[] {
+  return [
+    attempt('snapshots', () => snapshotsFinding(check, identity)),
+    attempt('state', () => stateFinding(check)),
+  ];
+}
+
+/** Turns the error of a check into its finding, so that the other checks still run. */
+function attempt(topic: string, work: () => Finding): Finding {
+  try {
+    return work();
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === undefined || code === 'THEMIS_ASSERTION') throw error;
+    return fail(topic, `${code}: ${messageOf(error)}`, 'the store does not open like this');
+  }
+}
+
+function attemptAll(topic: string, work: () => Finding[]): Finding[] {
+  let findings: Finding[] = [];
+  const failed = attempt(topic, () => {
+    findings = work();
+    return good(topic, '');
+  });
+  return failed.verdict === 'FAIL' ? [failed] : findings;
+}
+
+function copiesFinding(topic: string, repaired: number, text: string): Finding {
+  if (repaired === 0) return good(topic, `all copies are equal; ${text}`);
+  const what = `${plural(repaired, 'copy', 'copies')} damaged or old; ${text}`;
+  return warn(topic, what, 'the next open repairs it from the others');
+}
+
+function missingSuperblock(files: FileSystem, folder: string): Finding {
+  const hasLog = files.list(`${folder}/log`).some((name) => name.endsWith('.wal'));
+  if (!hasLog) return good('superblock', 'none yet: the store was never started');
+  return fail('superblock', 'it is missing, and there is a log', 'restore it from a backup');
+}
+
+function logFinding(
+  check: Check,
+  { clusterId, nodeId, incarnation }: LogIdentity,
+  reachedPosition: number,
+): Finding {
+  const { folder, files, kernel, segmentBytes } = check;
+  const hasLog = files.list(`${folder}/log`).some((name) => name.endsWith('.wal'));
+  if (!hasLog && reachedPosition === 0) return good('log', 'empty');
+  if (!hasLog) return fail('log', 'its files are missing', 'put them back, or restore a backup');
+  const { damages, torn, repaired, records, bytes } = recoverLog({
+    fileSystem: files,
+    directory: folder,
+    kernel: kernel.kernel,
+    segmentBytes: segmentBytes ?? segmentBytesOf(files, folder, kernel.kernel),
+    ballastBytes: 0,
+    identity: { clusterId, nodeId, incarnation },
+    reachedPosition,
+    staging: alignedBytes(limits.commandBytesMax + limits.batchBytesMax + 64 * 1024),
+    onRecord: () => undefined,
+  });
+  const text = `${plural(records, 'record')}, ${bytesText(bytes)}`;
+  const first = damages[0];
+  if (first !== undefined) {
+    const more = damages.length === 1 ? '' : ` (and ${damages.length - 1} more)`;
+    const where = `${first.file} at ${first.offset}: ${first.what}${more}`;
+    const advice =
+      'the store opens only if its state holds these records already; otherwise restore a ' +
+      'backup, or give up what is lost with --recovery accept-loss';
+    return fail('log', `${text}; damaged: ${where}`, advice);
+  }
+  if (torn !== null) {
+    const what = `${text}; a torn write of ${bytesText(torn.bytes)} at the end of ${torn.file}`;
+    return warn('log', what, 'never acknowledged; the next open cuts it and keeps it aside');
+  }
+  if (repaired.length === 0) return good('log', text);
+  const what = `${text}; ${plural(repaired.length, 'block')} damaged whose content is known`;
+  return warn('log', what, 'the next open rewrites them');
+}
+
+function snapshotsFinding(check: Check, identity: Identity): Finding {
+  const { folder, files, kernel } = check;
+  if (files.stat(`${folder}/snapshots`) === null) return good('snapshots', 'none yet');
+  const { valid, setAside } = listSnapshots(files, folder, kernel.kernel, { identity });
+  const newest = valid[0]?.manifest.index;
+  const text =
+    newest === undefined
+      ? 'none yet'
+      : `${plural(valid.length, 'snapshot')}, the newest of record ${countText(newest)}`;
+  const first = setAside[0];
+  if (first === undefined) return good('snapshots', text);
+  const advice = 'the next open moves it aside and uses another one or the log; check the disk';
+  return fail('snapshots', `${text}; damaged: ${first.why}`, advice);
+}
+
+function stateFinding({ files, folder, kernel }: Check): Finding {
+  const audit = auditLevelDb(files, findState(files, folder), kernel.kernel);
+  switch (audit.kind) {
+    case 'absent':
+      return warn('state', 'there is none', 'the next open rebuilds it from snapshot and log');
+    case 'sound':
+      return good('state', `${plural(audit.files, 'file')}, ${bytesText(audit.bytes)}`);
+    case 'damaged': {
+      const text = `damaged: ${audit.file} at ${audit.offset}: ${audit.why}`;
+      const advice = 'the next open rebuilds it from snapshot and log; check the disk';
+      return fail('state', text, advice);
+    }
+  }
+}

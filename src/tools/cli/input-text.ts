@@ -1,0 +1,24 @@
+/** Words of the command line that are not UTF-8. */
+import { isUtf8 } from 'node:buffer';
+import { ThemisError } from '../../runtime/base/index.js';
+import type { FileSystem } from '../../runtime/io/index.js';
+import { readWholeFile } from './common/read-file.js';
+
+const replacement = '\ufffd';
+/** Linux has the raw bytes of the command line here, each word terminated by a zero. */
+const commandLinePath = '/proc/self/cmdline';
+
+/**
+ * Throws THEMIS_USAGE for a word that is not UTF-8. Node replaces invalid bytes, so two different
+ * keys would become one.
+ */
+export function checkWords(words: readonly string[], fileSystem: FileSystem): void {
+  const word = words.find((one) => one.includes(replacement));
+  if (word === undefined) return;
+  const isKnown = fileSystem.stat(commandLinePath) !== null;
+  if (isKnown && isUtf8(readWholeFile(fileSystem, commandLinePath))) return;
+  throw new ThemisError(
+    'THEMIS_USAGE',
+    `${JSON.stringify(word)} is not UTF-8; give a key with --key-encoding hex, a value on stdin`,
+  );
+}

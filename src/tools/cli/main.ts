@@ -1,0 +1,108 @@
+#!/usr/bin/env node
+/**
+ * The `themis` program: connects the command line to this process. Entry of the folder admin.
+ *
+ * Invariants: results go to stdout and nothing else does; every way to fail has an exit code and
+ * one line on stderr; whatever a command opens or starts, it closes or ends, Ctrl-C included.
+ *
+ * May import: everything below admin (base to slo). Nothing imports it.
+ */
+import { tmpdir } from 'node:os';
+import { isatty } from 'node:tty';
+import { fileURLToPath } from 'node:url';
+import { messageOf, ThemisError } from '../../runtime/base/index.js';
+import {
+  holdProcess,
+  isNullDevice,
+  nodeClock,
+  nodeFileSystem,
+  nodeTimers,
+  packageVersion,
+  seededRandom,
+} from '../../runtime/io/index.js';
+import { commands } from './commands.js';
+import type { CommandEnvironment } from './common/command.js';
+import { exitCodes } from './common/exit-codes.js';
+import { failureLine } from './failure.js';
+import { runProgram } from './program.js';
+import { tolerateBrokenPipe } from './text/terminal.js';
+
+const fileSystem = nodeFileSystem();
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+const environment: CommandEnvironment = {
+  clock: nodeClock(),
+  timers: nodeTimers(),
+  fileSystem,
+  random: seededRandom,
+  // Read at its first use: a command that needs no input must not touch a closed stdin.
+  get stdin() {
+    return process.stdin;
+  },
+  hasInput: () => !isatty(0) && !isNullDevice(0),
+  env: process.env,
+  openStore: async (folder, options) => {
+    (await import('../../network/session/index.js')).declareCommand();
+    return (await import('../../api/database/index.js')).open(folder, options);
+  },
+  startNode: async (options) => (await import('../../api/server/index.js')).startNode(options),
+  exitWithin(delayMs, exitCode) {
+    environment.timers.after(delayMs, () => {
+      process.exit(exitCode ?? process.exitCode ?? exitCodes.failure);
+    });
+  },
+  connectStore: async (endpoints, options) => {
+    const { connectWithin } = await import('../../api/client/index.js');
+    // A command reports a wrong address at once.
+    return connectWithin<string, string>(endpoints, options, 0);
+  },
+  attachStore: async (folder) => (await import('../../api/database/index.js')).attach(folder),
+  exitOnSignal() {
+    for (const name of signals) process.removeAllListeners(name);
+  },
+  workingFolder: process.cwd(),
+  temporaryFolder: tmpdir(),
+  self: [process.execPath, ...process.execArgv, fileURLToPath(import.meta.url)],
+};
+
+/** A second signal exits the process at once. */
+function interruptible(): AbortSignal {
+  const controller = new AbortController();
+  for (const name of signals) {
+    process.on(name, () => {
+      if (controller.signal.aborted) process.exit(exitCodes.interrupted);
+      controller.abort();
+    });
+  }
+  return controller.signal;
+}
+
+let isOutputBroken = false;
+for (const stream of [process.stdout, process.stderr]) {
+  tolerateBrokenPipe(stream, (error) => {
+    // Each further write fails again, this report included if stderr is broken.
+    if (isOutputBroken) return;
+    isOutputBroken = true;
+    const message = `The output cannot be written: ${messageOf(error)}`;
+    process.stderr.write(failureLine(new ThemisError('THEMIS_IO', message)));
+    process.exitCode = exitCodes.failure;
+  });
+}
+
+async function main(): Promise<void> {
+  // Timers and idle stores keep no process alive, and a command may wait for nothing else.
+  const release = holdProcess();
+  const exitCode = await runProgram({
+    words: process.argv.slice(2),
+    commands,
+    environment,
+    streams: { stdout: process.stdout, stderr: process.stderr, env: process.env },
+    signal: interruptible(),
+    version: packageVersion(),
+  });
+  release();
+  process.exitCode ??= exitCode;
+  if (process.exitCode === exitCodes.ok) process.exitCode = exitCode;
+}
+
+void main();

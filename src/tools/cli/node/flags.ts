@@ -1,0 +1,118 @@
+/** Flags of a node; those of the engine that a cluster leaves to each node are among them. */
+
+import { limits } from '../../../runtime/config/index.js';
+import { eventLevels } from '../../../runtime/events/index.js';
+import { engineFlags } from '../common/engine-flags.js';
+import type { Flag } from '../common/flag.js';
+import { insecureFlag } from '../common/shared-flags.js';
+import { failoverFlags } from './failover-flags.js';
+
+const decidedByNode: ReadonlySet<string> = new Set([
+  'syncMode',
+  'kernel',
+  'memoryBytes',
+  'cacheBytes',
+  'computeThreads',
+  'segmentBytes',
+  'ringBytes',
+  'snapshotLogBytes',
+  'snapshotSecondsMax',
+  'archive',
+  'archiveKeyFile',
+  'archiveRetentionSeconds',
+  'slo',
+]);
+
+export const nodeEngineFlags: readonly Flag[] = engineFlags
+  .filter(({ key }) => decidedByNode.has(key))
+  .map((flag) => {
+    const isOwn = flag.key === 'snapshotSecondsMax';
+    return isOwn ? { ...flag, defaultText: String(limits.nodeSnapshotSeconds) } : flag;
+  });
+
+export const nodeFlags: readonly Flag[] = [
+  {
+    key: 'listen',
+    kind: 'text',
+    placeholder: 'host:port',
+    description: 'where this node serves',
+  },
+  {
+    key: 'advertise',
+    kind: 'text',
+    placeholder: 'host:port',
+    description: 'where nodes and clients reach it, if not at the address of listen',
+  },
+  {
+    key: 'peers',
+    kind: 'list',
+    placeholder: 'host:port,...',
+    description:
+      'all nodes that found the cluster, in the same order at each; none: this one alone',
+  },
+  {
+    key: 'certs',
+    kind: 'text',
+    placeholder: 'folder',
+    description: 'ca.crt, node.crt and node.key (or tls.crt and tls.key), for mutual TLS',
+  },
+  insecureFlag,
+  {
+    key: 'http',
+    kind: 'text',
+    placeholder: '[host:]port',
+    description: 'probes and metrics for everybody, and the admin API (host: 127.0.0.1)',
+  },
+  {
+    key: 'forgetSettings',
+    kind: 'switch',
+    description: 'use none of the settings that earlier starts have left in the folder',
+  },
+  {
+    key: 'zone',
+    kind: 'text',
+    placeholder: 'name',
+    description: 'replicas and fragments are spread over zones, such as racks',
+  },
+  {
+    key: 'announce',
+    kind: 'text',
+    placeholder: 'etcd:host:port/prefix',
+    description: 'where the node lists itself for clients while it serves',
+  },
+  {
+    key: 'shards',
+    kind: 'number',
+    placeholder: 'n',
+    isWhole: true,
+    min: 1,
+    max: limits.shardsOfClusterMax,
+    description: 'groups that keys are spread over in the beginning; see themis shard split',
+  },
+  {
+    key: 'drainSeconds',
+    kind: 'number',
+    placeholder: 'n',
+    isWhole: false,
+    min: 0,
+    max: 3600,
+    default: 20,
+    description: 'how long a stopping node may hand over what it leads',
+  },
+  {
+    key: 'log',
+    kind: 'choice',
+    choices: ['text', 'json'],
+    default: 'text',
+    description: 'how events are printed',
+  },
+  {
+    key: 'logLevel',
+    kind: 'choice',
+    choices: eventLevels,
+    default: 'info',
+    description: 'the least level of printed events',
+  },
+  ...failoverFlags,
+  ...nodeEngineFlags,
+];

@@ -1,0 +1,67 @@
+/**
+ * Settings of a node's last start, kept in its folder: later starts need `--dir` alone. They are a
+ * configuration file that every other source overrides.
+ */
+import { join } from 'node:path';
+import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import type { FileSystem } from '../../../runtime/io/index.js';
+import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.js';
+import { writeText } from '../object/target-file.js';
+
+/** These are one choice: setting either one replaces both. */
+const encryption = ['certs', 'insecure'];
+
+export function settingsPath(directory: string): string {
+  return join(directory, 'settings.json');
+}
+
+/** Null when the folder has none. `given` has the settings of the other sources. */
+export function lastSettings(
+  fileSystem: FileSystem,
+  directory: string,
+  given: Settings,
+): SettingsFile | null {
+  const path = settingsPath(directory);
+  if (given.value('forgetSettings') === true || fileSystem.stat(path)?.kind !== 'file') return null;
+  const values = readKept(fileSystem, path);
+  const replaced = encryption.some((key) => given.value(key) !== null) ? [...encryption] : [];
+  // The advertised address leads to the one that the node listened on.
+  if ((given.value('listen') ?? values['listen']) !== values['listen']) replaced.push('advertise');
+  // The other settings of a fence agent belong to the one that they were given with.
+  if (given.value('fenceAgent') !== null) {
+    replaced.push(...Object.keys(values).filter((key) => key.startsWith('fence')));
+  }
+  const kept = Object.entries(values).filter(([key]) => !replaced.includes(key));
+  return { path, values: Object.fromEntries(kept) };
+}
+
+function readKept(fileSystem: FileSystem, path: string): SettingsFile['values'] {
+  try {
+    return readSettingsFile(fileSystem, path).values;
+  } catch (error) {
+    const advice = 'Correct it, or start with --forget-settings and give all settings again';
+    throw new ThemisError('THEMIS_CONFIG_INVALID', `${messageOf(error)}. ${advice}`, error);
+  }
+}
+
+/** Replaces these settings, if the folder has some and they name another address. */
+export function keepMove(
+  fileSystem: FileSystem,
+  directory: string,
+  moved: Readonly<Record<string, unknown>>,
+): void {
+  const path = settingsPath(directory);
+  if (fileSystem.stat(path)?.kind !== 'file') return;
+  const { values } = readSettingsFile(fileSystem, path);
+  if (['listen', 'advertise'].every((key) => values[key] === moved[key])) return;
+  keepSettings(fileSystem, directory, { ...values, ...moved });
+}
+
+export function keepSettings(
+  fileSystem: FileSystem,
+  directory: string,
+  values: Readonly<Record<string, unknown>>,
+): void {
+  const text = `${JSON.stringify(values, null, 2)}\n`;
+  writeText(fileSystem, settingsPath(directory), text);
+}

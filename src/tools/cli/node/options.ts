@@ -1,0 +1,71 @@
+/** From the settings of `themis node` to the options of a node. */
+import { join } from 'node:path';
+import type { NodeOptions, NodeStoreOptions } from '../../../cluster/member/index.js';
+import { hostPortOf, ThemisError } from '../../../runtime/base/index.js';
+import { archiveOptionNames, isUrl } from '../../../runtime/config/index.js';
+import { nodeFileName } from '../../../store/core/index.js';
+import { absolute } from '../common/absolute.js';
+import { certificatesOf } from '../common/certificates-of.js';
+import type { CommandContext } from '../common/command.js';
+import { engineOptions } from '../common/engine-flags.js';
+import { storeFolder } from '../common/with-store.js';
+import { failoverOptions } from './failover-flags.js';
+import { nodeEngineFlags } from './flags.js';
+
+/** Throws THEMIS_USAGE for what is missing; the node checks the values. */
+export function nodeOptions(context: CommandContext): NodeOptions {
+  const { settings } = context;
+  const engine: NodeStoreOptions = {
+    ...engineOptions(settings, nodeEngineFlags),
+    ...archiveOf(context),
+    ...(settings.text('slo') === '' ? { slo: undefined } : {}),
+  };
+  // Without a zone, the node would keep that of its folder.
+  const isZoneEnded = settings.value('forgetSettings') === true;
+  return {
+    directory: storeFolder(context),
+    listen: settings.text('listen') ?? undefined,
+    // An empty value overrides that of the last start.
+    advertise: settings.text('advertise') || undefined,
+    announce: settings.text('announce') || undefined,
+    peers: peersOf(context),
+    certificates: certificatesOf(context),
+    zone: settings.text('zone') || (isZoneEnded ? 'default' : undefined),
+    shards: settings.number('shards') ?? undefined,
+    engine,
+    ...failoverOptions(settings),
+  };
+}
+
+/** With an unset variable in `--peers "$PEERS"`, each new node would found a cluster of its own. */
+function peersOf(context: CommandContext): string[] | undefined {
+  const { settings, environment } = context;
+  const [peers, place] = [settings.list('peers'), settings.place('peers')];
+  if (peers.length > 0) return peers;
+  const isMember = environment.fileSystem.stat(join(storeFolder(context), nodeFileName)) !== null;
+  if (place === null || isMember || settings.source('peers') === 'file') return undefined;
+  const message = `${place} is empty; name the nodes, or leave it out to run this one alone`;
+  throw new ThemisError('THEMIS_USAGE', message);
+}
+
+/** Paths are absolute, since later starts reuse them. An empty value overrides the last start's. */
+function archiveOf(context: CommandContext): NodeStoreOptions {
+  const { settings } = context;
+  const [archive, keyFile] = [settings.text('archive'), settings.text('archiveKeyFile')];
+  if (archive === '')
+    return Object.fromEntries(archiveOptionNames.map((name) => [name, undefined]));
+  return {
+    archive: archive === null ? undefined : isUrl(archive) ? archive : absolute(context, archive),
+    archiveKeyFile: keyFile ? absolute(context, keyFile) : undefined,
+  };
+}
+
+/** The address that answers probes: `9101`, `127.0.0.1:9101`; null for none. */
+export function httpAddress({ settings }: CommandContext): ReturnType<typeof hostPortOf> {
+  const text = settings.text('http');
+  if (text === null || text === '') return null;
+  const address = hostPortOf(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text);
+  if (address !== null) return address;
+  const message = `--http is ${JSON.stringify(text)}; write a port or host:port, such as 9101`;
+  throw new ThemisError('THEMIS_USAGE', message);
+}

@@ -1,0 +1,221 @@
+/**
+ * themis node: one node of a cluster, until a signal.
+ *
+ *   starting -> ready <-> not ready -> draining -> stopped
+ *
+ * The first signal lets the node transfer its leaderships, within a limit; the second exits the
+ * process at once, which is as safe as any crash.
+ */
+
+import { adminApis, nodePages } from '../../../api/server/index.js';
+import { type NodeOptions, type RunningNode, readinessOf } from '../../../cluster/member/index.js';
+import type { CallFailure } from '../../../network/frames/index.js';
+import { hostPortOf, messageOf, must } from '../../../runtime/base/index.js';
+import { archiveOptionNames, limits } from '../../../runtime/config/index.js';
+import type { ThemisEvent } from '../../../runtime/events/index.js';
+import {
+  alignedTimers,
+  type HttpServer,
+  serveHttpPages,
+  type Timers,
+  within,
+} from '../../../runtime/io/index.js';
+import type { CommandContext } from '../common/command.js';
+import { type Pair, renderPairs } from '../text/table.js';
+import { printable } from '../text/text-width.js';
+import { type Report, reportEvent, reporter } from './events.js';
+import { failoverOptions } from './failover-flags.js';
+import { keepMove, keepSettings } from './last-settings.js';
+import { httpAddress, nodeOptions } from './options.js';
+import { ServiceManager } from './service-manager.js';
+
+interface Observers {
+  readonly report: Report;
+  readonly manager: ServiceManager;
+}
+
+export async function run(context: CommandContext): Promise<void> {
+  const { environment, settings } = context;
+  const report = reporter(context);
+  const callFailed = (failure: CallFailure): void => {
+    report({ event: 'call failed', level: 'warn', ...failure }, failureText(failure));
+  };
+  const onEvent = (event: ThemisEvent): void => reportEvent(report, event);
+  const options = { ...nodeOptions(context), callFailed, onEvent };
+  const address = httpAddress(context);
+  const drainMs = must(settings.number('drainSeconds'), '--drain-seconds has a default') * 1000;
+  const asked = firstSignal(context, drainMs + 2 * limits.nodeStopMs);
+  const observers = { report, manager: new ServiceManager(context) };
+  let node: RunningNode | null = null;
+  let http: HttpServer | null = null;
+  try {
+    // Started first, so that liveness probes pass while the node reads its log.
+    if (address !== null) {
+      http = await serveHttpPages(
+        address.host,
+        address.port,
+        nodePages(() => node),
+        { awaitsApi: true },
+      );
+    }
+    const started = await environment.startNode(options);
+    node = started;
+    rememberMove(context, options, started.address, report);
+    const admin = adminApis.get(started);
+    if (admin !== undefined) http?.mount(admin(http.host));
+    introduce(options, node, http, observers);
+    const timers = alignedTimers(environment.timers, environment.clock);
+    const stopWatching = watch(node, timers, observers);
+    try {
+      const served = node.whenReady().then(() => {
+        remember(context, options, started.address, report);
+        return asked;
+      });
+      const failure = await Promise.race([asked, node.whenStopped(), served]);
+      if (failure !== null) throw failure;
+    } finally {
+      stopWatching();
+    }
+    await drain(node, drainMs, environment.timers, observers);
+  } finally {
+    observers.manager.stop();
+    await node?.stop();
+    await http?.close();
+    // Output that nobody reads would keep the process.
+    environment.exitWithin(limits.nodeStopMs);
+  }
+  observers.report({ event: 'stopped' }, 'Stopped.');
+}
+
+/** The cluster lists a member at its new address even if it never becomes ready there. */
+function rememberMove(
+  { environment }: CommandContext,
+  options: NodeOptions,
+  address: string,
+  report: Report,
+): void {
+  const values = accessOf(options, address);
+  saveOrWarn(report, () => keepMove(environment.fileSystem, options.directory, values));
+}
+
+/** Saves the settings of a node that has served, so that later starts need only `--dir`. */
+function remember(
+  { environment, settings }: CommandContext,
+  options: NodeOptions,
+  address: string,
+  report: Report,
+): void {
+  const { directory, zone, announce, engine } = options;
+  const [http, slo] = [settings.text('http'), settings.text('slo')];
+  const values = {
+    ...accessOf(options, address),
+    ...(announce === undefined ? {} : { announce }),
+    ...Object.fromEntries(archiveOptionNames.map((name) => [name, engine?.[name]])),
+    // The log knows it too, but a new incarnation begins without one.
+    segmentBytes: engine?.segmentBytes,
+    ...(zone === undefined ? {} : { zone }),
+    ...(http === null ? {} : { http }),
+    ...failoverOptions(settings),
+    ...(slo ? { slo } : {}),
+  };
+  saveOrWarn(report, () => keepSettings(environment.fileSystem, directory, values));
+}
+
+/** The settings that say how a node is reached. Undefined ones are not saved. */
+function accessOf({ listen, advertise, certificates }: NodeOptions, address: string) {
+  return {
+    // The address has the port that the system chose.
+    listen: listen === undefined || hostPortOf(listen)?.port === 0 ? address : listen,
+    advertise,
+    endpoints: address,
+    certs: certificates ?? undefined,
+    insecure: certificates === null ? true : undefined,
+  };
+}
+
+function saveOrWarn(report: Report, save: () => void): void {
+  try {
+    save();
+  } catch (error) {
+    // A node with a full disk still serves reads and deletes.
+    const message = `The settings were not saved (${messageOf(error)}); give them at the next start, too.`;
+    report({ event: 'settings not saved', level: 'warn', message }, `warning: ${message}`);
+  }
+}
+
+/** Resolves at the first signal. The process then has `limitMs` to exit. */
+function firstSignal({ signal, environment }: CommandContext, limitMs: number): Promise<null> {
+  return new Promise((resolve) => {
+    const stop = (): void => {
+      environment.exitWithin(limitMs);
+      resolve(null);
+    };
+    if (signal.aborted) stop();
+    else signal.addEventListener('abort', stop, { once: true });
+  });
+}
+
+function failureText({ method, peer, code, message, skipped }: CallFailure): string {
+  const others = skipped === 0 ? '' : ` (and ${skipped} failures before it)`;
+  const what = printable(Buffer.from(`${method} of ${peer}: ${code}: ${message}`));
+  return `A call failed: ${what}${others}`;
+}
+
+function introduce(
+  { directory, certificates, listen, advertise }: NodeOptions,
+  { address }: RunningNode,
+  http: HttpServer | null,
+  { report, manager }: Observers,
+): void {
+  const encryption =
+    certificates === null ? 'without encryption' : `mutual TLS with ${certificates}`;
+  const pairs: Pair[] = [['serves', `${address}, ${encryption}`]];
+  if (listen !== undefined && advertise !== undefined) pairs.push(['listens', listen]);
+  const url = http === null ? null : `http://${http.host}:${http.port}`;
+  if (url !== null)
+    pairs.push(['http', `${url}/livez, /readyz, /metrics, /metrics/sharding, /admin/health`]);
+  const text = `Node in ${directory}\n${renderPairs(pairs, Infinity, '  ').trimEnd()}`;
+  report({ event: 'started', directory, address, certificates, http: url }, text);
+  // Sent before the cluster is up: otherwise its first node would wait for the others forever.
+  manager.notify('READY=1');
+}
+
+/** Reports changes of the node's readiness until the returned function is called. */
+function watch(node: RunningNode, timers: Timers, { report, manager }: Observers): () => void {
+  let reported: string | null = null;
+  const look = (): void => {
+    const { reasons, notes } = readinessOf(node.checks());
+    const isReady = reasons.length === 0;
+    const state = isReady ? 'Ready' : 'Not ready';
+    const details = [...reasons, ...notes].map((one) => one.replace(/\.$/, '')).join('; ');
+    const text = details === '' ? `${state}.` : `${state}${isReady ? ';' : ':'} ${details}.`;
+    if (text === reported) return;
+    reported = text;
+    manager.notify(`STATUS=${text}`);
+    const level = isReady || node.phase !== 'ready' ? 'info' : 'warn';
+    report({ event: isReady ? 'ready' : 'not ready', level, reasons, notes }, text);
+  };
+  const timer = timers.every(limits.nodeWatchMs, look);
+  // A failure ends the command elsewhere.
+  void node.whenReady().then(look, () => undefined);
+  look();
+  return () => timer.cancel();
+}
+
+async function drain(
+  node: RunningNode,
+  limitMs: number,
+  timers: Timers,
+  { report, manager }: Observers,
+): Promise<void> {
+  manager.notify('STOPPING=1', 'STATUS=Stopping.');
+  if (node.phase !== 'ready' && node.phase !== 'draining') return;
+  report(
+    { event: 'draining', limitMs },
+    'Draining: other nodes take over. A second signal stops at once.',
+  );
+  const drained = node.drain().then(() => true);
+  const isDone = await within(timers, limitMs, drained, () => false);
+  if (isDone) report({ event: 'drained' }, 'Drained.');
+  else report({ event: 'drain ended', level: 'warn' }, 'Not everything was handed over in time.');
+}

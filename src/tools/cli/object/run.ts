@@ -1,0 +1,177 @@
+/** themis object put, get, list and stat. */
+
+import type { Themis } from '../../../api/database/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import type { ValueStat } from '../../../store/contract/index.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { encodeBytes } from '../common/encoding.js';
+import { keyEncodingOf, namedKey, statOf } from '../common/key-argument.js';
+import { type ListedEntry, listEntries, rangeOf } from '../common/key-range.js';
+import { startTransfer } from '../common/transfer.js';
+import { fileSource, stdinSource } from '../common/value-source.js';
+import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
+import { renderPairs } from '../text/table.js';
+import { fit, pad, printable } from '../text/text-width.js';
+import { bytesText, countText, durationText, plural, throughputText } from '../text/units-text.js';
+import { byteSpan } from './byte-range.js';
+import { openTarget } from './target-file.js';
+
+export async function put(context: CommandContext): Promise<Answer> {
+  const { terminal } = context;
+  const { word, key } = namedKey(context);
+  const file = context.words[1] ?? '-';
+  const source =
+    file === '-'
+      ? stdinSource(context, 'a value is needed: name a file, or pipe something in')
+      : fileSource(context, file, 'the file');
+  const store = async (opened: Themis) => {
+    const transfer = startTransfer(context, 'Storing', source.chunks, source.bytes);
+    try {
+      await opened.putStream(key, transfer.chunks);
+    } finally {
+      transfer.end();
+    }
+    const { bytes, durationMs } = transfer.end();
+    return { bytes, durationMs, large: (await opened.stat(key))?.large ?? null };
+  };
+  const stored = await withStore(context, store, { createIfMissing: true });
+  const { bytes, durationMs } = stored;
+  const pace = `${durationText(durationMs)}, ${throughputText(bytes, durationMs)}`;
+  const what = `${word} (${bytesText(bytes)}) as ${keptText(stored)} in ${pace}`;
+  const text = terminal.isTty ? `${terminal.style.good('stored')} ${what}` : null;
+  return { value: { key: word, ...stored }, isLine: true, text };
+}
+
+/** The file is renamed into place when complete, so an interrupted get keeps the old one. */
+export async function get(context: CommandContext): Promise<Answer | undefined> {
+  const { environment, isJson, settings, terminal, words } = context;
+  const named = namedKey(context);
+  const file = words[1] ?? '-';
+  if (file === '-' && isJson) {
+    const message = 'with -o json name a file: stdout cannot hold the value and the answer';
+    throw new ThemisError('THEMIS_USAGE', message);
+  }
+  return readStore(context, async (store) => {
+    const stat = await statOf(store, named);
+    const range = settings.text('range');
+    const span = range === null ? { start: 0, end: stat.bytes } : byteSpan(range, stat.bytes);
+    const path = absolute(context, file);
+    const target = file === '-' ? null : openTarget(environment.fileSystem, path);
+    const source = store.getStream(named.key, span);
+    const transfer = startTransfer(context, 'Reading', source, span.end - span.start);
+    try {
+      for await (const chunk of transfer.chunks) {
+        if (target === null) await terminal.write(chunk);
+        else target.write(chunk);
+      }
+      target?.finish();
+    } finally {
+      transfer.end();
+      target?.close();
+    }
+    if (target === null) return undefined;
+    const { bytes, durationMs } = transfer.end();
+    const pace = `${durationText(durationMs)}, ${throughputText(bytes, durationMs)}`;
+    const what = `${file} (${bytesText(bytes)}) in ${pace}, every byte verified`;
+    const text = terminal.isTty ? `${terminal.style.good('wrote')} ${what}` : null;
+    return { value: { key: named.word, file: path, bytes, durationMs }, isLine: true, text };
+  });
+}
+
+/** Columns of fixed width: lines are printed as they are found, however many there are. */
+const widths = { size: 10, kept: 10, fragments: 14 } as const;
+
+export async function list(context: CommandContext): Promise<void> {
+  const range = rangeOf(context);
+  const { terminal, isJson } = context;
+  const line = lineWriter(context);
+  await readStore(context, async (store) => {
+    if (terminal.isTty && !isJson) {
+      const titles = columns('Size', 'Kept as', 'Fragments', 'Key');
+      await terminal.write(`${terminal.style.bold(titles)}\n`);
+    }
+    for await (const entry of listEntries(store, range)) {
+      throwIfAborted(context.signal);
+      const stat = await listedStat(store, entry);
+      if (stat !== undefined) await terminal.write(`${line(entry[0], stat)}\n`);
+    }
+  });
+}
+
+async function listedStat(
+  store: Themis,
+  [key, value]: ListedEntry,
+): Promise<ValueStat | undefined> {
+  return value === null ? store.stat(key) : { bytes: value.length, large: null };
+}
+
+function lineWriter(context: CommandContext): (key: Uint8Array, stat: ValueStat) => string {
+  const encoding = keyEncodingOf(context);
+  const { terminal, isJson } = context;
+  if (isJson) {
+    return (key, stat) => {
+      const { text, encoding: keyEncoding } = encodeBytes(key, encoding);
+      return JSON.stringify({ key: text, keyEncoding, ...stat });
+    };
+  }
+  return (key, stat) => {
+    const name = encoding === 'utf8' ? printable(key) : encodeBytes(key, encoding).text;
+    const text = columns(bytesText(stat.bytes), keptText(stat), fragmentsText(stat), name);
+    return fit(text, terminal.columns);
+  };
+}
+
+function columns(size: string, kept: string, fragments: string, key: string): string {
+  const cells = [
+    pad(size, widths.size, 'right'),
+    pad(kept, widths.kept, 'left'),
+    pad(fragments, widths.fragments, 'left'),
+    key,
+  ];
+  return cells.join('  ');
+}
+
+export async function stat(context: CommandContext): Promise<Answer> {
+  const named = namedKey(context);
+  const stat = await readStore(context, (store) => statOf(store, named));
+  const { word: key } = named;
+  return { value: { key, ...stat }, isLine: true, text: renderPairs(statPairs(key, stat)) };
+}
+
+function statPairs(key: string, stat: ValueStat): [name: string, value: string][] {
+  const { bytes, large } = stat;
+  const pairs: [string, string][] = [
+    ['key', key],
+    ['size', bytes < 1024 ? bytesText(bytes) : `${bytesText(bytes)} (${countText(bytes)} bytes)`],
+  ];
+  if (large === null) return [...pairs, ['kept as', 'inline, in the log and the state']];
+  const missing = large.fragments - large.present;
+  const lack =
+    missing === 0
+      ? ''
+      : `; ${plural(missing, 'is', 'are')} missing, and rebuilt automatically (or now: themis repair)`;
+  const loss =
+    large.parity === 0
+      ? 'no device of them may be lost'
+      : `any ${plural(large.parity, 'device')} may be lost`;
+  return [
+    ...pairs,
+    ['kept as', `${keptText(stat)} in ${plural(large.stripes, 'stripe')}: ${loss}`],
+    ['fragments', `${fragmentsText(stat)} on devices${lack}`],
+    ['blob', String(large.blob)],
+  ];
+}
+
+/** `inline`, `4+2`, `3 copies`, `1 copy`. */
+function keptText({ large }: Pick<ValueStat, 'large'>): string {
+  if (large === null) return 'inline';
+  const { data, parity } = large;
+  if (data > 1) return `${data}+${parity}`;
+  return parity === 0 ? '1 copy' : `${parity + 1} copies`;
+}
+
+/** `18 of 18`; a dash for a value that has no fragments. */
+function fragmentsText({ large }: Pick<ValueStat, 'large'>): string {
+  return large === null ? '-' : `${large.present} of ${large.fragments}`;
+}

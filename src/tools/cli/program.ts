@@ -1,0 +1,257 @@
+/**
+ * The command line from end to end: words in, exit code out.
+ *
+ *   words -> commander (syntax) -> settings (file < environment < flags) -> command -> exit code
+ *
+ * Nothing here ends the process or throws: every way to fail becomes a line on stderr and a code.
+ *
+ * To add a command, declare it as a `Command` (command.ts) in the `commands.ts` of a folder, as
+ * device/commands.ts does, and add it to the list in ./commands.ts. Parsing, `--help`, `-o json`,
+ * settings from file and environment, suggestions and Ctrl-C follow from that; this file does not
+ * change. The command returns an exit code or throws: exit-codes.ts maps errors to codes.
+ */
+import { resolve } from 'node:path';
+import { CommanderError, Option, Command as Parser } from 'commander';
+import { must, ThemisError } from '../../runtime/base/index.js';
+import type { Command, CommandEnvironment } from './common/command.js';
+import { type ExitCode, exitCodeOf, exitCodes } from './common/exit-codes.js';
+import { environmentName, type Flag, flagSyntax, readParsed } from './common/flag.js';
+import { globalFlags } from './common/global-flags.js';
+import {
+  readSettingsFile,
+  refuseVariables,
+  resolveSettings,
+  type Settings,
+} from './common/settings.js';
+import { didYouMean } from './common/suggestion.js';
+import { failureJson, failureLine, failureStack } from './failure.js';
+import { commandHelp, engineHelp, groupHelp, programHelp } from './help.js';
+import { checkWords } from './input-text.js';
+import { lastSettings } from './node/last-settings.js';
+import { escapedText } from './text/escapes.js';
+import { createTerminal, PipeClosed, type TerminalStreams } from './text/terminal.js';
+import { checkTopic, usageMessage } from './usage.js';
+
+export interface ProgramInput {
+  readonly words: readonly string[];
+  readonly commands: readonly Command[];
+  readonly environment: CommandEnvironment;
+  readonly streams: TerminalStreams;
+  readonly signal: AbortSignal;
+  readonly version: string;
+}
+
+/** The parsed command line: the command, its arguments, and the flags that were given. */
+interface Invocation {
+  readonly command: Command;
+  readonly words: readonly string[];
+  readonly flags: Readonly<Record<string, unknown>>;
+}
+
+/** Runs one command line. */
+export async function runProgram(input: ProgramInput): Promise<ExitCode> {
+  if (input.words.length === 0) {
+    input.streams.stderr.write(programHelp(input.commands));
+    return exitCodes.usage;
+  }
+  let call: Invocation | null = null;
+  let settings: Settings | null = null;
+  try {
+    checkWords(input.words, input.environment.fileSystem);
+    call = parse(input);
+    if (call === null) return exitCodes.ok;
+    settings = settingsOf(input, call);
+    return await runCall(input, call, settings);
+  } catch (error) {
+    if (error instanceof PipeClosed) return exitCodes.ok;
+    const exitCode = exitCodeOf(error);
+    const { stderr } = input.streams;
+    const isJson = settings === null ? wantsJson(input, call) : isJsonIn(settings);
+    stderr.write(escapedText(isJson ? failureJson(error, exitCode) : failureLine(error)));
+    const isDebug = settings === null ? wantsDebug(input, call) : settings.isOn('debug');
+    if (isDebug) stderr.write(escapedText(failureStack(error)));
+    return exitCode;
+  }
+}
+
+function isJsonIn(settings: Settings): boolean {
+  const isLog = settings.text('log') === 'json';
+  return isLog || settings.isOn('json') || settings.text('output') === 'json';
+}
+
+async function runCall(
+  input: ProgramInput,
+  call: Invocation,
+  settings: Settings,
+): Promise<ExitCode> {
+  const { environment, streams } = input;
+  const run = await call.command.load();
+  const isJson = isJsonIn(settings);
+  const terminal = createTerminal(streams, !settings.isOn('noColor'));
+  const { words, command } = call;
+  const { signal } = input;
+  const end = await run({ words, command, settings, isJson, terminal, signal, environment });
+  if (typeof end !== 'object') return end ?? exitCodes.ok;
+  const { value, isLine = false, exitCode = exitCodes.ok } = end;
+  const text = isJson ? JSON.stringify(value, null, isLine ? 0 : 2) : end.text;
+  if (text !== null) await terminal.write(text.endsWith('\n') ? text : `${text}\n`);
+  return exitCode;
+}
+
+function settingsOf(input: ProgramInput, { command, flags: given }: Invocation): Settings {
+  const { env, fileSystem, workingFolder } = input.environment;
+  const configFlag = must(
+    globalFlags.find((flag) => flag.key === 'config'),
+    'the flag --config',
+  );
+  const fromFlag = given['config'];
+  const path = typeof fromFlag === 'string' ? fromFlag : env[environmentName(configFlag)];
+  const hasFile = path !== undefined && path !== '';
+  const files = hasFile ? [readSettingsFile(fileSystem, path)] : [];
+  const flags = [...globalFlags, ...command.flags];
+  const known = allFlags(input.commands);
+  const settings = resolveSettings(flags, known, { flags: given, env, files });
+  if (command.isOfNode !== true) return settings;
+  refuseVariables([...known, configFlag], env);
+  const directory = settings.text('dir') ?? '';
+  const last = lastSettings(fileSystem, resolve(workingFolder, directory), settings);
+  if (directory === '' || last === null) return settings;
+  return resolveSettings(flags, known, { flags: given, env, files: [last, ...files] });
+}
+
+function allFlags(commands: readonly Command[]): Flag[] {
+  const own = commands.filter((one) => one.isHidden !== true).flatMap((one) => one.flags);
+  return [...globalFlags.filter((flag) => flag.key !== 'config'), ...own];
+}
+
+/** Errors before the settings are known follow the command line and the environment alone. */
+function wantsJson(input: ProgramInput, call: Invocation | null): boolean {
+  const words = input.words.slice(0, indexOrEnd(input.words, '--'));
+  const alias = input.environment.env['THEMIS_JSON'] ?? '';
+  if (words.includes('--json') || alias === '1' || alias === 'true') return true;
+  const at = words.findLastIndex((word) => word === '-o' || word === '--output');
+  const joined = words.some((word) => word === '--output=json' || word === '-ojson');
+  const given = call === null ? words[at + 1] : call.flags['output'];
+  if (at !== -1 || call?.flags['output'] !== undefined) return given === 'json';
+  return joined || input.environment.env['THEMIS_OUTPUT'] === 'json';
+}
+
+function indexOrEnd(words: readonly string[], word: string): number {
+  const index = words.indexOf(word);
+  return index === -1 ? words.length : index;
+}
+
+function wantsDebug(input: ProgramInput, call: Invocation | null): boolean {
+  const variable = input.environment.env['THEMIS_DEBUG'];
+  if (call?.flags['debug'] === true || variable === '1' || variable === 'true') return true;
+  return call === null && input.words.includes('--debug');
+}
+
+/** Null when help or the version was printed instead. Throws THEMIS_USAGE. */
+function parse(input: ProgramInput): Invocation | null {
+  let call: Invocation | null = null;
+  const program = buildParser(input, (found) => {
+    call = found;
+  });
+  try {
+    program.parse(wordsOf(input), { from: 'user' });
+    return call;
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    if (error.exitCode === 0) return null;
+    throw new ThemisError('THEMIS_USAGE', usageMessage(error, wordsOf(input), input.commands));
+  }
+}
+
+/** `help object put` is `object put --help`. */
+function wordsOf({ words, commands }: ProgramInput): string[] {
+  const [first, ...topic] = words;
+  if (first !== 'help' || topic.length === 0) return [...words];
+  checkTopic(topic, commands);
+  return [...topic, '--help'];
+}
+
+function buildParser(input: ProgramInput, onCall: (call: Invocation) => void): Parser {
+  const program = prepared(new Parser('themis'), input, () => programHelp(input.commands))
+    .version(input.version, '-V, --version')
+    .helpCommand('help [command]');
+  addFlags(program, globalFlags);
+  const engine = prepared(new Parser('engine'), input, engineHelp).action(() => engine.help());
+  program.addCommand(engine, { hidden: true });
+  const groups = new Map<string, Parser>([['', program]]);
+  for (const command of input.commands) {
+    const parent = groupOf(groups, command.path.slice(0, -1), input);
+    const name = must(command.path.at(-1), 'a command has a name');
+    const parser = prepared(new Parser(name), input, () => commandHelp(command));
+    for (const { name: word, isOptional } of command.arguments) {
+      parser.argument(isOptional ? `[${word}]` : `<${word}>`);
+    }
+    addFlags(parser, [...command.flags, ...globalFlags]);
+    parser.action(() => onCall(callOf(command, parser, program)));
+    parent.addCommand(parser, { hidden: command.isHidden === true });
+    // `node` starts one, and `node drain` is a verb of it.
+    groups.set(command.path.join(' '), parser);
+  }
+  return program;
+}
+
+/** The parser of a noun, made at its first verb. */
+function groupOf(
+  groups: Map<string, Parser>,
+  path: readonly string[],
+  input: ProgramInput,
+): Parser {
+  const name = path.join(' ');
+  const known = groups.get(name);
+  if (known !== undefined) return known;
+  const last = must(path.at(-1), 'a group has a name');
+  const group = prepared(new Parser(last), input, () => groupHelp(path, input.commands));
+  groupOf(groups, path.slice(0, -1), input).addCommand(group);
+  groups.set(name, group);
+  return group;
+}
+
+function prepared(parser: Parser, input: ProgramInput, formatHelp: () => string): Parser {
+  return (
+    parser
+      .exitOverride()
+      .showSuggestionAfterError(true)
+      .allowExcessArguments(false)
+      // Flags after a verb belong to the verb, even if its noun is a command with the same flags.
+      .enablePositionalOptions()
+      .configureHelp({ formatHelp })
+      .configureOutput({
+        writeOut: (text) => input.streams.stdout.write(text),
+        // Commander throws the same text as an error, and main prints that once.
+        writeErr: () => undefined,
+      })
+  );
+}
+
+function addFlags(parser: Parser, flags: readonly Flag[]): void {
+  for (const flag of flags) {
+    const option = new Option(flagSyntax(flag));
+    // Flags that are hidden are not suggested for misspelled ones.
+    parser.addOption(flag.hidden === true ? option.hideHelp() : option);
+  }
+}
+
+function callOf(command: Command, parser: Parser, program: Parser): Invocation {
+  const flags: Record<string, unknown> = {};
+  for (const flag of [...globalFlags, ...command.flags]) {
+    const own = readParsed(flag, parser.opts());
+    flags[flag.key] = own ?? readParsed(flag, program.opts());
+  }
+  const words = parser.args;
+  for (const [i, argument] of command.arguments.entries()) {
+    const word = words[i];
+    if (word === undefined || argument.choices === undefined) continue;
+    if (argument.choices.includes(word)) continue;
+    throw new ThemisError(
+      'THEMIS_USAGE',
+      `<${argument.name}> is one of ${argument.choices.join(', ')}, not "${word}"` +
+        didYouMean(word, argument.choices),
+    );
+  }
+  return { command, words, flags };
+}

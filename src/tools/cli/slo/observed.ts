@@ -1,0 +1,19 @@
+/** The source of measurements that a command names: nodes, which need no majority, or a store. */
+import type { Themis } from '../../../api/database/index.js';
+import type { Observable } from '../../../runtime/slo/index.js';
+import type { CommandContext } from '../common/command.js';
+import { noteUnused, readStore } from '../common/with-store.js';
+
+export async function withObserved<T>(
+  context: CommandContext,
+  ofNodes: (nodes: Observable) => Promise<T>,
+  ofStore: (store: Themis) => Promise<T>,
+): Promise<T> {
+  const { settings } = context;
+  // The folder of a node names its endpoint in a file.
+  const isFolder = settings.source('dir') === 'flag' && settings.source('endpoints') !== 'file';
+  if (isFolder || settings.list('endpoints').length === 0) return readStore(context, ofStore);
+  noteUnused(context, 'the store is a cluster');
+  const { withObserver } = await import('../cluster/read.js');
+  return withObserver(context, ofNodes);
+}

@@ -1,0 +1,47 @@
+/** themis slo: the objectives on the terminal, or as a report in two files. */
+
+import { join } from 'node:path';
+import { makeWithParents, systemFailure } from '../../../runtime/io/index.js';
+import { type SloReport, sloOf } from '../../../runtime/slo/index.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { writeText } from '../object/target-file.js';
+import { reportSeconds } from './commands.js';
+import { withObserved } from './observed.js';
+import { sloText } from './slo-text.js';
+
+export async function run(context: CommandContext): Promise<Answer> {
+  const { settings } = context;
+  const windowSeconds = reportSeconds[settings.text('report') ?? ''];
+  const report = await withObserved(
+    context,
+    (nodes) => sloOf(nodes, { windowSeconds }),
+    (store) => store.slo({ windowSeconds }),
+  );
+  const folder = settings.text('out');
+  if (folder === null) {
+    const code = report.alert_count === 0 ? exitCodes.ok : exitCodes.unhealthy;
+    return { value: report, text: sloText(report), exitCode: code };
+  }
+  const files = write(context, absolute(context, folder), report);
+  return { value: { files }, text: files.join('\n') };
+}
+
+/** Returns the paths. The time in their names is in UTC. */
+function write(context: CommandContext, folder: string, report: SloReport): string[] {
+  const { fileSystem } = context.environment;
+  const time = new Date(report.timestamp).toISOString().slice(0, 19).replace(/[-:]/g, '');
+  const path = join(folder, `slo_report_${time.replace('T', '_')}`);
+  const contents = [
+    [`${path}.txt`, sloText(report)],
+    [`${path}.json`, JSON.stringify(report, null, 2)],
+  ] as const;
+  try {
+    makeWithParents(fileSystem, folder);
+    for (const [file, text] of contents) writeText(fileSystem, file, `${text}\n`);
+  } catch (error) {
+    throw systemFailure(`Writing the report to ${folder}`, error);
+  }
+  return contents.map(([file]) => file);
+}

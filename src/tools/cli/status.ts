@@ -1,0 +1,130 @@
+/** themis status: the status of a store. */
+
+import { type ShardHealthReport, sumOfReports } from '../../storage/blob/index.js';
+import type {
+  GroupStatus,
+  Health,
+  RecoveryReport,
+  StoreContents,
+  StoreStatus,
+} from '../../store/contract/index.js';
+import { activityPairs, headline } from './cluster/text.js';
+import type { Answer, CommandContext } from './common/command.js';
+import { exitCodes } from './common/exit-codes.js';
+import { readStore } from './common/with-store.js';
+import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/device-text.js';
+import { type Pair, renderPairs, renderTable } from './text/table.js';
+import { bytesText, countText, durationText, plural } from './text/units-text.js';
+
+interface StatusReport {
+  readonly status: StoreStatus;
+  readonly health: Health;
+  readonly contents: StoreContents | null;
+}
+
+export async function run(context: CommandContext): Promise<Answer> {
+  const found = await readStore(context, async (store) => {
+    await surveyed(store);
+    const [status, health] = [await store.info(), await store.health()];
+    // An unhealthy store may be unable to count.
+    const contents = await store.contents().catch(() => null);
+    return { status, health, contents };
+  });
+  const { status, health, contents } = found;
+  const { terminal } = context;
+  const isHealthy = health.verdict !== 'failed';
+  return {
+    value: { health: { isHealthy, headline: health.sentence, ...health }, status, contents },
+    text: `${headline(health, terminal)}\n\n${statusText(context, found)}`,
+    exitCode: isHealthy ? exitCodes.ok : exitCodes.unhealthy,
+  };
+}
+
+function statusText(context: CommandContext, { status, health, contents }: StatusReport): string {
+  const { style, columns } = context.terminal;
+  const { location, committedIndex, snapshotIndex, groups } = status;
+  const behind = committedIndex - status.appliedIndex;
+  const snapshot = snapshotIndex === 0 ? 'none yet' : `of record ${countText(snapshotIndex)}`;
+  const pairs: Pair[] = [
+    // A cluster has no single folder: each node opened its own.
+    ...(location === '' ? [] : [['folder', location] as const]),
+    ['contents', contents === null ? 'unknown' : contentsText(contents)],
+    ['durability', `${status.durability} (${status.syncMode})`],
+    ['log', `${plural(committedIndex, 'record')}, ${countText(behind)} not applied yet`],
+    ['snapshot', snapshot],
+    ['open reads', openText(status.oldestSnapshot)],
+  ];
+  if (location !== '') {
+    pairs.push(['last open', recoveryText(status.recovery).replaceAll(`${location}/`, '')]);
+  }
+  const { devices, shards, caveats } = health;
+  pairs.push(...activityPairs(health));
+  const further = health.findings.filter((finding) => !health.sentence.includes(finding));
+  pairs.push(...further.map((finding): Pair => ['finding', finding]));
+  pairs.push(...caveats.map((caveat): Pair => ['caveat', caveat]));
+  if (groups !== undefined) {
+    if (shards.length > 0) pairs.push(['large values', shardText(sumOfReports(shards))]);
+    return `${renderPairs(pairs, columns)}\n${groupTable(groups)}`;
+  }
+  const rules = Object.entries(status.redundancyByPrefix).map((rule) => rule.join(' '));
+  pairs.push(
+    ['redundancy', [status.redundancy, ...rules].join(', ')],
+    ...shards.map((report): Pair => ['large values', shardText(report)]),
+    ['devices', devices.length === 0 ? 'none yet' : deviceCounts(devices)],
+  );
+  const note = sharedDriveText(context.environment.fileSystem, devices);
+  if (note !== null) pairs.push(['note', note]);
+  const table = devices.length === 0 ? '' : `\n${deviceTable(devices, style)}`;
+  return `${renderPairs(pairs, columns)}${table}`;
+}
+
+/** `oldest` is null if nothing is open, and undefined from an earlier release. */
+function openText(oldest: StoreStatus['oldestSnapshot'] | undefined): string {
+  if (oldest === null || oldest === undefined) return 'none';
+  const { kind, client, ageMs } = oldest;
+  const whose = client === undefined ? '' : ` of ${client}`;
+  return `the oldest is the ${kind}${whose}, for ${durationText(ageMs)}`;
+}
+
+function contentsText(contents: StoreContents): string {
+  const { keys, isExact, diskBytes, largeValues, largeBytes } = contents;
+  // A cluster counts only its state's files; new entries are still in memory and the log.
+  const space = diskBytes === 0 ? '' : ` on ${bytesText(diskBytes)} of disk`;
+  const count = `${isExact ? '' : 'about '}${plural(keys, 'key')}${space}`;
+  if (largeValues === 0) return count;
+  return `${count}; ${plural(largeValues, 'large value')}, ${bytesText(largeBytes)} on devices`;
+}
+
+function recoveryText(report: RecoveryReport): string {
+  const { durationMs, logRecords, tornTail, rebuilt, damages, setAside } = report;
+  const parts = [`${durationText(durationMs)}, ${plural(logRecords, 'record')} read`];
+  if (tornTail !== null) parts.push(`${bytesText(tornTail.bytes)} of a torn write cut off`);
+  if (rebuilt !== null) parts.push(`state: ${rebuilt.why}; rebuilt from ${rebuilt.from}`);
+  return [...parts, ...damages, ...setAside.map((path) => `damaged file moved to ${path}`)].join(
+    '; ',
+  );
+}
+
+/** `REBUILDING: 34 of 1,204 lack fragments`. The count is that of the last survey. */
+function shardText(report: ShardHealthReport): string {
+  const { status, documentsScanned, documentsDegraded, documentsUnrecoverable } = report;
+  const of = `of ${countText(documentsScanned)}`;
+  const parts: string[] = [];
+  if (documentsDegraded > 0) parts.push(`${countText(documentsDegraded)} ${of} lack fragments`);
+  if (documentsUnrecoverable > 0) {
+    parts.push(`${countText(documentsUnrecoverable)} ${of} are lost`);
+  }
+  return `${status}: ${parts.length === 0 ? 'all are whole' : parts.join(', ')}`;
+}
+
+/** One row a replica. */
+function groupTable(groups: readonly GroupStatus[]): string {
+  const rows = groups.flatMap(({ group, replicas }) =>
+    replicas.map(({ node, role, applied, lag }) => {
+      const name = group === 0 ? 'metadata' : `shard ${group}`;
+      return [name, String(node), role, countText(applied), countText(lag)];
+    }),
+  );
+  const columns = ['Group', '>Node', 'Role', '>Applied', '>Behind'];
+  return renderTable(columns, rows);
+}

@@ -1,0 +1,105 @@
+/** Devices of large values, in words and tables. */
+
+import type { Themis } from '../../../api/database/index.js';
+import { must } from '../../../runtime/base/index.js';
+import type { FileSystem } from '../../../runtime/io/index.js';
+import type { DeviceStatus } from '../../../store/contract/index.js';
+import { escapedLine } from './escapes.js';
+import type { Style } from './style.js';
+import { renderTable } from './table.js';
+import { bytesText, countText, plural } from './units-text.js';
+
+/** `healthy`, `failed, replaced`, `healthy spare`. */
+function stateText({ state, role }: DeviceStatus): string {
+  switch (role) {
+    case 'active':
+      return state;
+    case 'spare':
+      return `${state} spare`;
+    case 'replaced':
+      return `${state}, replaced`;
+  }
+}
+
+/** One row a device, followed by the reason for each unhealthy one. */
+export function deviceTable(devices: readonly DeviceStatus[], style: Style): string {
+  const rows = devices.map((device) => [
+    String(device.number),
+    stateText(device),
+    countText(device.fragments),
+    bytesText(device.liveBytes),
+    bytesText(device.deadBytes),
+    device.state === 'failed' ? '-' : bytesText(device.freeBytes),
+    device.path,
+  ]);
+  const reasons = devices
+    .filter(({ state }) => state !== 'healthy')
+    .map(({ number, state, why }) => `device ${number} is ${state}: ${escapedLine(String(why))}\n`);
+  const paint = (cell: string, row: number): string =>
+    painted(must(devices[row], 'a device for each row').state, cell, style);
+  const later = ['>Fragments', '>Holds', '>To free', '>Free', 'Folder'];
+  const columns = ['>Device', { title: 'State', paint }, ...later];
+  return renderTable(columns, rows) + reasons.join('');
+}
+
+/** `5 healthy, 1 failed, 1 spare`. */
+export function deviceCounts(devices: readonly DeviceStatus[]): string {
+  const states = ['healthy', 'degraded', 'rebuilding', 'failed'] as const;
+  const active = devices.filter(({ role }) => role !== 'spare');
+  const parts = states
+    .map((state) => ({ state, count: active.filter((one) => one.state === state).length }))
+    .filter(({ count }) => count > 0)
+    .map(({ state, count }) => `${countText(count)} ${state}`);
+  const spares = devices.length - active.length;
+  return [...parts, ...(spares === 0 ? [] : [plural(spares, 'spare')])].join(', ');
+}
+
+/**
+ * A warning about devices that share a file system; null if each has its own, or if there is only
+ * one. Ignores missing folders.
+ */
+export function sharedDriveText(
+  fileSystem: FileSystem,
+  devices: readonly DeviceStatus[],
+): string | null {
+  const present = devices.filter(
+    ({ state, path }) => state !== 'failed' && fileSystem.stat(path)?.kind === 'directory',
+  );
+  const groups = new Map<string, number[]>();
+  for (const { number, path } of present) {
+    const { fileSystemId } = fileSystem.space(path);
+    groups.set(fileSystemId, [...(groups.get(fileSystemId) ?? []), number]);
+  }
+  const shared = [...groups.values()].filter((numbers) => numbers.length > 1);
+  if (shared.length === 0) return null;
+  if (groups.size === 1) {
+    return (
+      `all ${present.length} devices are folders on one file system: that protects from rot and ` +
+      'lost files, not from a lost drive'
+    );
+  }
+  const lists = shared.map((numbers) => numbers.join(', ')).join('; ');
+  return `devices ${lists} share a file system: a drive that is lost takes all of them`;
+}
+
+function painted(state: DeviceStatus['state'], text: string, style: Style): string {
+  switch (state) {
+    case 'healthy':
+      return style.good(text);
+    case 'degraded':
+    case 'rebuilding':
+      return style.warn(text);
+    case 'failed':
+      return style.bad(text);
+  }
+}
+
+/**
+ * Resolves when the survey of the devices has ended. Repairs that it starts continue afterwards.
+ */
+export async function surveyed(store: Themis): Promise<void> {
+  if ((await store.devices()).length === 0) return;
+  await new Promise<void>((resolve, reject) => {
+    store.repair({ onProgress: () => resolve() }).then(() => resolve(), reject);
+  });
+}

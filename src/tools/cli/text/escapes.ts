@@ -1,0 +1,24 @@
+/**
+ * Makes characters visible that would steer a terminal: controls, line separators and the marks
+ * that reorder text. Keys, ids, paths and messages come from stores and from other machines.
+ */
+import { escapedCharacter as escaped, steeringCharacters } from '../../../runtime/base/index.js';
+import { styleSequences } from './style.js';
+
+export { escapedLine } from '../../../runtime/base/index.js';
+
+const inText = new RegExp(`(?![\\n\\t])${steeringCharacters}`, 'gu');
+const stylesOrSteering = new RegExp(
+  `(${styleSequences.map((one) => one.replace('[', '\\[')).join('|')})|${inText.source}`,
+  'gu',
+);
+
+/** Keeps line feeds and tabs. */
+export function escapedText(text: string): string {
+  return text.replace(inText, escaped);
+}
+
+/** Also keeps the colours of `Style`. */
+export function escapedStyledText(text: string): string {
+  return text.replace(stylesOrSteering, (found, style?: string) => style ?? escaped(found));
+}

@@ -1,0 +1,118 @@
+/** themis put, get and delete: one value. */
+
+import type { Themis } from '../../api/database/index.js';
+import { must, ThemisError } from '../../runtime/base/index.js';
+import type { Answer, CommandContext } from './common/command.js';
+import { decodeText, encodeBytes, isTextEncoding } from './common/encoding.js';
+import { namedKey, statOf } from './common/key-argument.js';
+import { countedChunks } from './common/transfer.js';
+import { fileSource, stdinSource, type ValueInput } from './common/value-source.js';
+import { asBytes, readStore, throwIfAborted, withStore } from './common/with-store.js';
+import { bytesText } from './text/units-text.js';
+
+export async function put(context: CommandContext): Promise<Answer> {
+  const { terminal } = context;
+  const { word, key } = namedKey(context);
+  const value = givenValue(context);
+  const ttlMs = context.settings.number('ttlMs') ?? undefined;
+  const store = async (opened: Themis): Promise<number> => {
+    if (value instanceof Uint8Array) {
+      await opened.put(key, value, { ...asBytes, ttlMs, signal: context.signal });
+      return value.length;
+    }
+    const counted = countedChunks(value.chunks);
+    await opened.putStream(key, counted.chunks, { ttlMs });
+    return counted.bytes();
+  };
+  const bytes = await withStore(context, store, { createIfMissing: true });
+  const text = `${terminal.style.good('stored')} ${word} (${bytesText(bytes)})`;
+  return { value: { key: word, bytes }, isLine: true, text: terminal.isTty ? text : null };
+}
+
+function givenValue(context: CommandContext): Uint8Array | ValueInput {
+  const word = context.words[1];
+  const file = context.settings.text('file');
+  if (word !== undefined && file !== null) {
+    throw new ThemisError('THEMIS_USAGE', 'give either a value or --file, not both');
+  }
+  const name = context.settings.text('encoding') ?? 'utf8';
+  if (word !== undefined) {
+    return decodeText(word, isTextEncoding(name) ? name : 'utf8', 'the value');
+  }
+  if (file !== null) return fileSource(context, file, '--file');
+  return stdinSource(
+    context,
+    "a value is needed: as an argument ('' for an empty one), --file or stdin",
+  );
+}
+
+const newline = 0x0a;
+/** Longest value that becomes one text: base64 and JSON make it longer, and texts have a limit. */
+const textBytesMax = 128 * 1024 * 1024;
+
+export async function get(context: CommandContext): Promise<void> {
+  const named = namedKey(context);
+  const encoding = context.settings.text('encoding') ?? 'raw';
+  const isText = context.isJson || isTextEncoding(encoding);
+  await readStore(context, async (store) => {
+    const { bytes } = await statOf(store, named);
+    if (!isText) return writeRaw(context, store, named.key);
+    // As bytes, so that a file or a pipe gets the value unchanged.
+    await context.terminal.write(Buffer.from(await textOf(context, store, named, bytes)));
+  });
+}
+
+async function writeRaw(context: CommandContext, store: Themis, key: Uint8Array): Promise<void> {
+  let last: number | undefined;
+  for await (const chunk of store.getStream(key)) {
+    throwIfAborted(context.signal);
+    await context.terminal.write(chunk);
+    last = chunk.at(-1);
+  }
+  // So that the prompt gets a line of its own; files and pipes get the bytes alone.
+  if (context.terminal.isTty && last !== newline) await context.terminal.write('\n');
+}
+
+async function textOf(
+  { isJson, settings }: CommandContext,
+  store: Themis,
+  { word, key }: { readonly word: string; readonly key: Uint8Array },
+  bytes: number,
+): Promise<string> {
+  if (bytes > textBytesMax) {
+    const message = `the value has ${bytesText(bytes)}, too much for one text; use themis object get`;
+    throw new ThemisError('THEMIS_USAGE', message);
+  }
+  const found = await store.get<Uint8Array, Uint8Array>(key, asBytes);
+  const value = must(found, 'the value that was there a moment ago');
+  const encoding = settings.text('encoding') ?? 'raw';
+  if (isJson) {
+    const shown = encodeBytes(value, isTextEncoding(encoding) ? encoding : 'utf8');
+    const answer = { key: word, value: shown.text, encoding: shown.encoding, bytes: value.length };
+    return `${JSON.stringify(answer)}\n`;
+  }
+  if (encoding === 'utf8') return `${checkedUtf8(value, word)}\n`;
+  return `${encodeBytes(value, isTextEncoding(encoding) ? encoding : 'base64').text}\n`;
+}
+
+function checkedUtf8(value: Uint8Array, word: string): string {
+  const { text, encoding } = encodeBytes(value, 'utf8');
+  if (encoding === 'utf8') return text;
+  throw new ThemisError(
+    'THEMIS_USAGE',
+    `the value of ${JSON.stringify(word)} is not UTF-8; use --encoding raw, hex or base64`,
+  );
+}
+
+/** Deleting an absent key is done already: it succeeds, so that scripts can repeat it. */
+export async function remove(context: CommandContext): Promise<Answer> {
+  const { word, key } = namedKey(context);
+  const wasThere = await withStore(context, async (store) => {
+    const found = (await store.stat(key)) !== undefined;
+    if (found) await store.del(key, { ...asBytes, signal: context.signal });
+    return found;
+  });
+  const text = `${wasThere ? 'deleted' : 'was not there:'} ${word}`;
+  const value = { key: word, deleted: wasThere };
+  return { value, isLine: true, text: context.terminal.isTty ? text : null };
+}

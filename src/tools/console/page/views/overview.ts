@@ -1,0 +1,178 @@
+/** The first view: load, plots, nodes by zone, budgets, hot shards and the newest events. */
+import { h, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { ThemisEvent } from '../../../../runtime/events/index.js';
+import type { SloReport, UsageHistory } from '../../../../runtime/slo/index.js';
+import type { Health, NodeHealth } from '../../../../store/contract/index.js';
+import { useView } from '../parts/api.js';
+import {
+  activityPanel,
+  chipLegend,
+  eventTones,
+  nodeStanding,
+  replicasOfNode,
+  type ViewProps,
+  zonesOf,
+} from '../parts/cluster-parts.js';
+import {
+  badge,
+  choice,
+  el,
+  empty,
+  figures,
+  link,
+  loaded,
+  type Markup,
+  meter,
+  panel,
+} from '../parts/elements.js';
+import { amount, byteSize, duration, moment, percent, shardName } from '../parts/format.js';
+import { Plot, type PlotProps } from '../parts/plot.js';
+import { budgetMeter, budgetsOf } from './objectives.js';
+
+const spans = Object.entries({ '5 min': 300, '15 min': 900, '6 h': 21_600, '7 d': 604_800 });
+const rowsShown = 5;
+
+const plots: readonly Pick<PlotProps, 'title' | 'unit' | 'lines'>[] = [
+  {
+    title: 'Rate',
+    unit: 'calls/s',
+    lines: [
+      { label: 'reads', color: 'blue', value: (at) => at.readsPerSecond + at.scansPerSecond },
+      { label: 'writes', color: 'teal', value: (at) => at.writesPerSecond },
+      { label: 'transactions', color: 'violet', value: (at) => at.transactionsPerSecond },
+    ],
+  },
+  {
+    title: 'Latency',
+    unit: 'ms',
+    lines: [
+      { label: 'p50', color: 'blue', value: ({ p50Ms }) => p50Ms },
+      { label: 'p99', color: 'violet', value: ({ p99Ms }) => p99Ms },
+    ],
+  },
+  {
+    title: 'Errors',
+    unit: 'calls/s',
+    lines: [{ label: 'failed', color: 'red', value: (at) => at.failuresPerSecond }],
+  },
+];
+
+export function OverviewView({ health }: ViewProps): VNode {
+  const [seconds, setSeconds] = useState(300);
+  const recent = useView('usage', 2_500, { seconds: '300' });
+  const objectives = useView('objectives', 5_000);
+  const events = useView('events', 2_500);
+  const isReplicated = health.nodes.length > 0;
+  return el(
+    'div.stack',
+    // These figures have no time beside them, so none of them may be old.
+    headline(recent.failure ? null : recent.value, objectives.failure ? null : objectives.value),
+    activityPanel(health.activities),
+    panel(
+      'Load',
+      [
+        el('span.mark', 'event'),
+        el('span.outage', 'outage'),
+        choice('Span', spans, seconds, setSeconds),
+      ],
+      seconds === 300
+        ? loaded(recent, (history) => plotRow(history, events.value ?? []))
+        : h(LongPlots, { seconds, events: events.value ?? [] }),
+    ),
+    isReplicated && panel('Nodes', [chipLegend(), link('nodes', 'Manage')], zones(health)),
+    el(
+      'div.columns',
+      panel('Budget left', link('objectives', 'Objectives'), loaded(objectives, budgets)),
+      isReplicated && panel('Hot shards', link('shards', 'All shards'), loaded(recent, hotShards)),
+      panel('Events', link('events', 'All events'), loaded(events, newestEvents)),
+    ),
+    health.caveats.map((caveat) => el('p.notice.quiet', caveat)),
+  );
+}
+
+function headline(history: UsageHistory | null, report: SloReport | null): VNode {
+  const now = history?.points.at(-1);
+  const calls =
+    now &&
+    now.readsPerSecond + now.writesPerSecond + now.scansPerSecond + now.transactionsPerSecond;
+  const window = report ? duration(report.window_duration_seconds * 1000) : '–';
+  const isMissed = report !== null && report.availability < report.target;
+  const dataBytes = history?.points.findLast((point) => point.dataBytes !== null)?.dataBytes;
+  return figures([
+    ['Calls per second', amount(calls), `${amount(now?.failuresPerSecond)} failed`],
+    ['Latency, p99', duration(now?.p99Ms), `median ${duration(now?.p50Ms)}`],
+    [
+      `Availability, ${window}`,
+      percent(report?.availability, 3),
+      `target ${percent(report?.target, 4)}`,
+      isMissed ? 'bad' : 'plain',
+    ],
+    ['Event loop', percent(now?.busy), 'of the busiest process'],
+    ['Data on disk', byteSize(dataBytes), 'with all replicas'],
+  ]);
+}
+
+function LongPlots({
+  seconds,
+  events,
+}: {
+  seconds: number;
+  events: readonly ThemisEvent[];
+}): VNode {
+  const usage = useView('usage', 5_000, { seconds: `${seconds}` });
+  return el(
+    'div',
+    loaded(usage, (history) => plotRow(history, events)),
+  );
+}
+
+function plotRow(history: UsageHistory, all: readonly ThemisEvent[]): Markup {
+  if (history.points.length === 0) return empty('The first measurements are being taken.');
+  const events = all.filter(({ level }) => level !== 'debug');
+  return el(
+    'div.plots',
+    plots.map((plot) => h(Plot, { ...plot, history, events })),
+  );
+}
+
+function zones(health: Health): VNode {
+  const card = (node: NodeHealth): VNode => {
+    const [tone, text] = nodeStanding(node);
+    return el(
+      `div.node.${tone}`,
+      el('p', el('strong', `Node ${node.node}`), el('code', node.address), badge(tone, text)),
+      el('div.held', 'Shards', replicasOfNode(health, node.node)),
+    );
+  };
+  return el(
+    'div.zones',
+    zonesOf(health).map(([name, nodes]) =>
+      el('div', el('h3', name), el('div.nodes', nodes.map(card))),
+    ),
+  );
+}
+
+function budgets(report: SloReport): VNode {
+  const rows = budgetsOf(report).map(({ name, budget }) => el('li', name, budgetMeter(budget)));
+  return el('ul.bars', rows);
+}
+
+function hotShards({ shards }: UsageHistory): VNode {
+  const hottest = shards.filter(({ shard }) => shard !== 0).slice(0, rowsShown);
+  const most = hottest[0]?.callsPerSecond ?? 0;
+  if (most === 0) return empty('No calls in the last minute.');
+  const rows = hottest.map(({ shard, callsPerSecond }) => {
+    return el('li', shardName(shard), meter(callsPerSecond / most, `${amount(callsPerSecond)}/s`));
+  });
+  return el('ul.bars', rows);
+}
+
+function newestEvents(events: readonly ThemisEvent[]): VNode {
+  if (events.length === 0) return empty('No events yet.');
+  const rows = events.slice(-rowsShown).map(({ timeMs, level, message }) => {
+    const text = el(`span.${eventTones[level]}`, { title: message }, message);
+    return el('li', el('time', moment(timeMs)), text);
+  });
+  return el('ul.brief', rows.reverse());
+}

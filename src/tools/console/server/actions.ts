@@ -1,0 +1,204 @@
+/** Plans actions, runs those that are confirmed, and lists their progress. */
+
+import type { Role } from '../../../network/security/index.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { Clock, FileSystem } from '../../../runtime/io/index.js';
+import type { RepairJob } from '../../../storage/blob/index.js';
+import type {
+  ActionForecast,
+  ActionPlan,
+  ConsoleAction,
+  ConsoleJob,
+  StoreAction,
+} from '../model.js';
+import { counted } from '../phrases.js';
+import { clusterForecast } from './cluster-forecasts.js';
+import { failureOf } from './failure.js';
+import { newSecret } from './sessions.js';
+import { storeForecast } from './store-forecasts.js';
+import type { ConsoleTarget } from './target.js';
+
+export interface ConsoleActionsDeps {
+  readonly target: ConsoleTarget;
+  readonly clock: Clock;
+  readonly fileSystem: FileSystem;
+}
+
+interface ShownPlan {
+  readonly id: string;
+  readonly action: ConsoleAction;
+  readonly forecast: ActionForecast;
+}
+
+const accepted = {
+  drain: 'It leads nothing any more.',
+  leave: 'Its replicas move to other nodes.',
+  stay: 'It stays.',
+  fence: 'It is fenced.',
+  move: 'The move has begun.',
+  split: 'The split has begun.',
+};
+
+/** For plans only: the nodes check the calls themselves. */
+const rolesNeeded: Readonly<Record<ConsoleAction['kind'], readonly Role[]>> = {
+  drain: ['admin'],
+  leave: ['admin'],
+  stay: ['admin'],
+  fence: ['admin'],
+  move: ['admin'],
+  split: ['admin'],
+  repair: ['read', 'write'],
+  scrub: ['read', 'write'],
+  resolve: ['read', 'write'],
+  resume: ['read', 'write'],
+  backup: ['read'],
+};
+
+export class ConsoleActions {
+  readonly #deps: ConsoleActionsDeps;
+  readonly #closing = new AbortController();
+  readonly #running = new Set<Promise<void>>();
+  #plans: ShownPlan[] = [];
+  #jobs: ConsoleJob[] = [];
+
+  constructor(deps: ConsoleActionsDeps) {
+    this.#deps = deps;
+  }
+
+  /** The newest first. */
+  get jobs(): readonly ConsoleJob[] {
+    return this.#jobs;
+  }
+
+  /** Changes nothing. */
+  async plan(action: ConsoleAction): Promise<ActionPlan> {
+    const forecast = await this.#forecast(action);
+    const { words, ...shown } = forecast;
+    const { flags } = this.#deps.target;
+    // An id or a folder may look like a flag.
+    const last = words.at(-1)?.startsWith('-') ? ['--', ...words.slice(-1)] : [];
+    const first = last.length === 0 ? words : words.slice(0, -1);
+    const command = ['themis', ...first, ...flags, ...last].map(shellWord).join(' ');
+    if (forecast.refusal !== null) return { ...shown, command, id: null };
+    const id = newSecret();
+    this.#plans = [...this.#plans, { id, action, forecast }].slice(-limits.consoleRecordsMax);
+    return { ...shown, command, id };
+  }
+
+  /** Starts a planned action. Throws THEMIS_PLAN_OUTDATED, and then has changed nothing. */
+  async run(id: string): Promise<ConsoleJob> {
+    const plan = this.#plans.find((one) => one.id === id);
+    this.#plans = this.#plans.filter((one) => one !== plan);
+    if (plan === undefined) {
+      throw new ThemisError('THEMIS_PLAN_OUTDATED', 'This plan is unknown, or has been run.');
+    }
+    if (JSON.stringify(await this.#forecast(plan.action)) !== JSON.stringify(plan.forecast)) {
+      const message = 'Nothing was done: the consequences have changed since they were shown.';
+      throw new ThemisError('THEMIS_PLAN_OUTDATED', message);
+    }
+    if (this.#running.size >= limits.consoleRecordsMax) {
+      throw new ThemisError('THEMIS_UNAVAILABLE', 'Too many actions run; wait for one to end.');
+    }
+    return this.#start(plan);
+  }
+
+  /** Cancels backups, and stops waiting for repairs. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await Promise.all(this.#running);
+  }
+
+  async #forecast(action: ConsoleAction): Promise<ActionForecast> {
+    const { target, fileSystem } = this.#deps;
+    const roles = await target.cluster?.roles();
+    const missing = rolesNeeded[action.kind].filter((role) => roles?.has(role) === false);
+    const permitted = (forecast: ActionForecast): ActionForecast => {
+      if (missing.length === 0) return forecast;
+      const refusal = `This needs a certificate with the role ${missing.join(' and ')}; start the console with one.`;
+      return { ...forecast, effects: [], warnings: [], refusal };
+    };
+    if (!('node' in action || 'shard' in action)) {
+      return permitted(await storeForecast(action, target, fileSystem));
+    }
+    if (target.cluster === null) {
+      throw new ThemisError('THEMIS_USAGE', 'An embedded store has no nodes to act on.');
+    }
+    const forecast = permitted(clusterForecast(action, await target.health()));
+    if (action.kind !== 'fence' || forecast.refusal !== null) return forecast;
+    try {
+      await target.cluster.rehearseFence(action.node);
+      return forecast;
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_FENCE_REFUSED')) throw error;
+      return { ...forecast, effects: [], warnings: [], refusal: error.message };
+    }
+  }
+
+  #start({ action, forecast: { title } }: ShownPlan): ConsoleJob {
+    const number = (this.#jobs[0]?.number ?? 0) + 1;
+    const startedMs = this.#deps.clock.wallMs();
+    const job: ConsoleJob = { number, title, startedMs, state: 'running', text: 'Started.' };
+    const isKept = ({ state }: ConsoleJob, i: number) =>
+      state === 'running' || i < limits.consoleRecordsMax;
+    this.#jobs = [job, ...this.#jobs].filter(isKept);
+    const report = (state: ConsoleJob['state'], text: string): void => {
+      this.#jobs = this.#jobs.map((one) => (one.number === number ? { ...one, state, text } : one));
+    };
+    const running = this.#perform(action, (text) => report('running', text))
+      .then(
+        (text) => report('done', text),
+        (error: unknown) => report('failed', Object.values(failureOf(error)).join(': ')),
+      )
+      .finally(() => this.#running.delete(running));
+    this.#running.add(running);
+    return job;
+  }
+
+  /** Resolves with the result in words. */
+  async #perform(action: ConsoleAction, progress: (text: string) => void): Promise<string> {
+    if (!('node' in action || 'shard' in action)) return this.#performOnStore(action, progress);
+    await must(this.#deps.target.cluster, 'the plan was for a cluster').change(action);
+    return accepted[action.kind];
+  }
+
+  async #performOnStore(action: StoreAction, progress: (text: string) => void): Promise<string> {
+    const store = await this.#deps.target.store();
+    const { signal } = this.#closing;
+    switch (action.kind) {
+      case 'repair':
+      case 'scrub': {
+        const onProgress = (job: RepairJob) => progress(repairText(job));
+        const job = await store[action.kind]({ signal, onProgress });
+        if (job.success) return repairText(job);
+        throw new ThemisError('THEMIS_TASK_FAILED', `${repairText(job)} ${job.errorMessage ?? ''}`);
+      }
+      case 'resolve':
+        return `It is ${await store.transactions.resolve(action.id, { signal })} in all shards.`;
+      case 'resume':
+        return `It goes on at step ${(await store.sagas.resume(action.id, { signal })).step}.`;
+      case 'backup': {
+        const verbs = { check: 'Checked', copy: 'Copied', verify: 'Verified' };
+        const entriesText = (entries: number) => counted(entries, 'entry', 'entries');
+        const { entries } = await store.backup(action.folder, {
+          signal,
+          onProgress: ({ phase, entries }) => progress(`${verbs[phase]} ${entriesText(entries)}.`),
+        });
+        return `Complete: ${entriesText(entries)}.`;
+      }
+    }
+  }
+}
+
+function repairText({ documentsScanned, documentsRepaired, documentsFailed }: RepairJob): string {
+  const failed = documentsFailed === 0 ? '' : `, ${documentsFailed} failed`;
+  return `${counted(documentsScanned, 'large value')} checked, ${documentsRepaired} repaired${failed}.`;
+}
+
+/** Quotes a word, so that pasting the command runs nothing that a saga's id holds. */
+function shellWord(word: string): string {
+  if (/^[\w@%+=:,./-]+$/.test(word)) return word;
+  if (!/\p{C}/u.test(word)) return `'${word.replaceAll("'", "'\\''")}'`;
+  const escaped = (one: string) => Buffer.from(one).toString('hex').replace(/../g, '\\x$&');
+  return `$'${word.replace(/[\p{C}\\']/gu, escaped)}'`;
+}

@@ -1,0 +1,93 @@
+/**
+ * The routes of the console. All below /api but the first need the secret of a session.
+ *
+ *   GET  /, /page.js, /page.css, /icon.svg   the page, which holds no data
+ *   POST /api/session  { token }             signs a browser in
+ *   GET  /api/<view>                         see ConsoleViews
+ *   POST /api/plan     ConsoleAction         describes the consequences
+ *   POST /api/run      { plan }              starts the action of a plan
+ */
+import { join } from 'node:path';
+import { MiB, must, ThemisError } from '../../../runtime/base/index.js';
+import { nodeBackgroundFiles, packageFolder, type Timers } from '../../../runtime/io/index.js';
+import type { ConsoleViews } from '../model.js';
+import { actionOf, textIn } from './action-input.js';
+import { ConsoleActions, type ConsoleActionsDeps } from './actions.js';
+import { type ConsoleReply, type ConsoleRequest, jsonReply, listenOnLoopback } from './http.js';
+import { BrowserSessions } from './sessions.js';
+import { SharedCalls, viewReaders } from './views.js';
+
+export interface ConsoleDeps extends ConsoleActionsDeps {
+  readonly timers: Timers;
+  /** 0 lets the system choose. */
+  readonly port: number;
+  /** Called with the next address when a browser has used the last one. */
+  readonly signedIn: (nextUrl: string) => void;
+}
+
+export interface RunningConsole {
+  /** The token is in the fragment, which a browser does not send or put into a `Referer`. */
+  readonly url: string;
+  close(): Promise<void>;
+}
+
+const assetTypes = {
+  'index.html': 'text/html; charset=utf-8',
+  'page.js': 'text/javascript; charset=utf-8',
+  'page.css': 'text/css; charset=utf-8',
+  'icon.svg': 'image/svg+xml',
+};
+
+async function readAssets(): Promise<ReadonlyMap<string, ConsoleReply>> {
+  const assets = new Map<string, ConsoleReply>();
+  for (const [name, type] of Object.entries(assetTypes)) {
+    const path = join(packageFolder, 'dist/bundle/console', name);
+    const body = must(await nodeBackgroundFiles().read(path, MiB), `the package has ${path}`);
+    assets.set(name === 'index.html' ? 'GET /' : `GET /${name}`, { type, body });
+  }
+  return assets;
+}
+
+/** Throws THEMIS_PORT_UNAVAILABLE. */
+export async function serveConsole(deps: ConsoleDeps): Promise<RunningConsole> {
+  const assets = await readAssets();
+  const sessions = new BrowserSessions();
+  const actions = new ConsoleActions(deps);
+  const views = viewReaders(deps.target, () => actions.jobs);
+  const calls = new SharedCalls(deps.timers);
+  const url = (): string => `${listener.origin}/#token=${sessions.token}`;
+
+  const answer = async (route: string, request: ConsoleRequest): Promise<unknown> => {
+    if (route === 'POST /api/session') {
+      const secret = sessions.signIn(textIn(await request.json(), 'token'));
+      deps.signedIn(url());
+      return { secret };
+    }
+    if (request.path.startsWith('/api/')) sessions.check(request.bearer);
+    if (route === 'POST /api/run') return actions.run(textIn(await request.json(), 'plan'));
+    if (route === 'POST /api/plan') {
+      const action = actionOf(await request.json());
+      return calls.call(JSON.stringify(action), () => actions.plan(action));
+    }
+    const [, view = ''] = /^GET \/api\/(\w+)$/.exec(route) ?? [];
+    if (!Object.hasOwn(views, view)) {
+      throw new ThemisError('THEMIS_KEY_NOT_FOUND', 'The console has no such page.');
+    }
+    const read = views[view as keyof ConsoleViews];
+    return calls.call(`${view}?${request.query}`, () => read(request.query));
+  };
+
+  const listener = await listenOnLoopback(deps.port, async (request) => {
+    const route = `${request.method} ${request.path}`;
+    return assets.get(route) ?? jsonReply(await answer(route, request));
+  });
+  return {
+    get url() {
+      return url();
+    },
+    async close() {
+      await listener.close();
+      await actions.close();
+    },
+  };
+}

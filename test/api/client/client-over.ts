@@ -1,0 +1,30 @@
+/** A client whose sessions and description of the cluster come from a test. */
+import { ClientStore, type ClientStoreDeps } from '../../../src/api/client/client-store.js';
+import {
+  type ClusterDescription,
+  ClusterTracker,
+} from '../../../src/api/client/cluster-tracker.js';
+import { CallPolicy } from '../../../src/network/resilience/index.js';
+import { holdProcess, nodeClock, nodeTimers, systemRandom } from '../../../src/runtime/io/index.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.js';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+
+export async function clientOver(
+  describe: () => ClusterDescription,
+  deps: Pick<ClientStoreDeps, 'openSession'> & Partial<ClientStoreDeps>,
+): Promise<ClientStore> {
+  const [clock, timers, arena] = [nodeClock(), nodeTimers(), new MetricsArena()];
+  const changed = () => undefined;
+  return ClientStore.open({
+    view: await ClusterTracker.open({ timers, changed, describe: async () => describe() }),
+    ...{ clock, timers, arena },
+    hold: holdProcess,
+    kernel: loadKernel().kernel,
+    policy: new CallPolicy({ clock, timers, random: systemRandom(), arena }),
+    given: () => [],
+    identify: () => Promise.reject(new Error('every node sends its identity')),
+    close: async () => undefined,
+    near: null,
+    ...deps,
+  });
+}

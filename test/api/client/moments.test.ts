@@ -1,0 +1,287 @@
+/** Scans and snapshots of clients over several shards, whose leaders are behind connections. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { ClientStore } from '../../../src/api/client/client-store.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
+import { routedCommits } from '../../../src/cluster/router/routed-commits.js';
+import type { ShardCommits } from '../../../src/protocols/transaction/index.js';
+import { isThemisError, must } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { holdProcess, seededRandom } from '../../../src/runtime/io/index.js';
+import { pagesOf, type StoreEntry } from '../../../src/storage/state/index.js';
+import { Bank, whenNothingIsLeft } from '../../protocols/transaction/bank.js';
+import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
+import { type ServedCluster, serveCluster } from './served-cluster.js';
+
+const release = holdProcess();
+test.after(release);
+
+const newest = { kind: 'newest' } as const;
+const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
+const put = (key: Buffer, value: string) => ({ type: 'put', key, value: bytes(value) }) as const;
+
+interface Placed {
+  readonly key: Buffer;
+  readonly shard: number;
+}
+
+const leaderOf = ({ cluster }: ClusterStore, shard: number): number | undefined =>
+  cluster.leaderOf(shard)?.node.self.node;
+
+/** Keys of two shards that different nodes lead, unless that changes again. */
+async function apart(store: ClusterStore): Promise<[Placed, Placed]> {
+  const { cluster } = store;
+  const nodeOf = (shard: number) => leaderOf(store, shard);
+  while (nodeOf(1) === nodeOf(2) || nodeOf(2) === undefined) {
+    await cluster.transfer(2, ((nodeOf(1) ?? 1) % 3) + 1);
+    await turn();
+  }
+  const placed = async (shard: number): Promise<Placed> => {
+    const leader = must(cluster.leaders[shard], 'there is such a shard');
+    for (let at = 0; ; at++) {
+      const key = bytes(`{k${at}}`);
+      await store.put(key, bytes('0'));
+      const [value] = await leader.call((service) => service.getMany([key], newest));
+      if (value !== undefined) return { key, shard };
+      await store.delete(key);
+    }
+  };
+  return [await placed(1), await placed(2)];
+}
+
+/** Closes the cluster whatever happens: it would keep the process alive. */
+async function inCluster(
+  shards: number,
+  work: (served: ServedCluster) => Promise<void>,
+): Promise<void> {
+  const served = await serveCluster(newDisk(), clusterOptions({ shards }));
+  try {
+    await work(served);
+    await whenNothingIsLeft(served.store);
+  } finally {
+    await served.store.close();
+  }
+}
+
+/** What a scan of all shards finds under the keys. */
+async function scanned(
+  client: ClientStore,
+  keys: readonly Placed[],
+  snapshot?: number,
+): Promise<string[]> {
+  const cursor = client.iterate({ gte: bytes('{'), lt: bytes('|') }, snapshot);
+  const entries: StoreEntry[] = [];
+  for await (const page of pagesOf(cursor, 100)) entries.push(...page);
+  const values = new Map(entries.map(([key, value]) => [String(key), String(value)]));
+  return keys.map(({ key }) => values.get(String(key)) ?? '');
+}
+
+/** A link that can be held up. */
+class Gate {
+  #waiting: (() => void)[] | null = null;
+
+  readonly defer = (task: () => void): void => {
+    if (this.#waiting === null) setImmediate(task);
+    else this.#waiting.push(task);
+  };
+
+  close(): void {
+    this.#waiting = [];
+  }
+
+  open(): void {
+    for (const task of this.#waiting ?? []) setImmediate(task);
+    this.#waiting = null;
+  }
+}
+
+/** Writes both keys while the gate holds up a read of them. */
+async function readBeside(
+  writer: ClientStore,
+  [first, second]: readonly [Placed, Placed],
+  gate: Gate,
+  read: () => Promise<string[]>,
+): Promise<void> {
+  for (const transact of [false, true]) {
+    await writer.write([put(first.key, '1'), put(second.key, '1')]);
+    await writer.getMany([first.key, second.key]);
+    assert.equal(await read(), ['1', '1']);
+    gate.close();
+    const reading = read();
+    for (let turns = 0; turns < 20; turns++) await turn();
+    let isWritten = false;
+    const writing = async (): Promise<void> => {
+      if (transact) await writer.write([put(first.key, '2'), put(second.key, '2')]);
+      else for (const { key } of [first, second]) await writer.put(key, bytes('2'));
+      isWritten = true;
+    };
+    const written = writing();
+    for (let turns = 0; turns < 2_000 && !isWritten; turns++) await turn();
+    gate.open();
+    const [before, behind] = await reading;
+    const isWhole = before === behind || (!transact && before === '2');
+    assert.ok(isWhole, `${transact ? 'a batch' : 'two puts'}: ${before} and ${behind}`);
+    await written;
+  }
+}
+
+test('a snapshot shows no write without one that was acknowledged before its call', () =>
+  inCluster(2, async ({ store, links, connect }) => {
+    const placed = await apart(store);
+    const [reader, writer] = [await connect(), await connect()];
+    // Whichever node coordinates, it reaches one of the shards late in one of the rounds.
+    for (const keys of [placed, placed.toReversed()] as [Placed, Placed][]) {
+      const gate = new Gate();
+      links.clear();
+      links.set(must(leaderOf(store, keys[1].shard), 'it is led'), gate.defer);
+      await readBeside(writer, keys, gate, async () => {
+        const snapshot = reader.acquireSnapshot();
+        return scanned(reader, keys, snapshot).finally(() => reader.releaseSnapshot(snapshot));
+      });
+    }
+    await Promise.all([reader.close(), writer.close()]);
+  }));
+
+test('a scan shows no write without one that was acknowledged before its call', () =>
+  inCluster(2, async ({ store, connect }) => {
+    const keys = await apart(store);
+    const [gate, late] = [new Gate(), leaderOf(store, keys[1].shard)];
+    const reader = await connect((node) => (node === late ? gate.defer : setImmediate));
+    const writer = await connect();
+    await readBeside(writer, keys, gate, () => scanned(reader, keys));
+    await Promise.all([reader.close(), writer.close()]);
+  }));
+
+test('a scan of a range that is not written needs no call between nodes', () =>
+  inCluster(2, async ({ store, links, connect }) => {
+    const keys = await apart(store);
+    const client = await connect();
+    const gate = new Gate();
+    for (const node of [1, 2, 3]) links.set(node, gate.defer);
+    gate.close();
+    const range = { gte: bytes('{'), lt: bytes('|') };
+    for (const { key } of keys) {
+      // The shards have applied neither of these.
+      await client.put(key, bytes('1'));
+      await client.put(bytes(`a${key}`), bytes('outside'));
+    }
+    const cursor = client.iterate(range);
+    const values = async () => (await cursor.nextv(10)).map(([, value]) => String(value));
+    assert.equal(await values(), ['1', '1']);
+    await client.put(keys[0].key, bytes('2'));
+    cursor.seek(range.gte);
+    assert.equal(await values(), ['1', '1'], 'after a seek');
+    await cursor.close();
+    gate.open();
+    await client.close();
+  }));
+
+test('a get does not lack a write that an earlier cut has', () =>
+  inCluster(2, async ({ store, connect }) => {
+    const [{ key, shard }] = await apart(store);
+    const client = await connect();
+    await client.put(key, bytes('old'));
+    const leader = must(store.cluster.leaders[shard], 'there is such a shard');
+    const service = await leader.call(async (found) => found);
+    // Stands for a slow round of the log.
+    const slow = await service.pause(limits.shardPauseMsMax);
+    const written = client.put(key, bytes('new'));
+    const { log } = must(store.cluster.leaderOf(shard), 'it is led');
+    while (log.proposedIndex === slow.version) await turn();
+    const paused = await service.pause(limits.shardPauseMsMax);
+    const read = client.get(key);
+    for (let turns = 0; turns < 200; turns++) await turn();
+    for (const pause of [slow, paused]) pause.close();
+    assert.is(String(await read), 'new');
+    await written;
+    await client.close();
+  }));
+
+test('the first shard of a transaction logs its decision and its writes as one entry', () =>
+  inCluster(2, async ({ store, connect }) => {
+    const [home, other] = await apart(store);
+    const client = await connect();
+    const { log } = must(store.cluster.leaderOf(home.shard), 'it is led');
+    const write = (value: string) => client.write([put(home.key, value), put(other.key, value)]);
+    // The first one opens sessions.
+    await write('1');
+    await whenNothingIsLeft(store);
+    const before = log.proposedIndex;
+    await write('2');
+    assert.is(log.proposedIndex, before + 1);
+    assert.equal((await client.getMany([home.key, other.key])).map(String), ['2', '2']);
+    await client.close();
+  }));
+
+test('what is committed is in a scan although a shard has not written it', () =>
+  inCluster(2, async ({ store, connect }) => {
+    const [home, other] = await apart(store);
+    const client = await connect();
+    const [homeCommits, otherCommits] = [home, other].map(({ shard }) => {
+      const leader = client.leaders.find(({ group }) => group === shard);
+      return routedCommits(must(leader, 'a shard has a route'));
+    }) as [ShardCommits, ShardCommits];
+    // Long enough for fragments; but those of a transaction over several shards go to the logs.
+    const large = 'b'.repeat(limits.clusterInlineBytesMax + 1);
+    const part = ({ key }: Placed) => {
+      const reads = { keys: [], ranges: [], tracked: null };
+      return { reads, operations: [put(key, large)], ticket: null };
+    };
+    const short = (value: unknown) => String(value).replace(large, 'b');
+    const scannedShort = async () => (await scanned(client, [home, other])).map(short);
+    const commit = async (name: string): Promise<void> => {
+      for (const { key } of [home, other]) await client.put(key, bytes('a'));
+      await homeCommits.prepare(name, { home: null, ...part(home) });
+      await otherCommits.prepare(name, { home: home.shard, ...part(other) });
+      assert.equal(await scannedShort(), ['a', 'a'], 'prepared');
+      await homeCommits.decide(name, [other.shard]);
+      assert.equal(await scannedShort(), ['b', 'b'], 'committed');
+      const snapshot = client.acquireSnapshot();
+      await homeCommits.finishAll([{ transaction: name, isCommitted: true }]);
+      assert.equal(await scannedShort(), ['b', 'b'], 'half written');
+      const cursor = client.iterate({ gte: other.key, lte: other.key });
+      assert.equal(
+        (await cursor.nextv(2)).map(([, value]) => short(value)),
+        ['b'],
+        'one shard',
+      );
+      await cursor.close();
+      await otherCommits.finishAll([{ transaction: name, isCommitted: true }]);
+      assert.is((await client.stat(other.key))?.large, null);
+      for (const { key } of [home, other]) await client.put(key, bytes('c'));
+      const found = await client.getMany([home.key, other.key], snapshot);
+      assert.equal(found.map(short), ['b', 'b'], 'at the snapshot');
+      client.releaseSnapshot(snapshot);
+    };
+    // On a machine that stands still, a leader may change, or give up what nobody ends.
+    for (let attempt = 1; ; attempt++) {
+      const failure = await commit(`t${attempt}`).catch((error: unknown) => error);
+      if (failure === undefined) break;
+      if (!isThemisError(failure) || attempt === 5) throw failure;
+    }
+    await client.close();
+  }));
+
+test('a bank adds up in every scan and snapshot, however long frames take', () =>
+  inCluster(4, async ({ connect }) => {
+    const random = seededRandom(7).stream('links');
+    const late = (task: () => void): void => {
+      const next = (turns: number): unknown => setImmediate(turns === 0 ? task : next, turns - 1);
+      next(random.below(12));
+    };
+    const client = await connect(() => late);
+    const bank = new Bank(() => client, 12);
+    await bank.found();
+    let isOver = false;
+    const working = Array.from({ length: 4 }, async () => {
+      while (!isOver) await bank.transfer((below) => random.below(below));
+    });
+    // A scan, reads at a snapshot, and a scan at one.
+    for (let audit = 0; audit < 10; audit++) for (const way of [0, 2, 3]) await bank.audit(way);
+    isOver = true;
+    await Promise.all(working);
+    await client.close();
+  }));
+
+test.run();

@@ -1,0 +1,200 @@
+/** Reads at the nearest replica: never older than allowed, also when that one is cut off. */
+// real-time: it measures the staleness of reads by the real clock
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { ClientStore } from '../../../src/api/client/client-store.js';
+import { NearReads } from '../../../src/api/client/near-reads.js';
+import { Deferred } from '../../../src/cluster/member/deferred.js';
+import type { RunningNode } from '../../../src/cluster/member/index.js';
+import { ShardLeader, VersionProofs } from '../../../src/cluster/router/index.js';
+import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js';
+import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
+import {
+  type Clock,
+  holdProcess,
+  nodeClock,
+  nodeTimers,
+  systemRandom,
+} from '../../../src/runtime/io/index.js';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import { NodeWorld } from '../../cluster/member/node-world.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { descriptionBy } from '../server/client-of.js';
+import { clientOver } from './client-over.js';
+
+const key = Buffer.from('k');
+const timers = nodeTimers();
+
+/** A client in the zone of a node, which has this role in the only shard. */
+interface Near {
+  readonly world: NodeWorld;
+  readonly client: ClientStore;
+  /** Address of that node. */
+  readonly near: string;
+}
+
+async function onNearNode(
+  role: 'leader' | 'follower',
+  clock: Clock,
+  maxStalenessMs: number,
+  run: (near: Near) => Promise<void>,
+): Promise<void> {
+  const world = new NodeWorld(3);
+  try {
+    for (const node of [1, 2, 3]) await world.start(node, { shards: 1, zone: `zone-${node}` });
+    const all = [...world.running.values()];
+    await Promise.all(all.map((node) => node.whenReady()));
+    const chosen = must(
+      all.find((node) => groupAt(node).role === role),
+      'one of three leads',
+    );
+    // A new cluster knows the zones of its nodes as soon as it has met them.
+    await world.until(() => new Set(chosen.status().nodes.map(({ zone }) => zone)).size === 3);
+    const { nodes } = chosen.status();
+    const { zone } = must(
+      nodes.find(({ address }) => address === chosen.address),
+      'the cluster knows its nodes',
+    );
+    const random = systemRandom();
+    // In time that stands still no read is late, and sent to another node.
+    const own = clock instanceof ManualClock ? memoryTimers(clock) : timers;
+    const policy = new CallPolicy({ clock, timers: own, random, arena: new MetricsArena() });
+    const calls = new PeerCalls(policy, holdProcess);
+    const client = await clientOver(() => descriptionBy(chosen), {
+      openSession: (address) => world.land.openSession(address),
+      near: { maxStalenessMs, balancer: 'power-of-two', zone, clock, random, calls },
+    });
+    try {
+      await run({ world, client, near: chosen.address });
+    } finally {
+      await client.close();
+    }
+  } finally {
+    await world.close();
+  }
+}
+
+function groupAt(node: RunningNode) {
+  return must(
+    node.status().groups.find(({ group }) => group === 1),
+    'each of three has a replica',
+  );
+}
+
+const numberAt = async (client: ClientStore): Promise<number> => Number(await client.get(key));
+
+test('a replica that is cut off answers until its data may be too old', async () => {
+  const clock = new ManualClock();
+  await onNearNode('follower', clock, 1_000, async ({ world, client, near }) => {
+    await client.put(key, Buffer.from('1'));
+    assert.is(await numberAt(client), 1);
+    // Until the follower has applied it: what it has not is answered by the leader.
+    const follower = must(
+      [...world.running.values()].find(({ address }) => address === near),
+      'it runs',
+    );
+    const committed = Math.max(
+      ...[...world.running.values()].map((node) => groupAt(node).committed),
+    );
+    await world.until(() => groupAt(follower).applied >= committed);
+    world.land.away.add(near);
+    await client.put(key, Buffer.from('2'));
+    clock.advance(1_000);
+    assert.is(await numberAt(client), 1, 'the nearest replica answers');
+    clock.advance(1);
+    assert.is(await numberAt(client), 2, 'and not with what is too old');
+    world.land.away.delete(near);
+    assert.is(await numberAt(client), 2);
+  });
+});
+
+test('without a leader, a read waits for one once', async () => {
+  const [clock, random] = [nodeClock(), systemRandom()];
+  const policy = new CallPolicy({ clock, timers, random, arena: new MetricsArena() });
+  const calls = new PeerCalls(policy, holdProcess);
+  const reads = new NearReads(
+    { maxStalenessMs: 1_000, balancer: 'power-of-two', zone: null, clock, random, calls },
+    { newest: () => assert.unreachable('no replica is asked') as never, replicasOf: () => [] },
+  );
+  let waits = 0;
+  const services = () => [];
+  const leader = new ShardLeader({
+    group: 1,
+    services,
+    timers,
+    hold: holdProcess,
+    leaderWaitMs: 1,
+  });
+  const read = leader.read.bind(leader);
+  leader.read = (work) => read(work).finally(() => waits++);
+  assert.equal(
+    [await reads.getMany(leader, [key]).catch(codeOf), waits],
+    ['THEMIS_UNAVAILABLE', 1],
+  );
+  leader.close();
+});
+
+test('a read does not fail with a request for the leader that began long before it', async () => {
+  const clock = new ManualClock();
+  const requests: Deferred<number>[] = [];
+  const leader = new ShardLeader({
+    group: 1,
+    services: () => [],
+    timers,
+    hold: holdProcess,
+    leaderWaitMs: 1,
+  });
+  leader.read = () => {
+    const request = new Deferred<number>();
+    requests.push(request);
+    return request.promise as never;
+  };
+  const proofs = new VersionProofs(leader, clock);
+  const read = () => proofs.within(1_000).catch(codeOf);
+  const early = [read(), read()];
+  clock.advance(900);
+  const late = read();
+  requests[0]?.reject(new ThemisError('THEMIS_UNAVAILABLE', 'No leader.'));
+  requests[1]?.resolve(7);
+  assert.equal(await Promise.all(early), ['THEMIS_UNAVAILABLE', 'THEMIS_UNAVAILABLE']);
+  assert.equal([await late, requests.length], [{ kind: 'applied', from: 7 }, 2]);
+  leader.close();
+});
+
+for (const role of ['follower', 'leader'] as const) {
+  test(`no answer is older than allowed while a ${role} comes and goes`, async () => {
+    const clock = nodeClock();
+    const maxStalenessMs = 40;
+    await onNearNode(role, clock, maxStalenessMs, async ({ world, client, near }) => {
+      /** When each number was acknowledged. */
+      const acknowledged: number[] = [];
+      let isOver = false;
+      let reads = 0;
+      const read = async (): Promise<void> => {
+        while (!isOver) {
+          const oldestMs = clock.monotonicMs() - maxStalenessMs;
+          const least = acknowledged.findLastIndex((atMs) => atMs <= oldestMs);
+          const value = await numberAt(client);
+          assert.ok(value >= least, `${value} was read, and ${least} was written long before`);
+          reads++;
+        }
+      };
+      const write = async (number: number): Promise<void> => {
+        await client.put(key, Buffer.from(String(number)));
+        acknowledged.push(clock.monotonicMs());
+      };
+      await write(0);
+      const readers = [read(), read(), read()];
+      for (let number = 1; number <= 100; number++) {
+        if (number % 50 === 10) world.land.away.add(near);
+        if (number % 50 === 30) world.land.away.delete(near);
+        await write(number);
+      }
+      isOver = true;
+      await Promise.all(readers);
+      assert.ok(reads > 0);
+    });
+  });
+}
+
+test.run();

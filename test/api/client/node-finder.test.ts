@@ -1,0 +1,70 @@
+/** A new client finds the one address that answers among many, in virtual time. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { ClusterDescription } from '../../../src/api/client/cluster-tracker.js';
+import { NodeFinder } from '../../../src/api/client/node-finder.js';
+import { thisMachine } from '../../../src/api/client/open-client-store.js';
+import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js';
+import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { seededRandom } from '../../../src/runtime/io/index.js';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import { VirtualTime } from '../../network/resilience/virtual-time.js';
+
+type Answer = () => Promise<ClusterDescription>;
+
+const places = Array.from({ length: limits.endpointsMax }, (_, at) => `127.0.0.1:${at + 1}`);
+const described: Answer = async () => ({ revision: 1, clusterId: 'a', nodes: [], shards: [] });
+const refused: Answer = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', 'refused'));
+const denied: Answer = () => Promise.reject(new ThemisError('THEMIS_UNAUTHENTICATED', 'revoked'));
+const silent: Answer = () => new Promise(() => undefined);
+
+/** The cluster's id, or the `part` of the failure. */
+async function find(
+  last: Answer,
+  others: Answer,
+  given = places,
+  part: (error: unknown) => string | undefined = codeOf,
+): Promise<string | undefined> {
+  const time = new VirtualTime();
+  const deps = { clock: time.clock, timers: time.timers, random: seededRandom(1) };
+  const finder = new NodeFinder({
+    ...thisMachine(),
+    ...deps,
+    ...{ places: given, balancer: 'round-robin', zone: null, isEncrypted: false },
+    peers: new PeerCalls(new CallPolicy({ ...deps, arena: new MetricsArena() }), () => () => null),
+    ask: (address) => (address === given.at(-1) ? last() : others()),
+  });
+  await finder.start();
+  const found = finder.describe().then(({ clusterId }) => clusterId, part);
+  return time.until(found).finally(() => finder.close());
+}
+
+test('one node is enough, whether the other addresses refuse or are silent', async () => {
+  assert.is(await find(described, refused), 'a');
+  assert.is(await find(described, silent), 'a');
+  assert.is(await find(refused, refused), 'THEMIS_UNAVAILABLE');
+});
+
+test('the reason of the one node that answers is reported', async () => {
+  assert.is(await find(denied, refused), 'THEMIS_UNAUTHENTICATED');
+});
+
+test('one node that accepts the certificate is enough, also behind a load balancer', async () => {
+  assert.is(await find(described, denied), 'a');
+  assert.is(await find(denied, denied), 'THEMIS_UNAUTHENTICATED');
+  const behind = [denied, denied, described];
+  const balanced: Answer = () => (behind.shift() ?? denied)();
+  assert.is(await find(balanced, denied, places.slice(0, 1)), 'a');
+  assert.is(await find(balanced, denied, places.slice(0, 1)), 'THEMIS_UNAUTHENTICATED');
+});
+
+test('a refusal names the addresses that were silent, whichever is asked first', async () => {
+  const two = places.slice(0, 2);
+  assert.is(await find(silent, denied, two), 'THEMIS_UNAUTHENTICATED');
+  assert.match(String(await find(silent, denied, two, messageOf)), /:1: revoked.+from \S+:2\.$/);
+  assert.match(String(await find(denied, silent, two, messageOf)), /:2: revoked.+from \S+:1\.$/);
+  assert.is(await find(refused, denied, two, messageOf), `${two[0]}: revoked`);
+});
+
+test.run();

@@ -1,0 +1,120 @@
+/** Each node judges certificates by its own files, so some may refuse what others accept. */
+// real-time: nodes elect leaders, and calls wait for silent nodes, by the real clock
+import { X509Certificate } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { observeCluster } from '../../../src/api/client/index.js';
+import { connect, type RunningNode, startNode } from '../../../src/index.js';
+import { codeOf, must } from '../../../src/runtime/base/index.js';
+import { holdProcess } from '../../../src/runtime/io/index.js';
+import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { authority, client, issueFor, node } from '../../network/security/certificates.js';
+import { until } from '../../promises/trial.js';
+import { Machine } from '../../tools/cli/in-process.js';
+import { freeAddresses } from '../server/free-ports.js';
+import { ClientNetwork } from './client-network.js';
+
+const release = holdProcess();
+const root = temporaryFolder();
+const web = client('web', 'read', 'write', 'admin');
+const [refusedByTwo, refusedByAll] = [issueFor(web), issueFor(web)];
+const [ofSecond, revokedOfThird] = [issueFor(node(2)), issueFor(node(3))];
+let peers: string[] = [];
+let nodes: RunningNode[] = [];
+
+function filesOf({ certificate, key }: Issued, revoked: readonly Issued[] = []) {
+  const serials = revoked.map((one) => new X509Certificate(one.certificate).serialNumber);
+  const own = { 'tls.crt': certificate, 'tls.key': key, revoked: serials.join('\n') };
+  return Object.entries({ 'ca.crt': authority.certificate, ...own });
+}
+
+function folderWith(name: string, own: Issued, revoked: readonly Issued[] = []): string {
+  const folder = join(root, name);
+  mkdirSync(folder, { recursive: true });
+  for (const [file, text] of filesOf(own, revoked)) writeFileSync(join(folder, file), text);
+  return folder;
+}
+
+function start(number: number, own: Issued, revoked: readonly Issued[]): Promise<RunningNode> {
+  return startNode({
+    ...{ directory: join(root, `${number}`), listen: peers[number - 1], peers, shards: 1 },
+    certificates: folderWith(`node-${number}`, own, revoked),
+    engine: { segmentBytes: 2 << 20, computeThreads: 1 },
+  });
+}
+
+function command(words: string, own: Issued) {
+  const machine = new Machine();
+  machine.files.makeDirectory('/certs');
+  for (const [file, text] of filesOf(own)) machine.write(`/certs/${file}`, text);
+  return machine.run([...words.split(' '), '--certs', '/certs', '--endpoints', peers.join()]);
+}
+
+function securityOf(running: RunningNode): string {
+  return running.checks().find(({ name }) => name === 'security')?.why ?? '';
+}
+
+test.before(async () => {
+  peers = await freeAddresses(3);
+  const revoked = [refusedByTwo, refusedByAll, revokedOfThird];
+  nodes = await Promise.all([
+    start(1, issueFor(node(1)), revoked),
+    start(2, ofSecond, revoked),
+    start(3, issueFor(node(3)), [refusedByAll]),
+  ]);
+  await Promise.all(nodes.map((one) => one.whenReady()));
+});
+test.after(async () => {
+  await Promise.all(nodes.map((one) => one.stop()));
+  release();
+});
+
+test('if all nodes refuse, every way to a cluster fails with the refusal', async () => {
+  for (const words of ['cluster status', 'shard list', 'node drain 1', 'cluster leave 1']) {
+    assert.match((await command(words, refusedByAll)).err, /UNAUTHENTICATED: .+revoked/, words);
+  }
+  const options = { certificates: folderWith('all', refusedByAll) };
+  assert.is(await observeCluster(peers, options).catch(codeOf), 'THEMIS_UNAUTHENTICATED');
+  assert.is(await connect(peers, options).catch(codeOf), 'THEMIS_UNAUTHENTICATED');
+});
+
+test('nodes that refuse only this client are no outage', async () => {
+  const { exit, out } = await command('cluster status', refusedByTwo);
+  assert.is(exit, 0, out);
+  assert.not.match(out, 'not answer');
+  const observed = await observeCluster(peers, { certificates: folderWith('two', refusedByTwo) });
+  const events = await observed.events({}).finally(() => observed.close());
+  assert.ok(events.some((event) => event.node === 1));
+});
+
+test('connect waits for a silent node although another refuses', () => {
+  return ClientNetwork.run(async (network) => {
+    const given = [must(peers[0], 'it refuses'), must(peers[2], 'it accepts')];
+    const link = await network.intercept(given[1] as string);
+    link.stall();
+    const options = { certificates: folderWith('two', refusedByTwo) };
+    const connecting = connect(given, { ...options, balancer: 'round-robin' });
+    link.server.on('connection', () => link.connections > 1 && link.resume());
+    const db = await connecting;
+    const health = await db.health().finally(() => db.close());
+    assert.not(health.nodes.some(({ condition }) => condition === 'silent'));
+  });
+});
+
+test('a node reports the peers that refuse it, and those that it refuses', async () => {
+  await nodes.pop()?.stop();
+  const third = await start(3, revokedOfThird, [ofSecond]);
+  nodes.push(third);
+  const why = (): string => securityOf(third);
+  await until('both peers are named', () => peers.slice(0, 2).every((one) => why().includes(one)));
+  assert.match(why(), `${peers[0]} refuses this node's certificate: Certificate `);
+  assert.match(why(), `This node refuses the certificate of ${peers[1]}: Certificate `);
+  await nodes.pop()?.stop();
+  nodes.push(await start(3, issueFor(node(3)), []));
+  await until('no node reports a refusal', () => nodes.every((one) => securityOf(one) === ''));
+});
+
+test.run();

@@ -1,0 +1,76 @@
+/** Clients of `connect` whose certificate a node revokes while they work. */
+// real-time: the node polls its certificates by the real clock
+import { X509Certificate } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect, startNode } from '../../../src/index.js';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { holdProcess, nodeTimers, pause } from '../../../src/runtime/io/index.js';
+import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { authority, client, issueFor, node } from '../../network/security/certificates.js';
+
+const root = temporaryFolder();
+
+function folderWith(name: string, { certificate, key }: Issued): string {
+  const folder = join(root, name);
+  mkdirSync(folder, { recursive: true });
+  const files = { 'ca.crt': authority.certificate, 'tls.crt': certificate, 'tls.key': key };
+  for (const [file, text] of Object.entries(files)) writeFileSync(join(folder, file), text);
+  return folder;
+}
+
+test('a renewed client loses no call and no change; another gets the reason', async () => {
+  const release = holdProcess();
+  const web = client('web', 'read', 'write');
+  const old = issueFor(web);
+  const certificates = folderWith('node', issueFor(node(1)));
+  const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
+  const options = { listen: '127.0.0.1:0', certificates, shards: 1, engine };
+  const running = await startNode({ directory: join(root, 'data'), ...options });
+  await running.whenReady();
+  const renewed = await connect(running.address, { certificates: folderWith('renewed', old) });
+  const stale = await connect(running.address, { certificates: folderWith('stale', old) });
+  try {
+    const watch = renewed.watch({ gte: 'n', lte: 'n' });
+    const seen: string[] = [];
+    const watching = (async () => {
+      for await (const { changes } of watch) {
+        for (const change of changes) if (change.type === 'put') seen.push(String(change.value));
+      }
+    })();
+    folderWith('renewed', issueFor(web));
+    await pause(nodeTimers(), limits.certificatePollMs);
+    writeFileSync(join(certificates, 'revoked'), new X509Certificate(old.certificate).serialNumber);
+    const written: string[] = [];
+    const write = async (): Promise<void> => {
+      const value = String(written.length);
+      await Promise.all([renewed.put('n', value), renewed.get('other')]);
+      written.push(value);
+    };
+    let refusal: unknown = null;
+    while (refusal === null) {
+      const read = stale.get('n').then(
+        () => null,
+        (error: unknown) => error,
+      );
+      [refusal] = await Promise.all([read, write()]);
+    }
+    assert.is(codeOf(refusal), 'THEMIS_UNAUTHENTICATED');
+    assert.match(messageOf(refusal), /is revoked/);
+    assert.is(await stale.health().catch(codeOf), 'THEMIS_UNAUTHENTICATED');
+    await write();
+    while (seen.length < written.length) await Promise.race([watching, pause(nodeTimers(), 10)]);
+    assert.equal(seen, written);
+    await watch.close();
+  } finally {
+    await Promise.all([renewed.close(), stale.close()]);
+    await running.stop();
+    release();
+  }
+});
+
+test.run();

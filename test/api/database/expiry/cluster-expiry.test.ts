@@ -1,0 +1,93 @@
+/** Expiry in a cluster: whoever leads deletes what has expired, and every replica does the same. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { nodeFolder } from '../../../../src/cluster/member/index.js';
+import { shardFolder } from '../../../../src/cluster/replica/index.js';
+import { must } from '../../../../src/runtime/base/index.js';
+import { holdProcess, nodeClock } from '../../../../src/runtime/io/index.js';
+import { groupKey } from '../../../../src/storage/state/state-key.js';
+import { stateDirectory } from '../../../../src/store/core/backend/state-service.js';
+import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
+
+const clock = nodeClock();
+const release = holdProcess();
+test.after(release);
+
+/** Keys and values that the state of each node has, beside its own records. */
+async function states({ stores }: ClusterDisk): Promise<string[]> {
+  const nodes = [1, 2, 3].map(async (node) => {
+    const path = stateDirectory(shardFolder(nodeFolder('/cluster', node), 1));
+    const store = await stores.open(path);
+    const iterator = store.iterate({ lt: groupKey });
+    const entries = await iterator.nextv(1_000);
+    await iterator.close();
+    await store.close();
+    return entries.map((entry) => entry.map((part) => part.toString('hex')).join(' ')).join('\n');
+  });
+  return Promise.all(nodes);
+}
+
+/** Whether all nodes have the same one value. */
+async function haveOne(disk: ClusterDisk): Promise<boolean> {
+  const [first = '', ...others] = await states(disk);
+  return first.split('\n').length === 1 && others.every((other) => other === first);
+}
+
+/** A round of deletes comes within some seconds. */
+async function until(holds: () => Promise<boolean>): Promise<void> {
+  const endMs = performance.now() + 30_000;
+  while (!(await holds())) {
+    assert.ok(performance.now() < endMs, 'it holds in the end');
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}
+
+test('what was put at one leader is deleted by the next one, on all nodes alike', async () => {
+  const disk = newDisk();
+  const store = await openOnDisk(disk, clusterOptions());
+  const expiresMs = clock.wallMs() + 5;
+  const puts = Array.from({ length: 20 }, (_, i) => {
+    return store.write([{ type: 'put', key: bytes(`short${i}`), value: bytes('v'), expiresMs }]);
+  });
+  await Promise.all([...puts, store.put(bytes('kept'), bytes('v'))]);
+  const { cluster } = store;
+  const leader = must(cluster.leaderOf(1), 'the shard has a leader').node.self.node;
+  await cluster.transfer(1, (leader % 3) + 1);
+  await until(async () => clock.wallMs() >= expiresMs);
+  assert.is(await store.get(bytes('short3')), undefined);
+  assert.is(String(await store.get(bytes('kept'))), 'v');
+  await until(() => haveOne(disk));
+  await store.close();
+});
+
+test('nodes whose clocks differ by hours hold the same, whoever leads', async () => {
+  const disk = newDisk();
+  const hourMs = 3_600_000;
+  const offsets = new Map([
+    [nodeFolder('/cluster', 1), -hourMs],
+    [nodeFolder('/cluster', 2), hourMs],
+  ]);
+  const clockOf = (folder: () => string) => {
+    return { ...clock, wallMs: () => clock.wallMs() + (offsets.get(folder()) ?? 0) };
+  };
+  const store = await openOnDisk(disk, clusterOptions(), undefined, undefined, clockOf);
+  const put = (key: string, ttlMs: number) => {
+    const expiresMs = Math.ceil(clock.wallMs() + ttlMs);
+    return store.write([{ type: 'put', key: bytes(key), value: bytes('v'), expiresMs }]);
+  };
+  const { cluster } = store;
+  const leader = () => cluster.leaderOf(1)?.node.self.node;
+  await put('half an hour', hourMs / 2);
+  await put('a day', 24 * hourMs);
+  for (const node of [1, 2, 3]) {
+    if (leader() !== node) await cluster.transfer(1, node);
+    await until(async () => leader() === node);
+    if (node === 2) await until(() => haveOne(disk));
+  }
+  assert.is(await store.get(bytes('half an hour')), undefined);
+  assert.is(String(await store.get(bytes('a day'))), 'v');
+  await store.close();
+});
+
+test.run();

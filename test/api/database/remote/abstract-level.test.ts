@@ -1,0 +1,16 @@
+/** abstract-level's compliance suite on stores in memory behind connections in memory. */
+// long: the whole suite of abstract-level a third time
+import { memoryFramePorts } from '../../../../src/runtime/io/index.js';
+import { newMachine, openOn } from '../../../crash/memory-machine.js';
+import { runLevelSuite } from '../level-suite.js';
+import { remoteDatabase } from './remote-database.js';
+
+runLevelSuite((folder, options) => {
+  const machine = newMachine();
+  return remoteDatabase(
+    folder,
+    options,
+    async () => (await openOn(machine)).store,
+    async () => memoryFramePorts({ defer: setImmediate }),
+  );
+});

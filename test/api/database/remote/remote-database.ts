@@ -1,0 +1,34 @@
+/** Databases whose store is behind a connection, in this process. */
+
+import { RemoteThemis } from '../../../../src/api/database/remote-themis.js';
+import type { Themis, ThemisOptions } from '../../../../src/index.js';
+import { callerOver } from '../../../../src/network/session/caller-over.js';
+import { ask, RemoteStore } from '../../../../src/network/session/remote-store.js';
+import { serveStore } from '../../../../src/network/session/serve-store.js';
+import { type FramePort, holdProcess, nodeTimers } from '../../../../src/runtime/io/index.js';
+import type { OpenStore } from '../../../../src/store/contract/public-store.js';
+
+export type Connect = () => Promise<readonly [FramePort, FramePort]>;
+
+/** The store is opened and closed with the database. */
+export function remoteDatabase(
+  folder: string,
+  options: ThemisOptions | undefined,
+  openStore: OpenStore,
+  connect: Connect,
+): Themis {
+  const open: OpenStore = async (validated) => {
+    const store = await openStore(validated);
+    const [near, far] = await connect();
+    serveStore(store, far);
+    const caller = callerOver(near, { timers: nodeTimers(), hold: holdProcess });
+    const remote = new RemoteStore(caller, await ask(caller, 'blobs', {}));
+    const disconnect = remote.close.bind(remote);
+    remote.close = async () => {
+      await disconnect();
+      await store.close();
+    };
+    return remote;
+  };
+  return new RemoteThemis(folder, options, open);
+}

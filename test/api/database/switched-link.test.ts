@@ -1,0 +1,47 @@
+/** A store stays in the folder that it has locked, wherever the link to it leads later. */
+import * as fs from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open } from '../../../src/index.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+
+const large = 'v'.repeat(2 ** 21);
+
+for (const options of [{}, { replicas: 3 }]) {
+  test(`a link is switched under an open store, ${JSON.stringify(options)}`, async () => {
+    const root = temporaryFolder();
+    const [blue, green, current] = [`${root}/blue`, `${root}/green`, `${root}/current`];
+    fs.mkdirSync(blue);
+    fs.mkdirSync(green);
+    fs.symlinkSync(blue, current);
+    const db = await open(current, options);
+    fs.unlinkSync(current);
+    fs.symlinkSync(green, current);
+    await db.put('large', large);
+    await db.close();
+    assert.equal(fs.readdirSync(green), []);
+    const again = await open(blue);
+    assert.ok((await again.get('large')) === large);
+    await again.close();
+  });
+}
+
+test('devices that were named through the link move with the folder', async () => {
+  const root = temporaryFolder();
+  const [blue, current, moved] = [`${root}/blue`, `${root}/current`, `${root}/moved`];
+  fs.mkdirSync(blue);
+  fs.symlinkSync(blue, current);
+  const db = await open(current, { devices: [`${current}/one`], redundancy: 'NONE' });
+  await db.addDevice(`${current}/two`);
+  await db.put('large', large);
+  await db.close();
+  await (await open(current, { devices: [`${current}/one`, `${current}/two`] })).close();
+  fs.renameSync(blue, moved);
+  const again = await open(moved);
+  const paths = (await again.devices()).map(({ path }) => path.slice(-'moved/one'.length));
+  assert.equal(paths, ['moved/one', 'moved/two']);
+  assert.ok((await again.get('large')) === large);
+  await again.close();
+});
+
+test.run();

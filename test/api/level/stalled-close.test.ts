@@ -1,0 +1,48 @@
+/** A transaction or a conditional write that never ends does not keep its database open. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { checkedWrite } from '../../../src/api/level/index.js';
+import { drainStalledMs, OrderedWrites } from '../../../src/api/level/ordered-writes.js';
+import { RunningCalls } from '../../../src/api/level/running-calls.js';
+import { noSignal } from '../../../src/api/level/signals.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import type { PublicStore } from '../../../src/store/contract/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
+
+test('a callback that waits for the close delays it by closeStalledMs', async () => {
+  const clock = new ManualClock();
+  const calls = new RunningCalls(memoryTimers(clock));
+  let closes = 0;
+  const transaction = calls.begin(() => calls.close(async () => void closes++));
+  for (const [ms, expected] of [
+    [limits.closeStalledMs - 1, 0],
+    [1, 1],
+  ] as const) {
+    clock.advance(ms);
+    await new Promise(setImmediate);
+    assert.is(closes, expected);
+  }
+  await transaction;
+});
+
+test('a conditional write without an answer delays the close by drainStalledMs', async () => {
+  const clock = new ManualClock();
+  const stalled: Pick<PublicStore, 'afterWrites'> = {
+    afterWrites: () => new Promise(() => undefined),
+  };
+  const writes = new OrderedWrites(stalled as PublicStore, memoryTimers(clock));
+  const key = Buffer.from('key');
+  const write = checkedWrite([{ type: 'del', key, ifAbsent: true }], clock);
+  void writes.writeIf(write, noSignal, (own) => own);
+  let isDrained = false;
+  void writes.drain().then(() => {
+    isDrained = true;
+  });
+  for (const ms of [drainStalledMs - 1, 1]) {
+    clock.advance(ms);
+    await new Promise(setImmediate);
+    assert.is(isDrained, ms === 1);
+  }
+});
+
+test.run();

@@ -1,0 +1,142 @@
+/** Nodes that reach each other over sockets. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect } from '../../../src/api/client/index.js';
+import { startNode } from '../../../src/api/server/index.js';
+import type { NodeOptions, RunningNode } from '../../../src/cluster/member/index.js';
+import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
+import { CertificateFolder } from '../../../src/network/security/index.js';
+import { codeOf, isThemisError } from '../../../src/runtime/base/index.js';
+import { nodeBackgroundFiles, nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { runCli } from '../../tools/cli/spawn-cli.js';
+import { freeAddresses } from './free-ports.js';
+
+const timers = nodeTimers();
+const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
+
+test('two nodes found a cluster over gRPC; a taken port is refused', async () => {
+  const root = temporaryFolder();
+  const peers = await freeAddresses(2);
+  const running: RunningNode[] = [];
+  try {
+    for (const [at, listen] of peers.entries()) {
+      const directory = join(root, `n${at}`);
+      const options: NodeOptions = {
+        directory,
+        listen,
+        peers,
+        certificates: null,
+        shards: 1,
+        engine,
+      };
+      running.push(await startNode(options));
+    }
+    await Promise.all(running.map((node) => node.whenReady()));
+    const [first, second] = running.map((node) => node.status());
+    assert.is(first?.clusterId, second?.clusterId);
+    const metrics = (await running[0]?.metrics()) ?? '';
+    assert.match(metrics, /themis_paxos/);
+    assert.match(metrics, /grpc_server_handled_total.*Introduce.*OK/);
+    const taken = startNode({ directory: join(root, 'x'), listen: peers[0], certificates: null });
+    const error = await taken.then(
+      () => null,
+      (reason: unknown) => reason,
+    );
+    assert.ok(isThemisError(error, 'THEMIS_PORT_UNAVAILABLE'), String(error));
+  } finally {
+    for (const node of running) await node.stop();
+    rmSync(root, { recursive: true, force: true });
+  }
+});
+
+test('certificates of `themis cert init` make a cluster, which logs changes', async () => {
+  const root = temporaryFolder();
+  const certificates = join(root, 'certs');
+  const peers = await freeAddresses(2);
+  const running: RunningNode[] = [];
+  const folders: CertificateFolder[] = [];
+  const clock = nodeClock();
+  /** Asks node 1 for a change, and returns the code of its error. */
+  const keep = async (path: string): Promise<string | undefined> => {
+    const files = nodeBackgroundFiles();
+    const own = await CertificateFolder.open({ path, kind: 'client', files, clock, timers });
+    folders.push(own);
+    const channel = new RpcClient({ certificates: own, timers }).channel(peers[0] ?? '');
+    const client = new MetadataClient(channel);
+    try {
+      await client.change({ kind: 'keep', node: 2 });
+      return 'OK';
+    } catch (error) {
+      return codeOf(error);
+    } finally {
+      client.close();
+    }
+  };
+  try {
+    const cwd = root;
+    assert.is((await runCli(['cert', 'init'], { cwd })).exit, 0);
+    const words = ['cert', 'issue', 'client', 'web', '--roles', 'read,write', '--out', 'web'];
+    assert.is((await runCli(words, { cwd })).exit, 0);
+    for (const [at, listen] of peers.entries()) {
+      const directory = join(root, `n${at}`);
+      running.push(await startNode({ directory, listen, peers, certificates, shards: 1, engine }));
+    }
+    await Promise.all(running.map((node) => node.whenReady()));
+    assert.match(
+      (await running[0]?.metrics()) ?? '',
+      /\nthemis_certificate_expiry_seconds 2\d{6}\n/,
+    );
+    assert.ok(running[0]?.checks().find(({ name }) => name === 'security')?.isWell);
+    assert.is(await keep(join(root, 'web')), 'THEMIS_PERMISSION_DENIED');
+    assert.is.not(await keep(certificates), 'THEMIS_PERMISSION_DENIED');
+    await checkRoles(peers, certificates, root);
+  } finally {
+    for (const folder of folders) folder.close();
+    for (const node of running) await node.stop();
+  }
+  const lines = readFileSync(join(root, 'n0', 'audit.log'), 'utf8')
+    .trimEnd()
+    .split('\n');
+  rmSync(root, { recursive: true, force: true });
+  const [refused, allowed, ...inSessions] = lines.map((line) => JSON.parse(line));
+  assert.equal([refused.who, refused.outcome], ['client web of themis', 'PERMISSION_DENIED']);
+  assert.match(refused.what, /MetadataService\/KeepNode$/);
+  assert.equal([allowed.who, allowed.request], ['client admin of themis', { node: 2 }]);
+  const found = inSessions.map(({ who, what, outcome }) => [who, what.split('/').at(-1), outcome]);
+  assert.equal(found, [
+    ['client reader of themis', 'takeSnapshot', 'PERMISSION_DENIED'],
+    ['client admin of themis', 'takeSnapshot', 'OK'],
+  ]);
+});
+
+/** Calls inside a session need the roles of their kind. */
+async function checkRoles(peers: string[], admin: string, root: string): Promise<void> {
+  const words = ['cert', 'issue', 'client', 'reader', '--roles', 'read', '--out', 'reader'];
+  assert.is((await runCli(words, { cwd: root })).exit, 0);
+  const db = await connect(peers, { certificates: admin });
+  const reader = await connect(peers, { certificates: join(root, 'reader') });
+  await db.put('a', 'b');
+  assert.is(await reader.get('a'), 'b');
+  assert.equal(await reader.keys().all(), ['a']);
+  const refused: readonly (() => Promise<unknown>)[] = [
+    () => reader.put('a', 'c'),
+    () => reader.clear(),
+    () => reader.transaction((tx) => tx.put('a', 'c')),
+    () => reader.compactRange('a', 'b'),
+    () => reader.takeSnapshot(),
+  ];
+  for (const call of refused) {
+    const code = await call().then(() => 'it succeeded', codeOf);
+    assert.is(code, 'THEMIS_PERMISSION_DENIED', String(call));
+  }
+  assert.is(await db.get('a'), 'b');
+  await db.takeSnapshot();
+  await reader.close();
+  await db.close();
+}
+
+test.run();

@@ -1,0 +1,45 @@
+/** The real program under a low limit of open files, with more clients than that. */
+// real-time: the node elects itself by the real clock
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect } from '../../../src/api/client/index.js';
+import { RpcClient } from '../../../src/network/rpc/index.js';
+import { nodeTimers } from '../../../src/runtime/io/index.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { program } from '../../tools/cli/spawn-cli.js';
+import { freeAddresses } from './free-ports.js';
+
+const limit = 256;
+const onLinux = process.platform === 'linux' ? test : test.skip;
+
+onLinux('clients leave a node the descriptors for its files, and it says so once', async () => {
+  const [address = ''] = await freeAddresses(1);
+  const flags = `--dir n --listen ${address} --insecure --shards 1 --segment-bytes 8MiB`;
+  const script = `ulimit -n ${limit}; exec "$0" "$1" node ${flags}`;
+  const node = spawn('sh', ['-c', script, process.execPath, program], { cwd: temporaryFolder() });
+  const exited = once(node, 'close');
+  const rpc = new RpcClient({ certificates: null, timers: nodeTimers() });
+  const leaked = Array.from({ length: limit }, () => rpc.channel(address));
+  for (const output of [node.stdout, node.stderr]) output.resume();
+  try {
+    const db = await connect(address, { insecure: true });
+    await db.put('a', 'b');
+    await db.events();
+    await Promise.allSettled(leaked.map((channel) => channel.check(10_000)));
+    assert.ok(readdirSync(`/proc/${node.pid}/fd`).length < limit * 0.75);
+    await db.put('large', 'x'.repeat(300_000));
+    await db.takeSnapshot();
+    const events = await db.events({ level: 'warn' });
+    assert.is(events.filter(({ event }) => event === 'connections refused').length, 1);
+    await db.close();
+  } finally {
+    for (const channel of leaked) channel.close();
+    node.kill('SIGKILL');
+    await exited;
+  }
+});
+
+test.run();

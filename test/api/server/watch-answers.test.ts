@@ -1,0 +1,83 @@
+/** A gRPC watch of a quiet range gets positions that the log still has. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { watchAnswers } from '../../../src/api/server/watch-answers.js';
+import { WatchedLeaders } from '../../../src/api/server/watched-leaders.js';
+import { Deferred } from '../../../src/cluster/member/deferred.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import type { ChangeStream } from '../../../src/store/contract/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
+
+const { signal } = new AbortController();
+const nextTick = () => new Promise((resolve) => setImmediate(resolve));
+
+test('a position is sent when it has advanced, and never ahead of a commit', async () => {
+  const clock = new ManualClock();
+  const commit = new Deferred<Awaited<ReturnType<ChangeStream['next']>>>();
+  const stream = {
+    position: 'start',
+    whenStarted: async () => undefined,
+    next: () => commit.promise,
+    close: () => undefined,
+  };
+  const answers = watchAnswers(stream, memoryTimers(clock), signal, () => () => undefined);
+  const iterator = answers[Symbol.asyncIterator]();
+  const after = async (...steps: (() => void)[]) => {
+    const answer = iterator.next();
+    for (const step of steps) await nextTick().then(step);
+    return (await answer).value.position;
+  };
+  const pass = () => clock.advance(limits.watchProgressMs);
+  const reach = (position: string) => () => void Object.assign(stream, { position });
+  assert.is(await after(), 'start');
+  assert.is(await after(pass, reach('later'), pass), 'later');
+  // The commit comes while the caller does not read.
+  commit.resolve({ position: 'commit', version: 1, changes: [] });
+  await nextTick().then(reach('beyond')).then(pass);
+  assert.is(await after(), 'commit');
+  await iterator.return?.();
+});
+
+test('a watch ends when a leader of its shards stays silent, and no other watch does', async () => {
+  const clock = new ManualClock();
+  const timers = memoryTimers(clock);
+  const leaders = new WatchedLeaders(timers);
+  const asked: number[] = [];
+  const ended: string[] = [];
+  let silent = 1;
+  const ask = async (shard: number) => {
+    asked.push(shard);
+    if (shard === silent) await new Promise(() => undefined);
+  };
+  const watch = (...shards: number[]) => {
+    const closed = new Deferred<null>();
+    const stream = {
+      position: undefined,
+      whenStarted: async () => void (await closed.promise),
+      next: () => closed.promise,
+      close: () => closed.resolve(null),
+    };
+    const follow = (lost: () => void) => leaders.follow({ shards: () => shards, ask }, lost);
+    const answers = watchAnswers(stream, timers, signal, follow)[Symbol.asyncIterator]();
+    answers.next().catch(({ code }) => ended.push(`${shards} ${code}`));
+  };
+  const pass = async (rounds: number) => {
+    for (let left = rounds; left > 0; left--) {
+      clock.advance(limits.watchProgressMs);
+      await nextTick();
+    }
+  };
+  watch(0);
+  watch(0, 1);
+  await pass(1);
+  assert.equal(asked, [0, 1]);
+  silent = -1;
+  await pass(4);
+  silent = 1;
+  await pass(2);
+  assert.equal(ended, []);
+  await pass(1);
+  assert.equal(ended, ['0,1 THEMIS_UNAVAILABLE']);
+});
+
+test.run();

@@ -1,0 +1,97 @@
+/** What the leader of the metadata shard refuses. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { DirectoryLeader } from '../../../../src/cluster/member/directory/directory-leader.js';
+import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.js';
+import { metadataStoreOn } from '../../../../src/cluster/replica/metadata-port.js';
+import {
+  ClusterDirectory,
+  foundingTopology,
+  type Introduction,
+  type NodeMembership,
+} from '../../../../src/protocols/metadata/index.js';
+import { codeOf } from '../../../../src/runtime/base/index.js';
+import { nodeClock } from '../../../../src/runtime/io/index.js';
+import { newMachine, openOn } from '../../../crash/memory-machine.js';
+
+const addresses = ['a:1', 'b:1', 'c:1'];
+
+const membershipOf = (node: number): NodeMembership => ({
+  ...foundingTopology(addresses, 2),
+  clusterId: 'c',
+  phase: 'member',
+  self: { node, incarnation: 1, boot: 1 },
+  groups: 3,
+  founders: 3,
+  revision: 1,
+  starts: [],
+});
+
+test('a shard is split when all nodes are of this release, one shard at a time', async () => {
+  const { store } = await openOn(newMachine());
+  const directory = new ClusterDirectory(metadataStoreOn(store));
+  await directory.update(() => foundingTopology(addresses, 2));
+  const old = new Set([3]);
+  const leader = new DirectoryLeader({
+    clock: nodeClock(),
+    record: new MembershipRecord(membershipOf(1), async () => undefined),
+    directory: async () => directory,
+    introductions: () =>
+      addresses.map((address, at): Introduction => {
+        const membership = membershipOf(at + 1);
+        const state = { address, zone: '', plan: null, heard: [], led: [], fragments: 0 };
+        return { ...state, membership, splitsShards: !old.has(at + 1) };
+      }),
+    reached: new Set(addresses),
+    hears: () => true,
+    nodeLostMs: 1_000,
+  });
+  const split = (shard: number) => leader.change({ kind: 'split', shard }).then(() => 'ok', codeOf);
+  assert.is(await split(1), 'THEMIS_UNAVAILABLE');
+  assert.is((await directory.read()).shards.length, 3);
+  old.clear();
+  assert.is(await split(7), 'THEMIS_CONFIG_INVALID');
+  assert.is(await split(1), 'ok');
+  const { move, shards } = await directory.read();
+  assert.equal(move, { from: 1, to: 3, attempt: 0, phase: 'copying' });
+  assert.is(shards.at(-1)?.founders?.length, 3);
+  assert.is(await split(2), 'THEMIS_UNAVAILABLE', 'until the first one is over');
+  await store.close();
+});
+
+test('an empty folder joins as the member at its address, not as one that had it', async () => {
+  const formers = [
+    { state: 'LEFT' },
+    { state: 'LOST', isFenced: true },
+    { state: 'ACTIVE' },
+  ] as const;
+  for (const former of formers) {
+    const { store } = await openOn(newMachine());
+    const directory = new ClusterDirectory(metadataStoreOn(store));
+    const founded = foundingTopology(addresses, 2);
+    const nodes = founded.nodes.map((one) => {
+      if (one.node === 1) return one;
+      return { ...one, address: 'shared:1', ...(one.node === 2 && former) };
+    });
+    await directory.update(() => ({ ...founded, nodes }));
+    const leader = new DirectoryLeader({
+      clock: nodeClock(),
+      record: new MembershipRecord(membershipOf(1), async () => undefined),
+      directory: async () => directory,
+      introductions: () => [],
+      reached: new Set(),
+      hears: () => false,
+      nodeLostMs: 1_000,
+    });
+    const joined = await leader.join({ address: 'shared:1', zone: '', former: null }).then(
+      ({ self }) => self,
+      (error: Error) => error.message,
+    );
+    // In the middle of a swap both are members.
+    if (former.state === 'ACTIVE') assert.match(`${joined}`, 'Nodes 2 and 3 were last at shared:1');
+    else assert.equal(joined, { node: 3, incarnation: 2, boot: 0 });
+    await store.close();
+  }
+});
+
+test.run();

@@ -1,0 +1,35 @@
+/** Whom a round of gossip asks in a large cluster. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { Gossip } from '../../../../src/cluster/member/directory/gossip.js';
+import type { Introduction, MetadataCalls } from '../../../../src/protocols/metadata/index.js';
+
+function introductionOf(address: string): Introduction {
+  return { address, zone: 'z', membership: null, plan: null, heard: [], led: [], fragments: 0 };
+}
+
+test('a round asks its share of the nodes, and once each of those that are awaited', async () => {
+  const asked: string[] = [];
+  const callsOf = (address: string) => {
+    const introduce = async (): Promise<Introduction> => {
+      asked.push(address);
+      return introductionOf(address);
+    };
+    return { introduce } as Partial<MetadataCalls> as MetadataCalls;
+  };
+  const gossip = new Gossip({
+    clock: { monotonicMs: () => 0, wallMs: () => 0 },
+    links: { callsOf },
+    introduction: () => introductionOf('a'),
+    addresses: () => [...'bcdefgh'],
+    learn: async () => undefined,
+  });
+  for (const address of 'cdeg') gossip.receive(introductionOf(address));
+  const isSilent = (answer: Introduction | undefined): boolean => answer === undefined;
+  await gossip.round(2, isSilent);
+  assert.is(asked.splice(0).join(''), 'bcfh');
+  await gossip.round(2, isSilent);
+  assert.is(asked.join(''), 'de');
+});
+
+test.run();

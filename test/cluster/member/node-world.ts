@@ -1,0 +1,149 @@
+/** Clusters of nodes in this process, each on a folder of its own. */
+
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { NodeOptions, RunningNode } from '../../../src/cluster/member/index.js';
+import type { NodeOwner } from '../../../src/cluster/member/node-links.js';
+import { startNodeOn } from '../../../src/cluster/member/start/start-node-on.js';
+import { nodeMachine } from '../../../src/cluster/replica/index.js';
+import type { ClusterChange } from '../../../src/protocols/metadata/index.js';
+import { isThemisError, must } from '../../../src/runtime/base/index.js';
+import { EventLog } from '../../../src/runtime/events/index.js';
+import { type Clock, nodeClock, nodeTimers, systemRandom } from '../../../src/runtime/io/index.js';
+import type { Archiver } from '../../../src/store/backup/index.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { MemoryLand } from './memory-links.js';
+
+/** Pause between two looks, in milliseconds. */
+const lookMs = 20;
+/** Half a minute of looks. */
+const looksOfReport = 1_500;
+
+const small = { computeThreads: 1, ringBytes: 64 * 2 ** 20, segmentBytes: 32 * 2 ** 20 };
+
+export class NodeWorld {
+  readonly root = temporaryFolder();
+  readonly land = new MemoryLand();
+  readonly peers: readonly string[];
+  readonly running = new Map<number, RunningNode>();
+  nodeLostMs = 60_000;
+  /** Of the nodes that are started next. */
+  owner: NodeOwner | null = null;
+  isObserved = false;
+  archiver: Archiver | null = null;
+  machine = nodeMachine(undefined);
+
+  constructor(nodes: number) {
+    this.peers = Array.from({ length: nodes }, (_, at) => addressOf(at + 1));
+  }
+
+  folder(node: number): string {
+    return join(this.root, `n${node}`);
+  }
+
+  async start(
+    node: number,
+    options: Partial<NodeOptions> = {},
+    clock: Clock = nodeClock(),
+  ): Promise<RunningNode> {
+    const started = await startNodeOn(
+      {
+        directory: this.folder(node),
+        listen: addressOf(node),
+        peers: this.peers,
+        certificates: null,
+        shards: 2,
+        engine: small,
+        ...options,
+      },
+      {
+        links: this.land.links(),
+        machine: this.machine,
+        clock,
+        timers: nodeTimers(),
+        random: systemRandom(),
+        nodeLostMs: this.nodeLostMs,
+        archiver: this.archiver,
+        events: new EventLog(clock),
+        isObserved: this.isObserved,
+        ...(this.owner && { owner: this.owner }),
+      },
+    );
+    this.running.set(node, started);
+    return started;
+  }
+
+  /** Starts nodes, and returns them, and some others, when they serve. */
+  async startAll(
+    nodes: readonly number[],
+    options: Partial<NodeOptions> = {},
+    others: readonly number[] = [],
+  ): Promise<[RunningNode, ...RunningNode[]]> {
+    for (const node of nodes) await this.start(node, options);
+    const all = [...nodes, ...others].map((node) => must(this.running.get(node), 'it was started'));
+    await Promise.all(all.map((node) => node.whenReady()));
+    return all as [RunningNode, ...RunningNode[]];
+  }
+
+  /** Copies the folder of a node as it is now. */
+  copy(node: number, name: string): void {
+    cpSync(this.folder(node), join(this.root, name), { recursive: true });
+  }
+
+  /**
+   * Resolves when it holds. The test runner ends a test that waits for too long, and shows what the
+   * nodes said meanwhile.
+   */
+  async until(holds: () => boolean): Promise<void> {
+    for (let looks = 1; !holds(); looks++) {
+      if (looks % looksOfReport === 0) console.log(this.#report());
+      await new Promise((resolve) => setTimeout(resolve, lookMs));
+    }
+  }
+
+  /** Asks all nodes until one that leads the metadata shard has done it. */
+  async change(change: ClusterChange): Promise<void> {
+    const calls = this.land.links();
+    try {
+      for (let isDone = false; !isDone; ) {
+        const asked = [...this.running.values()].map(({ address }) => {
+          return calls.callsOf(address).change(change);
+        });
+        const answers = await Promise.allSettled(asked);
+        isDone = answers.some(({ status }) => status === 'fulfilled');
+        const refused = answers.find((answer) => answer.status === 'rejected' && !mayRetry(answer));
+        if (!isDone && refused?.status === 'rejected') throw refused.reason;
+        if (!isDone) await new Promise((resolve) => setTimeout(resolve, lookMs));
+      }
+    } finally {
+      await calls.close();
+    }
+  }
+
+  async stop(node: number): Promise<void> {
+    await this.running.get(node)?.stop();
+    this.running.delete(node);
+  }
+
+  /** What each node knows, a line for each. */
+  #report(): string {
+    const lines = [...this.running].map(([node, running]) => {
+      const { nodes, shards, groups } = running.status();
+      return `node ${node}: ${JSON.stringify({ nodes, shards, groups })}`;
+    });
+    return ['It does not hold yet.', ...lines].join('\n');
+  }
+
+  async close(): Promise<void> {
+    for (const node of [...this.running.keys()]) await this.stop(node);
+    rmSync(this.root, { recursive: true, force: true });
+  }
+}
+
+function mayRetry({ reason }: PromiseRejectedResult): boolean {
+  return isThemisError(reason) && reason.retryable;
+}
+
+function addressOf(node: number): string {
+  return `127.0.0.1:${7100 + node}`;
+}

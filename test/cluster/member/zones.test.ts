@@ -1,0 +1,59 @@
+/** A cluster that gets zones moves its replicas and fragments, and outlives its largest zone. */
+// long: it starts five nodes twice
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { MiB, must } from '../../../src/runtime/base/index.js';
+import { clientOf } from '../../api/server/client-of.js';
+import { NodeWorld } from './node-world.js';
+
+const nodes = [1, 2, 3, 4, 5];
+const keys = Array.from({ length: 16 }, (_, at) => Buffer.from(`film${at}`));
+const filmOf = (key: Buffer) => Buffer.alloc(MiB + 1, key);
+
+/** The number of fragments at each node. */
+async function fragmentsOf({ land, peers }: NodeWorld): Promise<number[]> {
+  const links = land.links();
+  const nobody = { address: 'nobody', zone: '', plan: null, heard: [], led: [], fragments: 0 };
+  const asked = peers.map((peer) => links.callsOf(peer).introduce({ ...nobody, membership: null }));
+  const answers = await Promise.all(asked).finally(() => links.close());
+  return answers.map(({ fragments }) => fragments);
+}
+
+async function write(world: NodeWorld, some: readonly Buffer[]): Promise<void> {
+  const client = await clientOf(world);
+  for (const key of some) await client.put(key, filmOf(key));
+  await client.close();
+}
+
+test('values from before and after the zones outlive three of five nodes in one zone', async () => {
+  const world = new NodeWorld(5);
+  try {
+    await world.startAll(nodes);
+    await write(world, keys.slice(0, 8));
+    for (const node of nodes) await world.stop(node);
+    for (const node of nodes) await world.start(node, { zone: 'aaabc'.charAt(node - 1) });
+    const last = must(world.running.get(5), 'it runs');
+    await world.until(() => {
+      const voters = last.status().groups.map((group) => group.voters.length);
+      const { shards } = last.status();
+      const isSpread = shards.every(({ members }) => members.slice(1).join() === '4,5');
+      return isSpread && voters.join() === '3,3,3';
+    });
+    await write(world, keys.slice(8));
+    for (let counts: number[] = []; counts.slice(3).join() !== '16,16'; ) {
+      await new Promise(setImmediate);
+      counts = await fragmentsOf(world);
+    }
+    for (const node of [1, 2, 3]) await world.stop(node);
+    const client = await clientOf(world);
+    for (const key of keys)
+      assert.ok(filmOf(key).equals(must(await client.get(key), 'it is there')));
+    await client.close();
+    await world.change({ kind: 'remove', node: 1 });
+  } finally {
+    await world.close();
+  }
+});
+
+test.run();

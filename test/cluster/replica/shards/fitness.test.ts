@@ -1,0 +1,81 @@
+/** Whether a node may lead: a log that owes, a full disk, a loop that stood still. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { Fitness } from '../../../../src/cluster/replica/shards/fitness.js';
+
+const bounds = { logStallMs: 100, loopStallMs: 50, recoveryMs: 200 };
+
+test('a log that owes a record for too long, and a moment after it went on', () => {
+  const fitness = new Fitness(bounds);
+  assert.is(fitness.checkAtMs, Number.POSITIVE_INFINITY);
+  fitness.appended(1_000);
+  fitness.appended(1_090);
+  assert.is(fitness.isFit(1_099), true);
+  assert.is(fitness.checkAtMs, 1_100, 'the oldest one counts');
+  assert.is(fitness.isFit(1_100), false);
+  fitness.durable(1_150, false);
+  assert.is(fitness.isFit(1_349), false);
+  assert.is(fitness.checkAtMs, 1_350);
+  fitness.checked(1_350);
+  assert.is(fitness.isFit(1_350), true);
+});
+
+test('a stall is there at the moment that was foretold, however times are rounded', () => {
+  for (let tenth = 1; tenth < 1_000; tenth++) {
+    const fitness = new Fitness(bounds);
+    fitness.appended(tenth * 0.1);
+    assert.is(fitness.isFit(fitness.checkAtMs), false, `since ${tenth * 0.1} ms`);
+  }
+});
+
+test('a log that goes on is fit, however much it owes', () => {
+  const fitness = new Fitness(bounds);
+  fitness.appended(0);
+  for (let nowMs = 50; nowMs < 1_000; nowMs += 50) {
+    fitness.durable(nowMs, true);
+    assert.is(fitness.isFit(nowMs + 49), true);
+  }
+});
+
+test('a full disk, until something is durable again', () => {
+  const fitness = new Fitness(bounds);
+  fitness.full();
+  assert.is(fitness.isFit(10), false);
+  fitness.durable(20, false);
+  assert.is(fitness.isFit(20), true);
+});
+
+test('a timer that comes late, and a while after it', () => {
+  const fitness = new Fitness(bounds);
+  fitness.late(50, 1_000);
+  assert.is(fitness.isFit(1_000), true);
+  fitness.late(51, 1_000);
+  assert.is(fitness.isFit(1_199), false);
+  assert.is(fitness.isFit(1_200), true);
+});
+
+test('a stall that was seen is not due again and again while it lasts', () => {
+  const fitness = new Fitness(bounds);
+  fitness.appended(0);
+  fitness.checked(100);
+  assert.is(fitness.checkAtMs, Number.POSITIVE_INFINITY);
+  assert.is(fitness.isFit(5_000), false);
+  fitness.durable(5_000, true);
+  assert.is(fitness.checkAtMs, 5_100);
+});
+
+test('a process that stood still does not blame its disk, unless the write stays out', () => {
+  const fitness = new Fitness(bounds);
+  const diagnosisAt = (nowMs: number) => [fitness.logState(nowMs), fitness.finding(nowMs) !== null];
+  fitness.appended(0);
+  assert.equal(diagnosisAt(500), ['ok', false], 'before the late timer has fired');
+  fitness.late(480, 500);
+  fitness.checked(500);
+  assert.equal(diagnosisAt(599), ['ok', false]);
+  assert.equal(diagnosisAt(600), ['hung', true]);
+  fitness.durable(700, true);
+  fitness.checked(800);
+  assert.equal(diagnosisAt(800), ['hung', true], 'at once, while the loop is on time');
+});
+
+test.run();

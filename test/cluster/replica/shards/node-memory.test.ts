@@ -1,0 +1,99 @@
+/** The groups of a node share one budget: a busy one gets it, and an idle one gives it back. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { NodeMemory } from '../../../../src/cluster/replica/shards/node-memory.js';
+import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
+import { limits, planMemory, validateOptions } from '../../../../src/runtime/config/index.js';
+import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { codeThrown } from '../../../fixtures/failures.js';
+
+test.after(holdProcess());
+
+const plan = planMemory(validateOptions('node', { memoryBytes: 512 * MiB, cacheBytes: 64 * MiB }));
+
+class Growing {
+  bytes = 0;
+  bytesMax = 0;
+
+  resize(bytesMax: number): void {
+    this.bytesMax = bytesMax;
+    this.grow(0);
+  }
+
+  grow(by: number): void {
+    this.bytes = Math.min(this.bytesMax, this.bytes + by);
+  }
+}
+
+/** A group whose members lag, so that it keeps all entries that it may. */
+function groupOf(memory: NodeMemory) {
+  const trim = (bytesMax: number): void => {
+    entries.bytes = Math.min(entries.bytes, bytesMax);
+  };
+  const entries = { bytes: 0, isSpare: false, trim, trimSettled: () => undefined };
+  const [ring, cache, memtable] = [new Growing(), new Growing(), new Growing()];
+  memtable.resize(plan.memtableBytes);
+  const flush = async (): Promise<void> => {
+    memtable.bytes = 0;
+  };
+  const member = memory.join({ ring, cache, entries: () => entries, flush });
+  const use = (): void => {
+    for (const buffer of [ring, cache, memtable]) buffer.grow(64 * KiB);
+    entries.bytes += 64 * KiB;
+    member.applied(64 * KiB);
+    for (let i = 0; i < 64; i++) member.missed();
+  };
+  return { ring, cache, memtable, entries, use };
+}
+
+test('many busy groups stay within the budget, and one that is busy alone gets it', async () => {
+  const memory = new NodeMemory(plan);
+  const groups = Array.from({ length: 64 }, () => groupOf(memory));
+  const checkSums = (): void => {
+    const { ringsBytes, cacheBytes, memtablesBytes, entriesBytes } = plan;
+    const budgets = { ring: ringsBytes, cache: cacheBytes, memtable: memtablesBytes };
+    for (const [kind, most] of Object.entries({ ...budgets, entries: entriesBytes })) {
+      const sum = groups.reduce((all, group) => all + group[kind as 'ring'].bytes, 0);
+      assert.ok(sum <= 1.25 * most, `${kind}: ${sum}`);
+    }
+  };
+  for (let i = 0; i < 64 * 100; i++) await must(groups[i % 64], 'a group').use();
+  checkSums();
+  const [busy, idle] = [must(groups[0], 'a group'), must(groups[1], 'a group')];
+  for (let i = 0; i < 2_000; i++) await busy.use();
+  checkSums();
+  assert.ok(busy.ring.bytes > plan.ringsBytes / 2 && busy.cache.bytes > plan.cacheBytes / 2);
+  assert.ok(idle.ring.bytes + idle.cache.bytes < plan.cacheBytes / 64);
+});
+
+test('a leader keeps few entries that all have, and all that a stopped member lacks', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions({ shards: 1 }));
+  const write = async (): Promise<void> => {
+    for (let i = 0; i < 100; i++) await store.put(bytes('key'), new Uint8Array(4 * KiB));
+  };
+  const led = () => must(store.cluster.leaderOf(1)?.node.replica(1), 'a leader');
+  await write();
+  assert.ok(led().memoryBytes < 200 * KiB, `${led().memoryBytes} bytes`);
+  const follower = store.cluster.hostsOf(1).find(({ isServing }) => !isServing);
+  must(follower, 'a follower').node.stop();
+  const lacked = led().nextIndex;
+  await write();
+  assert.ok(led().firstIndex <= lacked);
+  await store.close();
+});
+
+test('memoryBytes sizes the cache, and refuses one that does not fit', () => {
+  const memoryBytes = limits.runtimeBytes + 400 * MiB;
+  assert.is(validateOptions('node', { memoryBytes }).cacheBytes, 100 * MiB);
+  const tooLarge = () => validateOptions('node', { memoryBytes, cacheBytes: 301 * MiB });
+  assert.is(codeThrown(tooLarge), 'THEMIS_CONFIG_INVALID');
+  for (const cacheBytes of [MiB, 100 * MiB, 300 * MiB]) {
+    const one = planMemory(validateOptions('node', { memoryBytes, cacheBytes }), 3);
+    const { memtablesBytes, ringsBytes, logRingBytes, entriesBytes } = one;
+    const own = one.cacheBytes + memtablesBytes + ringsBytes + logRingBytes + entriesBytes;
+    assert.ok(3 * own + one.blockCacheBytes <= 400 * MiB);
+  }
+});
+
+test.run();

@@ -1,0 +1,130 @@
+/** Members compare their states: one that differs without a trace is rebuilt, and nobody else. */
+import { join } from 'node:path';
+import { ClassicLevel } from 'classic-level';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open } from '../../../../src/index.js';
+import { KiB, must } from '../../../../src/runtime/base/index.js';
+import { holdProcess } from '../../../../src/runtime/io/index.js';
+import type { KeyValueStore } from '../../../../src/storage/state/index.js';
+import { toStoredKey } from '../../../../src/storage/state/state-key.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+
+const release = holdProcess();
+test.after(release);
+
+const snapshotLogBytes = 64 * KiB;
+const divergences = /^themis_state_divergences_total (\d+)/m;
+
+/** Several times what any of these tests needs. */
+const writesMax = 500;
+
+/** Lets the log grow until the condition holds. */
+async function growUntil(
+  put: () => Promise<void>,
+  holds: () => boolean | Promise<boolean>,
+): Promise<void> {
+  for (let written = 0; !(await holds()); written++) {
+    assert.ok(written < writesMax, 'members have compared their states');
+    await put();
+    await new Promise((resolve) => setTimeout(resolve, 1));
+  }
+}
+
+test('members take their snapshots at one index, and find their states equal', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions({ snapshotLogBytes }));
+  const hashes = new Map<number, bigint[]>();
+  for (const { node } of store.cluster.hostsOf(1)) {
+    const send = node.stateHash.bind(node);
+    node.stateHash = (group, index, hash) => {
+      if (group === 1) hashes.set(index, [...(hashes.get(index) ?? []), hash]);
+      send(group, index, hash);
+    };
+  }
+  const compared = () => [...hashes.values()].filter(({ length }) => length === 3);
+  const fill = () => store.put(bytes('filler'), Buffer.alloc(4 * KiB));
+  await growUntil(fill, () => compared().length === 3);
+  assert.ok(compared().every((three) => new Set(three).size === 1));
+  assert.equal(store.health().findings, []);
+  await store.close();
+});
+
+/** Stores of which that of node 2 never keeps the key `lost`. */
+class ForgetfulStores extends MemoryStores {
+  override async open(path: string): Promise<KeyValueStore> {
+    const store = await super.open(path);
+    if (path !== '/cluster/node-2/shards/group-1/state') return store;
+    const create = store.batch.bind(store);
+    store.batch = () => {
+      const batch = create();
+      const put = batch.put.bind(batch);
+      batch.put = (key, value) => {
+        if (bytes('lost').compare(key) !== 0) put(key, value);
+      };
+      return batch;
+    };
+    return store;
+  }
+}
+
+test('a node whose state differs however often it is rebuilt takes part no more', async () => {
+  const disk = { fileSystem: new MemoryFileSystem(), stores: new ForgetfulStores() };
+  const store = await openOnDisk(disk, clusterOptions({ snapshotLogBytes }));
+  await store.put(bytes('lost'), bytes('here'));
+  const fill = () => store.put(bytes('filler'), Buffer.alloc(4 * KiB));
+  await growUntil(fill, () => store.cluster.nodes[1]?.isRunning === false);
+  // It may have led the metadata.
+  await store.cluster.whenServed(0);
+  const { findings } = store.health();
+  assert.is(findings.length, 1, findings.join('\n'));
+  assert.match(findings[0] ?? '', /^Node 2 does not run: .* It was rebuilt 3 times before\./);
+  assert.is(String(await store.get(bytes('lost'))), 'here');
+  await store.close();
+});
+
+test('a record that LevelDB lost is back on real stores, and one node was rebuilt', async () => {
+  const folder = temporaryFolder();
+  const options = { replicas: 3, shards: 1, segmentBytes: 256 * KiB, snapshotLogBytes } as const;
+  const state = join(folder, 'node-2/shards/group-1/state');
+  let db = await open(folder, options);
+  for (let i = 0; i < 20; i++) await db.put(`k${i}`, `v${i}`);
+  // Node 2 need not be of the majority that has acknowledged them.
+  while ((await db.health()).groups.some(({ behind }) => behind > 0)) {
+    await new Promise(setImmediate);
+  }
+  await db.close();
+  assert.ok(await lose(state, 'k7'), 'it was there');
+  db = await open(folder, options);
+  let last = '';
+  const fill = () => db.put('filler', 'x'.repeat(4 * KiB));
+  await growUntil(fill, async () => {
+    const { findings } = await db.health();
+    last = findings.join(' ');
+    return last.includes('was rebuilt');
+  });
+  assert.match(
+    last,
+    /^Node 2, shard 1: the state was rebuilt \(1x since the start\)\. Most members/,
+  );
+  assert.is(must(divergences.exec(await db.metrics()), 'there is a metric')[1], '1');
+  assert.is(await db.get('k7'), 'v7');
+  await db.close();
+  assert.ok(await lose(state, 'k7'), 'it is there again');
+});
+
+/** Removes a record through LevelDB itself, so that no checksum tells; false when it is not there. */
+async function lose(state: string, key: string): Promise<boolean> {
+  const level = new ClassicLevel<Uint8Array, Uint8Array>(state, {
+    keyEncoding: 'view',
+    valueEncoding: 'view',
+  });
+  const stored = toStoredKey(bytes(key));
+  const found = await level.get(stored);
+  await level.del(stored);
+  await level.close();
+  return found !== undefined;
+}
+
+test.run();

@@ -1,0 +1,207 @@
+/** A snapshot on its way to a member: whole, in parts, damaged, interrupted, repeated. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { ReplicaNode } from '../../../../src/cluster/replica/shards/replica-node.js';
+import {
+  type InstalledSnapshot,
+  SnapshotReceiver,
+} from '../../../../src/cluster/replica/shards/snapshot-receiver.js';
+import { SnapshotSender } from '../../../../src/cluster/replica/shards/snapshot-sender.js';
+import type {
+  GroupMessage,
+  PaxosGroup,
+  SnapshotPart,
+} from '../../../../src/protocols/consensus/index.js';
+import { KiB } from '../../../../src/runtime/base/index.js';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
+import {
+  adoptSnapshot,
+  openSnapshot,
+  SnapshotWriter,
+  snapshotPath,
+} from '../../../../src/storage/wal/index.js';
+import { firstMembership } from '../../../../src/store/core/backend/first-group.js';
+import {
+  FaultyFileSystem,
+  ManualClock,
+  MemoryFileSystem,
+  memoryTimers,
+} from '../../../doubles/index.js';
+
+const identity = { clusterId: new Uint8Array(16).fill(1), nodeId: new Uint8Array(16).fill(2) };
+const sessions = Uint8Array.of(1, 2, 3);
+const membership = firstMembership([1, 2, 3].map((node) => ({ node, incarnation: 1 })));
+
+function folder(): MemoryFileSystem {
+  const fs = new MemoryFileSystem();
+  fs.makeDirectory('/s');
+  fs.makeDirectory('/s/snapshots');
+  return fs;
+}
+
+function writeSnapshot(fs: MemoryFileSystem, index: number): void {
+  const header = { ...identity, index, ballot: 70, createdMs: 0 };
+  const writer = new SnapshotWriter(fs, snapshotPath('/s', index), kernel, header);
+  for (let i = 0; i < 300; i++) {
+    const key = Buffer.from(`key${String(i).padStart(4, '0')}`);
+    writer.add(key, new Uint8Array(12 * KiB).fill(i), i + 1, 0);
+  }
+  writer.finish();
+}
+
+/** A sender and a receiver; the test carries their messages. */
+function world() {
+  const clock = new ManualClock();
+  const [from, to] = [folder(), folder()];
+  writeSnapshot(from, 40);
+  const parts: SnapshotPart[] = [];
+  const ended: boolean[] = [];
+  const installed: InstalledSnapshot[] = [];
+  const replica = {
+    firstIndex: 41,
+    role: { kind: 'leader', ballot: 70, ready: true },
+    membership,
+    nameAt: (index: number) => ({ index, ballot: 60, chain: 123 }),
+  } as const;
+  const node = {
+    isRunning: true,
+    replica: () => replica as Pick<PaxosGroup, keyof typeof replica> as PaxosGroup,
+    send: (_to: number, message: GroupMessage) => {
+      if (message.type === 'snapshot') parts.push(message);
+    },
+    snapshotEnded: (_group: number, _to: number, isUsed: boolean) => ended.push(isUsed),
+  };
+  const sender = new SnapshotSender({
+    group: 1,
+    node: () => node as Pick<ReplicaNode, keyof typeof node> as ReplicaNode,
+    directory: '/s',
+    fileSystem: from,
+    kernel,
+    timers: memoryTimers(clock),
+    newest: async () => 40,
+    sessions: () => sessions,
+  });
+  const receiver = new SnapshotReceiver({
+    group: 1,
+    directory: '/s',
+    fileSystem: to,
+    kernel,
+    heldIndex: () => installed.at(-1)?.index ?? 0,
+    answer: (_to, _ballot, index, receivedBytes, isUsed) => {
+      const message = {
+        type: 'snapshotProgress',
+        index,
+        receivedBytes,
+        installed: isUsed,
+      } as const;
+      sender.progress({ node: 2, incarnation: 1 }, message);
+    },
+    adopt: async (index) => adoptSnapshot(to, '/s', index, kernel, identity),
+    install: async (snapshot) => {
+      installed.push(snapshot);
+    },
+  });
+  const leader = { node: 1, incarnation: 1 };
+  const deliver = (part: SnapshotPart): void => receiver.part(leader, { ...part, ballot: 70 });
+  const settle = async (): Promise<void> => {
+    for (let i = 0; i < 20; i++) await Promise.resolve();
+  };
+  return { clock, parts, ended, installed, sender, deliver, settle, to };
+}
+
+test('a snapshot arrives in parts, is verified, named and installed', async () => {
+  const { parts, ended, installed, sender, deliver, settle, to } = world();
+  sender.send(2);
+  sender.send(2);
+  await settle();
+  let carried = 0;
+  for (let part = parts.shift(); part !== undefined; part = parts.shift()) {
+    deliver(part);
+    carried++;
+    await settle();
+  }
+  assert.ok(carried >= 4, `${carried} parts`);
+  assert.equal(ended, [true]);
+  assert.equal(installed, [{ index: 40, entryBallot: 60, chain: 123, membership, sessions }]);
+  const { manifest } = openSnapshot(to, snapshotPath('/s', 40), kernel, identity);
+  assert.is(manifest.entries, 300);
+  assert.equal(to.list('/s/snapshots').length, 1);
+});
+
+test('lost, repeated and damaged parts are sent again, until it is whole', async () => {
+  const { clock, parts, ended, installed, sender, deliver, settle } = world();
+  sender.send(2);
+  await settle();
+  let turn = 0;
+  while (ended.length === 0 && turn < 60) {
+    const part = parts.shift();
+    turn++;
+    if (part === undefined) {
+      clock.advance(500);
+      await settle();
+      continue;
+    }
+    if (turn % 3 === 0) continue;
+    if (turn % 5 === 0) deliver({ ...part, bytes: part.bytes.map((byte) => byte ^ 1) });
+    else deliver(part);
+    if (turn % 4 === 0) deliver(part);
+    await settle();
+  }
+  assert.equal(ended, [true]);
+  assert.is(installed.length, 1);
+});
+
+test('over a slow link every part is sent once', async () => {
+  const { clock, parts, ended, sender, deliver, settle } = world();
+  sender.send(2);
+  await settle();
+  const offsets: number[] = [];
+  for (let part = parts.shift(); part !== undefined; part = parts.shift()) {
+    if (part.bytes.length > 0) {
+      offsets.push(part.offset);
+      clock.advance(5_000);
+    }
+    deliver(part);
+    await settle();
+  }
+  assert.equal(ended, [true]);
+  assert.equal(offsets, [...new Set(offsets)]);
+});
+
+test('a member that never answers is given up', async () => {
+  const { clock, parts, ended, sender, settle } = world();
+  sender.send(2);
+  await settle();
+  clock.advance(60_000);
+  assert.equal(ended, [false]);
+  assert.ok(parts.length <= 61);
+  assert.is(parts.filter(({ bytes }) => bytes.length > 0).length, 1);
+});
+
+test('a part that a full drive refuses is not answered, so that the leader waits', () => {
+  const fileSystem = new FaultyFileSystem(folder(), {
+    rules: [{ operation: 'open', error: 'ENOSPC' }],
+  });
+  let answers = 0;
+  const receiver = new SnapshotReceiver({
+    group: 1,
+    directory: '/s',
+    fileSystem,
+    kernel,
+    heldIndex: () => 0,
+    answer: () => answers++,
+    adopt: async () => assert.unreachable('it is not whole'),
+    install: async () => assert.unreachable('it is not whole'),
+  });
+  const bytes = new Uint8Array(8);
+  const checksum = kernel.crc32c(bytes, 0, bytes.length, 0);
+  const place = { index: 40, entryBallot: 60, chain: 1, offset: 0, totalBytes: 100 };
+  const part = { type: 'snapshot', group: 1, ballot: 70, ...place, checksum, bytes } as const;
+  receiver.part({ node: 1, incarnation: 1 }, part);
+  assert.is(answers, 0);
+  receiver.part({ node: 1, incarnation: 1 }, part);
+  assert.is(answers, 1, 'the drive has space again');
+  receiver.close();
+});
+
+test.run();

@@ -1,0 +1,93 @@
+/** Repair on nodes, call by call: surplus copies, fences, and nodes that do not answer. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { ClusterPlaces } from '../../../../src/cluster/replica/values/cluster-places.js';
+import { FragmentSearch } from '../../../../src/cluster/replica/values/fragment-search.js';
+import { codeOf, must, ThemisError } from '../../../../src/runtime/base/index.js';
+import { limits } from '../../../../src/runtime/config/index.js';
+import { seededRandom } from '../../../../src/runtime/io/index.js';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
+import { repairStripes } from '../../../../src/storage/blob/blob-repair.js';
+import {
+  type BlobCompute,
+  decodeManifest,
+  SharedSlab,
+} from '../../../../src/storage/blob/index.js';
+import type { FragmentNode } from '../../../../src/store/contract/index.js';
+import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { listBlobs } from '../../../storage/blob/catalog-twin.js';
+
+const encoded = must(listBlobs([1], 0, 1)[0], 'one value of 1+1').manifest;
+
+/** Node 1 has fragment 1, and nodes 2 and 3 have fragment 0. `second` overrides node 2. */
+function clusterWith(second: Partial<FragmentNode> = {}) {
+  const calls: string[] = [];
+  const nodes = [1, 2, 3].map((node) => {
+    const own: Partial<FragmentNode> = {
+      node,
+      isReachable: true,
+      isLeaving: false,
+      find: async (_manifests, fence) => {
+        assert.is(fence?.ballot, 7);
+        return [node === 1 ? Uint8Array.of(0, 1) : Uint8Array.of(1, 0)];
+      },
+      read: async ({ number }) => calls.push(`read ${number} at ${node}`) > 0,
+      drop: async ({ number }, { ballot }) => {
+        calls.push(`drop ${number} at ${node} under ${ballot}`);
+      },
+    };
+    return { ...own, ...(node === 2 ? second : {}) } as FragmentNode;
+  });
+  const places = new ClusterPlaces({
+    isReadOnly: false,
+    wantsParity: true,
+    slab: new SharedSlab(seededRandom(1).stream('slab'), 16 * limits.blockBytes),
+    compute: {} as BlobCompute,
+    clusterId: new Uint8Array(16),
+    kernel,
+    nodes: () => nodes,
+    zones: () => new Map(),
+    search: new FragmentSearch(() => nodes, memoryTimers(new ManualClock())),
+    fence: { group: 1, ballot: 7 },
+  });
+  const repair = async (): Promise<void> => {
+    const [value] = await places.locate([{ manifest: decodeManifest(kernel, encoded), encoded }]);
+    const deps = { places, pace: async () => undefined, rebuilt: () => undefined };
+    await repairStripes(deps, must(value, 'it is located'), [0]);
+  };
+  return { places, calls, run: () => repair().then(() => 'ok', codeOf) };
+}
+
+const away = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', 'away'));
+
+const table: readonly (readonly [string, Partial<FragmentNode>, string, readonly string[]])[] = [
+  ['the kept copy is read first', {}, 'ok', ['read 0 at 2', 'drop 0 at 3 under 7']],
+  [
+    'a leaving node loses its copy',
+    { isLeaving: true },
+    'ok',
+    ['read 0 at 3', 'drop 0 at 2 under 7'],
+  ],
+  [
+    'none goes if the kept copy is damaged',
+    { read: async () => false },
+    'THEMIS_DEVICE_FAILED',
+    [],
+  ],
+  ['none goes if its node fails meanwhile', { read: away }, 'THEMIS_UNAVAILABLE', []],
+  ['none goes if a node does not list its own', { find: away }, 'THEMIS_UNAVAILABLE', []],
+];
+
+for (const [name, second, outcome, expected] of table) {
+  test(`surplus copies: ${name}`, async () => {
+    const { run, calls } = clusterWith(second);
+    assert.equal([await run(), calls], [outcome, expected]);
+  });
+}
+
+test('an unreachable node blocks repair until it is given up', () => {
+  assert.match(clusterWith({ isReachable: false }).places.blocker?.message ?? '', 'Node 2 is away');
+  assert.is(clusterWith({ isReachable: false, isLeaving: true }).places.blocker, null);
+});
+
+test.run();

@@ -1,0 +1,51 @@
+/** Large values that were replaced, and that a snapshot has still. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
+import { unnamedAt } from '../../../../src/cluster/router/routed-values.js';
+import { MiB, must } from '../../../../src/runtime/base/index.js';
+import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { serveCluster } from '../../../api/client/served-cluster.js';
+import { bytes, clusterOptions, newDisk } from '../../../api/database/cluster-world.js';
+
+const release = holdProcess();
+test.after(release);
+
+const key = bytes('{k}:film');
+
+/** Another node leads the shard when it resolves. */
+async function moveLeader({ cluster }: ClusterStore): Promise<void> {
+  const leader = () => cluster.leaderOf(1)?.node.self.node;
+  const first = leader();
+  for (let next = 0; leader() === first || leader() === undefined; next++) {
+    await cluster.transfer(1, (next % 3) + 1);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}
+
+test('a snapshot has its large values although the next leader replaced them', async () => {
+  const { store, connect } = await serveCluster(newDisk(), clusterOptions());
+  const client = await connect();
+  const value = Buffer.alloc(5 * MiB, 'old');
+  const replaced = Buffer.alloc(2 * MiB, 'new');
+  for (const reader of [store, client]) {
+    await reader.put(key, value);
+    const { blob } = must((await reader.stat(key))?.large, 'it is large');
+    const snapshot = reader.acquireSnapshot();
+    assert.ok(value.equals(must(await reader.get(key, snapshot), 'the snapshot has it')));
+    await moveLeader(store);
+    await reader.put(key, replaced);
+    assert.equal(await unnamedAt(store.leaders, [blob]), []);
+    assert.ok(value.equals(must(await reader.get(key, snapshot), 'the snapshot has it')));
+    reader.releaseSnapshot(snapshot);
+    // The end of a snapshot reaches its node some time later.
+    while ((await unnamedAt(store.leaders, [blob])).length === 0) {
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  }
+  await client.close();
+  await store.close();
+});
+
+test.run();

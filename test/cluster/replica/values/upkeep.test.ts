@@ -1,0 +1,180 @@
+/** What becomes of fragments that are lost, damaged, or named by nothing. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
+import { FragmentUpkeep } from '../../../../src/cluster/replica/values/fragment-upkeep.js';
+import type { LocalFragments } from '../../../../src/cluster/replica/values/local-fragments.js';
+import { unnamedAt } from '../../../../src/cluster/router/routed-values.js';
+import { MiB, must } from '../../../../src/runtime/base/index.js';
+import { limits } from '../../../../src/runtime/config/index.js';
+import {
+  type Clock,
+  holdProcess,
+  nodeClock,
+  nodeTimers,
+} from '../../../../src/runtime/io/index.js';
+import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
+import { defineRepairMetrics } from '../../../../src/storage/blob/index.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+
+const release = holdProcess();
+test.after(release);
+
+const key = bytes('{k}:film');
+const value = Buffer.alloc(9 * MiB, 'frames');
+
+function fragmentsOf(store: ClusterStore): LocalFragments[] {
+  return store.cluster.nodes.map((node) => must(node, 'it runs').largeValues.fragments);
+}
+
+function counts(store: ClusterStore): number[] {
+  return fragmentsOf(store).map(({ opened }) => opened?.devices[0]?.fragments ?? 0);
+}
+
+function upkeepOf(store: ClusterStore, fragments: LocalFragments, clock: Clock): FragmentUpkeep {
+  return new FragmentUpkeep({
+    fragments,
+    unnamed: (values) => unnamedAt(store.leaders, values),
+    clock,
+    timers: nodeTimers(),
+    metrics: defineRepairMetrics(new MetricsArena(), 'test'),
+    scrubBytesPerSecond: MiB,
+  });
+}
+
+async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 5));
+}
+
+async function isWhole(store: ClusterStore): Promise<boolean> {
+  const { large } = must(await store.stat(key), 'it is there');
+  return large?.present === large?.fragments;
+}
+
+/** Repairs what is missing, and then brings the counts of the report up to date. */
+async function survey(store: ClusterStore): Promise<void> {
+  await store.blobs.repair({ kind: 'survey' }, () => undefined);
+  await store.cluster.leaderOf(1)?.valueRepair?.repair?.survey();
+}
+
+test('fragments of a lost node are made anew on the others', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions());
+  await store.put(key, value);
+  const lost = store.cluster.leaderOf(1)?.node.self.node === 1 ? 2 : 1;
+  await store.cluster.stopNode(lost);
+  await until(() => isWhole(store));
+  assert.ok(value.equals(must(await store.get(key), 'two nodes have all of it')));
+  await store.close();
+});
+
+test('a damaged fragment is found and made anew', async () => {
+  const disk = newDisk();
+  const store = await openOnDisk(disk, clusterOptions());
+  await store.put(key, value);
+  const volumes = disk.fileSystem.paths().filter((path) => path.endsWith('.volume'));
+  const volume = must(volumes[0], 'a node has fragments');
+  disk.fileSystem.flipBit(volume, 3 * MiB, 4);
+  assert.ok(value.equals(must(await store.get(key), 'it is read around')));
+  for (const fragments of fragmentsOf(store)) {
+    const steps = upkeepOf(store, fragments, nodeClock()).scrub(must(fragments.opened, 'open'), 0);
+    for await (const { bytes: read } of steps) assert.ok(read > 0);
+  }
+  assert.is(
+    counts(store).reduce((sum, count) => sum + count, 0),
+    5,
+  );
+  await survey(store);
+  assert.is(await isWhole(store), true);
+  await store.close();
+});
+
+test('a scrub that is asked for counts sound and damaged fragments', async () => {
+  const disk = newDisk();
+  const store = await openOnDisk(disk, clusterOptions());
+  await store.put(key, value);
+  const volume = disk.fileSystem.paths().find((path) => path.endsWith('.volume'));
+  disk.fileSystem.flipBit(must(volume, 'a node has fragments'), 3 * MiB, 4);
+  await store.blobs.repair({ kind: 'scrub' }, () => undefined);
+  assert.match(await store.metrics(), /^themis_shard_fragments_damaged_total 1$/m);
+  assert.match(await store.metrics(), /^themis_shard_fragments_verified_total [1-9]/m);
+  await store.close();
+});
+
+/** What `health` and the metrics say of large values. */
+async function toldOf(store: ClusterStore): Promise<string[]> {
+  const { verdict, findings, shards } = store.health();
+  const ofValues = findings.filter((finding) => /^\d+ large value/.test(finding));
+  const lacking = /^themis_shard_redundancy_documents\{.*spare="(\w+)"\} [1-9]/m;
+  const [, spare = 'whole'] = lacking.exec(await store.metrics()) ?? [];
+  return [verdict, `${shards[0]?.documentsScanned} scanned`, spare, ...ofValues];
+}
+
+test('a value that is lost is told, and keeps no other from being made whole', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions());
+  const lost = bytes('{k}:lost');
+  for (const one of [lost, key]) await store.put(one, value);
+  const [first, ...others] = fragmentsOf(store);
+  for (const [at, fragments] of [first, ...others].entries()) {
+    for (const one of at === 0 ? [lost, key] : [lost]) {
+      const { large } = must(await store.stat(one), 'it is there');
+      const { blob, stripes } = must(large, 'it is large');
+      await fragments?.remove([{ blob, stripes, width: 2 }]);
+    }
+  }
+  await survey(store);
+  assert.is(await isWhole(store), true);
+  assert.equal(await toldOf(store), [
+    'failed',
+    '2 scanned',
+    'lost',
+    '1 large value has lost too many fragments.',
+  ]);
+  await store.delete(lost);
+  await survey(store);
+  assert.equal(await toldOf(store), ['healthy', '1 scanned', 'whole']);
+  await store.close();
+});
+
+test('how many more fragments may be lost is told while there are too few nodes', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions({ redundancy: '2+1' }));
+  await store.put(key, value);
+  const leader = must(store.cluster.leaderOf(1), 'it leads');
+  await store.cluster.stopNode((leader.node.self.node % 3) + 1);
+  await until(() => must(store.status().groups, 'it is a cluster').every(({ leader }) => leader));
+  await survey(store);
+  assert.equal(await toldOf(store), [
+    'degraded',
+    '1 scanned',
+    '0',
+    '1 large value lacks fragments; it can lose no more.',
+  ]);
+  await store.close();
+});
+
+test('fragments that no write names are deleted after their time', async () => {
+  let laterMs = 0;
+  const { monotonicMs, wallMs } = nodeClock();
+  const clock = { monotonicMs: () => monotonicMs() + laterMs, wallMs };
+  const disk = newDisk();
+  const store = await openOnDisk(disk, clusterOptions(), disk.fileSystem, false, () => clock);
+  await store.put(key, value);
+  const before = counts(store);
+  const [first] = store.cluster.nodes;
+  await first?.largeValues.values.stage([value]);
+  const collect = async (): Promise<number> => {
+    let deleted = 0;
+    for (const fragments of fragmentsOf(store)) {
+      deleted += await upkeepOf(store, fragments, clock).collect();
+    }
+    return deleted;
+  };
+  assert.is(await collect(), 0, 'a write may name them yet');
+  laterMs = limits.unnamedValueMs + 1;
+  assert.ok((await collect()) > 0);
+  assert.equal(counts(store), before);
+  assert.ok(value.equals(must(await store.get(key), 'it has a name')));
+  await store.close();
+});
+
+test.run();

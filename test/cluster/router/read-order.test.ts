@@ -1,0 +1,98 @@
+/** Later writes wait for the reads of their keys, for a bounded time, and for no other read. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { ReadOrder } from '../../../src/cluster/router/read-order.js';
+import type { Attempt } from '../../../src/protocols/transaction/index.js';
+import { codeOf } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
+
+const [a, b] = [Buffer.from('a'), Buffer.from('b')];
+
+function setUp() {
+  const clock = new ManualClock();
+  const held = new Set<object>();
+  const order = new ReadOrder({
+    timers: memoryTimers(clock),
+    silent: { areElsewhere: async () => false },
+    holdWrites: (keys) => {
+      held.add(keys);
+      return () => held.delete(keys);
+    },
+  });
+  /** The result answers the read, and resolves with its outcome. */
+  const read = (keys: Buffer[]) => {
+    let answer: (value: string) => void = () => undefined;
+    const answered = new Promise<string>((resolve) => {
+      answer = resolve;
+    });
+    const outcome = order.forKeys(keys, keys.length > 1, answered).catch(codeOf);
+    return () => {
+      answer('read');
+      return outcome;
+    };
+  };
+  return { clock, held, order, read };
+}
+
+test('a write waits for the earlier reads of its key only', async () => {
+  const { held, order, read } = setUp();
+  const [first, second] = [read([a]), read([a])];
+  order.write([b]);
+  order.write({ gt: a });
+  assert.is(held.size, 0);
+  order.write({ gte: a });
+  const later = read([a]);
+  await second();
+  assert.is(held.size, 1);
+  await first();
+  assert.is(held.size, 0);
+  await later();
+  order.write([a]);
+  assert.is(held.size, 0);
+});
+
+test('a transaction waits for earlier reads of the keys that it writes', async () => {
+  const { order, read } = setUp();
+  const committed: string[] = [];
+  const begin = (name: string, key: Buffer) => {
+    const commit = async () => void committed.push(name);
+    const work = order.afterReads({ run: async () => undefined, commit });
+    const attempt: Pick<Attempt, 'operations'> = { operations: [{ type: 'del', key }] };
+    return () => work.commit(attempt as Attempt);
+  };
+  const earlier = begin('earlier', a);
+  const answer = read([a]);
+  const [same, other] = [begin('same key', a), begin('other key', b)];
+  order.write([a]);
+  const commits = [same(), other(), earlier()];
+  assert.equal(committed, ['other key', 'earlier']);
+  await Promise.all([answer(), ...commits]);
+  assert.is(committed.at(-1), 'same key');
+});
+
+test('writes overtake a read that takes too long; one of several shards fails then', async () => {
+  const { clock, held, order, read } = setUp();
+  const [one, several, unwritten] = [read([a]), read([a, b]), read([b, b])];
+  order.write([a]);
+  clock.advance(limits.readOrderMs);
+  assert.is(held.size, 0);
+  const outcomes = await Promise.all([one(), several(), unwritten()]);
+  assert.equal(outcomes, ['read', 'THEMIS_UNAVAILABLE', 'read']);
+});
+
+test('a late cut fails only if a key of its range was written meanwhile', async () => {
+  const { clock, order } = setUp();
+  const [ofA, ofB, ofC] = [a, b, Buffer.from('c')].map((key) =>
+    order.forCut({ gte: key, lte: key }),
+  );
+  order.write([a]);
+  clock.advance(limits.readOrderMs);
+  const work = order.afterReads({ run: async () => undefined, commit: async () => undefined });
+  const attempt: Pick<Attempt, 'operations'> = { operations: [{ type: 'del', key: b }] };
+  await work.commit(attempt as Attempt);
+  for (const taken of [ofA, ofB]) assert.throws(() => taken?.(true), /answered so late/);
+  assert.not.throws(() => ofC?.(true));
+});
+
+test.run();

@@ -1,0 +1,30 @@
+/** When a silent leader's replicas are asked for another one. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type LoadLimit, SilenceWatch } from '../../../src/network/resilience/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { BusyLoop } from './busy-loop.js';
+
+test('silence is reported every 100 ms for as long as an election takes, then rarely', () => {
+  const clock = new ManualClock();
+  const queue = { open: 1, answers: 0, usualMs: 1 } as LoadLimit;
+  const reports: number[] = [];
+  const time = { clock, timers: memoryTimers(clock) };
+  new SilenceWatch(time, [queue], (silentMs) => reports.push(silentMs)).start();
+  clock.advance(6_000);
+  assert.equal(reports.splice(0, 10), [100, 200, 300, 400, 500, 600, 700, 800, 900, 1_000]);
+  assert.equal(reports, [1_100, 1_200, 1_400, 1_800, 2_600, 4_200, 5_800]);
+});
+
+test('a busy process first gets the turns to send a call and read its answer', async () => {
+  const loop = new BusyLoop();
+  const reports: number[] = [];
+  const queue = { open: 1, answers: 0, usualMs: 1 };
+  new SilenceWatch(loop, [queue], (silentMs) => reports.push(silentMs)).start();
+  await loop.run(5, 1_100);
+  assert.equal(reports, []);
+  await loop.run(1, 1_100);
+  assert.equal(reports, [100]);
+});
+
+test.run();

@@ -1,0 +1,31 @@
+/** Connections that never come about. */
+import { Socket } from 'node:net';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { Connector } from '../../../src/network/rpc/client/connector.js';
+import { dial } from '../../../src/network/rpc/client/dial.js';
+import { RpcClient } from '../../../src/network/rpc/client/rpc-client.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { codeOfFailure } from '../../fixtures/failures.js';
+import { VirtualTime } from '../resilience/virtual-time.js';
+
+test('a dial that throws leaves no timer behind', () => {
+  const { clock, timers } = new VirtualTime();
+  const listener = { free: () => undefined, closed: () => undefined, failed: () => undefined };
+  assert.throws(() => new Connector({ address: ':0', timers, dial }, null, listener));
+  assert.not.throws(() => clock.advance(limits.rpcConnectMs));
+});
+
+test('a client that closes gives up a silent address, and its call fails', async () => {
+  const silent = new Socket();
+  silent.cork();
+  const { timers } = new VirtualTime();
+  const client = new RpcClient({ certificates: null, timers, dial: () => silent });
+  const call = client.shared('127.0.0.1:1').check(limits.rpcConnectMs);
+  assert.not.ok(silent.destroyed);
+  client.close();
+  assert.ok(silent.destroyed);
+  assert.is(await codeOfFailure(() => call), 'THEMIS_UNAVAILABLE');
+});
+
+test.run();

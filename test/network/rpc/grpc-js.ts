@@ -1,0 +1,178 @@
+/** A server and a client of grpc-js for the service `Sharding`, to call and to be called by ours. */
+import {
+  type ChannelCredentials,
+  Client,
+  Metadata,
+  type MethodDefinition,
+  Server,
+  type ServerCredentials,
+  type ServerDuplexStream,
+  type ServerUnaryCall,
+  type ServerWritableStream,
+  type ServiceError,
+  type sendUnaryData,
+} from '@grpc/grpc-js';
+import { decodeBytesMessage, encodeBytesMessage } from '../../../src/network/rpc/bytes-message.js';
+import { errorOf, statusOf } from '../../../src/network/rpc/error-status.js';
+import {
+  GetRequest,
+  GetResponse,
+  ScanRequest,
+  ScanResponse,
+  ShardingServiceDefinition,
+} from '../../../src/network/rpc/generated/themis/v1/sharding.js';
+import { must } from '../../../src/runtime/base/index.js';
+
+type Call = MethodDefinition<Buffer, Buffer>;
+
+const same = (bytes: Buffer): Buffer => bytes;
+
+function definition(name: string, requestStream: boolean, responseStream: boolean): Call {
+  return {
+    path: `/${ShardingServiceDefinition.fullName}/${name}`,
+    requestStream,
+    responseStream,
+    requestSerialize: same,
+    requestDeserialize: same,
+    responseSerialize: same,
+    responseDeserialize: same,
+  };
+}
+
+const get = definition('Get', false, false);
+const scan = definition('Scan', false, true);
+const session = definition('Session', true, true);
+const options = { 'grpc.max_receive_message_length': -1 };
+
+export interface GrpcJsHandlers {
+  get(key: string, cancelled: Promise<void>): Promise<Buffer>;
+  readonly scanned: readonly Buffer[];
+}
+
+export interface GrpcJsServer {
+  readonly address: string;
+  /** Takes no more calls, and resolves when those under way have ended. */
+  drain(): Promise<void>;
+  stop(): void;
+}
+
+/** Sessions are echoed. */
+export async function serveGrpcJs(
+  credentials: ServerCredentials,
+  handlers: GrpcJsHandlers,
+): Promise<GrpcJsServer> {
+  const server = new Server(options);
+  server.addService(
+    { get, scan, session },
+    {
+      get: (call: ServerUnaryCall<Buffer, Buffer>, done: sendUnaryData<Buffer>) => {
+        const cancelled = new Promise<void>((resolve) => call.on('cancelled', resolve));
+        handlers.get(GetRequest.decode(call.request).key.toString(), cancelled).then(
+          (value) => done(null, Buffer.from(GetResponse.encode({ value }).finish())),
+          (error: unknown) => {
+            const { code, message, details } = statusOf(error);
+            const metadata = new Metadata();
+            metadata.set('grpc-status-details-bin', Buffer.from(must(details, 'details')));
+            done({ code, details: message, metadata });
+          },
+        );
+      },
+      scan: (call: ServerWritableStream<Buffer, Buffer>) => {
+        for (const value of handlers.scanned) {
+          const answer = { entries: [{ key: Buffer.from('a'), value }] };
+          call.write(Buffer.from(ScanResponse.encode(answer).finish()));
+        }
+        call.end();
+      },
+      session: (call: ServerDuplexStream<Buffer, Buffer>) => {
+        call.on('data', (message: Buffer) => {
+          if (!call.write(message)) call.pause();
+        });
+        call.on('drain', () => call.resume());
+        call.on('end', () => call.end());
+      },
+    },
+  );
+  const port = await new Promise<number>((resolve, reject) => {
+    server.bindAsync('127.0.0.1:0', credentials, (error, bound) => {
+      if (error === null) resolve(bound);
+      else reject(error);
+    });
+  });
+  return {
+    address: `127.0.0.1:${port}`,
+    drain: () => new Promise((resolve) => server.tryShutdown(() => resolve())),
+    stop: () => server.forceShutdown(),
+  };
+}
+
+export class GrpcJsClient {
+  readonly #client: Client;
+
+  constructor(address: string, credentials: ChannelCredentials) {
+    this.#client = new Client(address, credentials, options);
+  }
+
+  get(key: string, timeoutMs: number): Promise<Buffer | undefined> {
+    const request = GetRequest.encode({ key: Buffer.from(key), maxStalenessMs: 0 }).finish();
+    return new Promise((resolve, reject) => {
+      const deadline = { deadline: Date.now() + timeoutMs };
+      this.#client.makeUnaryRequest(
+        get.path,
+        same,
+        same,
+        Buffer.from(request),
+        deadline,
+        (error, answer) => {
+          if (error !== null) reject(received(error));
+          else resolve(GetResponse.decode(must(answer, 'an answer')).value);
+        },
+      );
+    });
+  }
+
+  async scan(): Promise<Buffer[]> {
+    const request = ScanRequest.encode({
+      range: undefined,
+      limit: 0,
+      reverse: false,
+      maxStalenessMs: 0,
+    });
+    const path = scan.path;
+    const call = this.#client.makeServerStreamRequest(
+      path,
+      same,
+      same,
+      Buffer.from(request.finish()),
+    );
+    const values: Buffer[] = [];
+    for await (const answer of call) {
+      for (const { value } of ScanResponse.decode(answer).entries) values.push(value);
+    }
+    return values;
+  }
+
+  /** Sends frames over one call, ends it, and resolves with what came back. */
+  echo(frames: readonly Uint8Array[]): Promise<Buffer[]> {
+    const call = this.#client.makeBidiStreamRequest(session.path, same, same);
+    const answers: Buffer[] = [];
+    return new Promise((resolve, reject) => {
+      call.on('data', (message: Buffer) => {
+        for (const frame of decodeBytesMessage(message)) answers.push(Buffer.from(frame));
+        if (answers.length === frames.length) call.end();
+      });
+      call.on('error', (error: ServiceError) => reject(received(error)));
+      call.on('end', () => resolve(answers));
+      for (const frame of frames) call.write(Buffer.from(encodeBytesMessage([frame])));
+    });
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+}
+
+function received({ code, details, metadata }: ServiceError): Error {
+  const [bytes] = metadata.get('grpc-status-details-bin');
+  return errorOf({ code, message: details, details: Buffer.isBuffer(bytes) ? bytes : null });
+}

@@ -1,0 +1,162 @@
+/** Our client against the server of grpc-js, and its client against our server. */
+import { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
+import { type RpcChannel, RpcClient } from '../../../src/network/rpc/index.js';
+import { codeOf, isThemisError, ThemisError } from '../../../src/runtime/base/index.js';
+import { type FramePort, nodeTimers } from '../../../src/runtime/io/index.js';
+import { authority, client, issueFor, node, TestFolder } from '../security/certificates.js';
+import { GrpcJsClient, serveGrpcJs } from './grpc-js.js';
+import { echoes, startFixture } from './rpc-fixture.js';
+
+const service = ShardingServiceDefinition;
+const { methods } = service;
+const timeoutMs = 30_000;
+const web = client('web', 'read', 'write');
+const refusal = new ThemisError('THEMIS_NOT_LEADER', 'Ask node 2: grüße.', null, {
+  leader: 2,
+  retryAfterMs: 1500,
+});
+/** More than the windows of either side. */
+const long = Buffer.alloc(5_000_000, 'long');
+const scanned = [long, Buffer.alloc(0), long, Buffer.from('a')];
+const frames = Array.from({ length: 400 }, (_, i) => Buffer.alloc(i * 200, i));
+for (let i = 0; i < 6; i++) frames.push(Buffer.alloc(1_000_000, i));
+
+async function answerTo(key: string, cancelled: Promise<void>): Promise<Buffer> {
+  if (key === 'refused') throw refusal;
+  if (key === 'never') await cancelled;
+  return key === 'long' ? long : Buffer.from(key);
+}
+
+/** What both directions have in common. */
+interface Calls {
+  get(key: string, timeoutMs: number): Promise<Buffer | undefined>;
+  scan(): Promise<Buffer[]>;
+  echo(frames: readonly Buffer[]): Promise<Buffer[]>;
+}
+
+async function checkCalls(calls: Calls): Promise<void> {
+  assert.equal(await calls.get('short', timeoutMs), Buffer.from('short'));
+  assert.ok((await calls.get('long', timeoutMs))?.equals(long));
+  const error = await calls.get('refused', timeoutMs).catch((error: unknown) => error);
+  assert.ok(isThemisError(error));
+  assert.equal(
+    [error.code, error.message, error.hints],
+    [refusal.code, refusal.message, refusal.hints],
+  );
+  assert.is(await calls.get('never', 200).catch(codeOf), 'THEMIS_DEADLINE_EXCEEDED');
+  assert.equal(Buffer.concat(await calls.scan()).length, 2 * long.length + 1);
+  const echoed = await calls.echo(frames);
+  assert.is(echoed.length, frames.length);
+  assert.ok(frames.every((frame, i) => echoed[i]?.equals(frame)));
+}
+
+/** Calls of our client. */
+function ours(channel: RpcChannel): Calls {
+  return {
+    get: async (key, timeoutMs) => {
+      const request = { key: Buffer.from(key), maxStalenessMs: 0 };
+      return (await channel.call(service, methods.get, request, { timeoutMs })).value;
+    },
+    scan: async () => {
+      const request = { range: undefined, limit: 0, reverse: false, maxStalenessMs: 0 };
+      const values: Buffer[] = [];
+      for await (const { entries } of channel.list(service, methods.scan, request, { timeoutMs })) {
+        values.push(...entries.map(({ value }) => value));
+      }
+      return values;
+    },
+    echo: (frames) => echoOver(channel.openSession(), frames),
+  };
+}
+
+function echoOver(port: FramePort, frames: readonly Buffer[]): Promise<Buffer[]> {
+  return new Promise((resolve, reject) => {
+    const answers: Buffer[] = [];
+    port.listener = {
+      received: (frame) => {
+        answers.push(Buffer.from(frame));
+        if (answers.length === frames.length) port.end();
+      },
+      drained: () => undefined,
+      ended: (error) => (error === null ? resolve(answers) : reject(error)),
+    };
+    for (const frame of frames) port.send(frame);
+  });
+}
+
+const isEncrypted = [false, true] as const;
+
+test('our client calls a server of grpc-js', async () => {
+  for (const encrypted of isEncrypted) {
+    const { certificate, key } = issueFor(node(1));
+    const pair = { cert_chain: Buffer.from(certificate), private_key: Buffer.from(key) };
+    const credentials = encrypted
+      ? ServerCredentials.createSsl(Buffer.from(authority.certificate), [pair], true)
+      : ServerCredentials.createInsecure();
+    const cancelled: Promise<void>[] = [];
+    const server = await serveGrpcJs(credentials, {
+      scanned,
+      get: (name, end) => {
+        if (name === 'never') cancelled.push(end);
+        return answerTo(name, end);
+      },
+    });
+    const certificates = encrypted ? await new TestFolder('client', issueFor(web)).open() : null;
+    const rpc = new RpcClient({ certificates, timers: nodeTimers() });
+    const channel = rpc.channel(server.address);
+    const calls = ours(channel);
+    await checkCalls(calls);
+    assert.is(cancelled.length, 1);
+    await Promise.all(cancelled);
+    // The server lets a call go on that it has begun, and takes no other.
+    const session = channel.openSession();
+    const echo = echoes(session);
+    assert.is(await echo('a'), 'a');
+    const drained = server.drain();
+    while ((await calls.get('short', timeoutMs).catch(codeOf)) !== 'THEMIS_UNAVAILABLE');
+    assert.is(await echo('b'), 'b');
+    session.end();
+    await drained;
+    channel.close();
+    server.stop();
+  }
+});
+
+test('a client of grpc-js calls our server', async () => {
+  for (const encrypted of isEncrypted) {
+    const { certificate, key } = issueFor(web);
+    const [ca, own, secret] = [authority.certificate, certificate, key].map((text) =>
+      Buffer.from(text),
+    );
+    const credentials = encrypted
+      ? ChannelCredentials.createSsl(ca, secret, own)
+      : ChannelCredentials.createInsecure();
+    let aborted: Promise<void> | null = null;
+    const { server, close } = await startFixture({
+      certificates: encrypted ? await new TestFolder().open() : null,
+      handlers: {
+        get: async ({ key }, { signal }) => {
+          const end = new Promise<void>((resolve) => {
+            signal.addEventListener('abort', () => resolve());
+          });
+          if (key.toString() === 'never') aborted = end;
+          return { value: await answerTo(key.toString(), end) };
+        },
+        scan: async function* () {
+          for (const value of scanned) yield { entries: [{ key: Buffer.from('a'), value }] };
+        },
+      },
+    });
+    const calls = new GrpcJsClient(`127.0.0.1:${server.port}`, credentials);
+    await checkCalls(calls);
+    assert.ok(aborted !== null);
+    await aborted;
+    calls.close();
+    await close();
+  }
+});
+
+test.run();

@@ -1,0 +1,138 @@
+/** A server over a Map on a real socket of the loopback interface, and channels to it. */
+
+import {
+  healthService,
+  type RpcChannel,
+  RpcClient,
+  RpcServer,
+  ServingStatus,
+  type ShardingHandlers,
+  shardingService,
+} from '../../../src/network/rpc/index.js';
+import type { Interceptor } from '../../../src/network/rpc/server/call-runner.js';
+import type { Method } from '../../../src/network/rpc/server/method.js';
+import type { CertificateFolder } from '../../../src/network/security/index.js';
+import { codeOf } from '../../../src/runtime/base/index.js';
+import {
+  type Clock,
+  type ConnectionBounds,
+  type FramePort,
+  nodeClock,
+  nodeTimers,
+  type ServeBytes,
+  type Timers,
+} from '../../../src/runtime/io/index.js';
+
+export interface Fixture {
+  readonly server: RpcServer;
+  readonly health: ServingStatus;
+  channel(): Promise<RpcChannel>;
+  close(): Promise<void>;
+}
+
+export function mapHandlers(values = new Map<string, Buffer>()): ShardingHandlers {
+  return {
+    put: async ({ key, value }) => {
+      values.set(key.toString('latin1'), Buffer.from(value));
+    },
+    get: async ({ key }) => ({ value: values.get(key.toString('latin1')) }),
+    delete: async ({ key }) => {
+      values.delete(key.toString('latin1'));
+    },
+    batch: async ({ operations }) => {
+      for (const { operation } of operations) {
+        if (operation?.$case === 'delete') values.delete(operation.value.toString('latin1'));
+      }
+    },
+    scan: async function* () {
+      for (const [key, value] of values) {
+        yield { entries: [{ key: Buffer.from(key, 'latin1'), value }] };
+      }
+    },
+    watch: async function* () {},
+    status: () => ({ version: '1.2.3', node: 3, replicas: [] }),
+    session: (port) => {
+      port.listener = {
+        received: (frame) => {
+          if (!port.send(frame)) port.pause();
+        },
+        drained: () => port.resume(),
+        ended: () => undefined,
+      };
+    },
+  };
+}
+
+export interface FixtureOptions {
+  readonly handlers?: Partial<ShardingHandlers>;
+  readonly certificates?: CertificateFolder | null;
+  readonly clock?: Clock;
+  readonly timers?: Timers;
+  readonly interceptors?: readonly Interceptor[];
+  /** Beside those of the fixture. */
+  readonly methods?: readonly Method[];
+  readonly serve?: ServeBytes;
+  readonly bounds?: ConnectionBounds;
+  readonly refused?: () => void;
+}
+
+export async function startFixture({
+  handlers = {},
+  certificates = null,
+  clock = nodeClock(),
+  timers = nodeTimers(),
+  interceptors = [],
+  methods = [],
+  serve,
+  bounds,
+  refused,
+}: FixtureOptions = {}): Promise<Fixture> {
+  const health = new ServingStatus();
+  health.isServing = true;
+  const sharding = shardingService({ ...mapHandlers(), ...handlers });
+  const server = await RpcServer.listen({
+    host: '127.0.0.1',
+    port: 0,
+    certificates,
+    clock,
+    timers,
+    interceptors,
+    serve,
+    bounds,
+    refused,
+    methods: [...sharding, ...healthService(health, sharding), ...methods],
+  });
+  const channels: RpcChannel[] = [];
+  return {
+    server,
+    health,
+    channel: async () => {
+      const address = `127.0.0.1:${server.port}`;
+      const client = new RpcClient({ certificates: null, timers: nodeTimers() });
+      const channel = client.channel(address);
+      channels.push(channel);
+      return channel;
+    },
+    close: async () => {
+      for (const channel of channels) channel.close();
+      await server.stop();
+    },
+  };
+}
+
+/** Sends a frame to a server that returns what it gets. */
+export function echoes(session: FramePort): (text: string) => Promise<string> {
+  let take = (_: string): void => undefined;
+  session.listener = {
+    received: (frame) => take(Buffer.from(frame).toString()),
+    drained: () => undefined,
+    ended: (error) => take(`ended ${codeOf(error)}`),
+  };
+  return (text) => {
+    const answer = new Promise<string>((resolve) => {
+      take = resolve;
+    });
+    if (text !== '') session.send(Buffer.from(text));
+    return answer;
+  };
+}

@@ -1,0 +1,81 @@
+/** Clients of a shard that answers ten writes a millisecond, in virtual time. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { CallPolicy } from '../../../src/network/resilience/index.js';
+import { methods } from '../../../src/network/session/calls.js';
+import { NodeLoad } from '../../../src/network/session/node-load.js';
+import { codeOf, must } from '../../../src/runtime/base/index.js';
+import { bodyReader } from '../../../src/runtime/codec/index.js';
+import { seededRandom } from '../../../src/runtime/io/index.js';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import { VirtualTime } from '../resilience/virtual-time.js';
+
+const capacity = 10;
+const tripMs = 4;
+
+function world(clientCount: number) {
+  const { clock, timers } = new VirtualTime();
+  const arena = new MetricsArena();
+  const policy = new CallPolicy({ clock, timers, random: seededRandom(1), arena });
+  const load = new NodeLoad(policy, () => true);
+  const clients = Array.from({ length: clientCount }, () => load.forClient());
+  const queue: { readonly sentMs: number; readonly answer: () => void }[] = [];
+  const write = () => {
+    return new Promise<void>((answer) => queue.push({ sentMs: clock.monotonicMs(), answer }));
+  };
+  let next = 0;
+  let refused = 0;
+  /** The clients take turns. `shard` is the first argument of each call. */
+  return async (durationMs: number, perMs: number, shard = 1, bytes = 100) => {
+    const body = Buffer.alloc(bytes, shard);
+    const result = { answered: 0, refused: 0, waitMs: 0 };
+    for (let passed = 0; passed < durationMs; passed++) {
+      clock.advance(1);
+      const nowMs = clock.monotonicMs();
+      const due = queue.slice(0, capacity).filter(({ sentMs }) => nowMs - sentMs >= tripMs);
+      for (const { sentMs, answer } of queue.splice(0, due.length)) {
+        result.answered++;
+        result.waitMs = Math.max(result.waitMs, nowMs - sentMs);
+        answer();
+      }
+      await Promise.resolve();
+      for (let call = 0; call < perMs; call++) {
+        const admit = must(clients[next++ % clientCount], 'there is such a client');
+        admit(methods.writeInSession, bodyReader(body), write).catch((error: unknown) => {
+          assert.is(codeOf(error), 'THEMIS_OVERLOADED');
+          result.refused++;
+        });
+      }
+    }
+    await Promise.resolve();
+    refused += result.refused;
+    const [counted] = arena.read('themis_rpc_overload_refusals_total').series;
+    assert.is(counted?.value, refused, 'the metric counts the refusals');
+    return result;
+  };
+}
+
+test('a node refuses many small clients past its capacity, and stays busy', async () => {
+  const run = world(500);
+  assert.equal(await run(500, capacity / 2), { answered: 2_480, refused: 0, waitMs: tripMs });
+  await run(3_500, 3 * capacity);
+  const { answered, waitMs } = await run(500, 3 * capacity);
+  assert.is(answered, 500 * capacity);
+  assert.ok(waitMs <= 5 * tripMs, `${waitMs} ms`);
+  await run(1_200, capacity / 2);
+  assert.is((await run(1, 5_000)).refused, 0, 'the overload is over');
+});
+
+test('it leaves a few clients to their own judgement', async () => {
+  assert.is((await world(7)(1_500, 1.5 * capacity)).refused, 0);
+});
+
+test('it refuses no bursts that arrive slowly', async () => {
+  assert.is((await world(8)(1_500, 3 * capacity, 1, 16_384)).refused, 0);
+});
+
+test('it refuses no calls to the metadata shard', async () => {
+  assert.is((await world(500)(1_500, 3 * capacity, 0)).refused, 0);
+});
+
+test.run();

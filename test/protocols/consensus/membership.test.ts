@@ -1,0 +1,59 @@
+/** Memberships: who votes, how many decide, and that any two quorums that must meet do. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import {
+  isMember,
+  type Member,
+  type Membership,
+  memberOf,
+  quorumsOf,
+  votersOf,
+} from '../../../src/protocols/consensus/membership.js';
+
+function membershipOf(voters: number, learners = 0): Membership {
+  const members = Array.from({ length: voters + learners }, (_, i): Member => {
+    return { node: i + 1, incarnation: 2, role: i < voters ? 'voter' : 'learner' };
+  });
+  return { epoch: 1, members, removed: [{ node: 9, incarnation: 1 }] };
+}
+
+test('every quorum of phase one meets every one of phase two, and never quorums meet those', () => {
+  for (let voters = 1; voters <= 9; voters++) {
+    const quorums = quorumsOf(membershipOf(voters, 2));
+    assert.is(quorums.voters, voters);
+    assert.ok(quorums.phaseOne + quorums.phaseTwo > voters);
+    assert.ok(quorums.never + quorums.phaseTwo > voters);
+    assert.ok(quorums.phaseTwo <= voters && quorums.phaseOne <= voters);
+  }
+  assert.equal(quorumsOf(membershipOf(3)), { voters: 3, phaseOne: 2, phaseTwo: 2, never: 2 });
+  assert.equal(quorumsOf(membershipOf(5)), { voters: 5, phaseOne: 3, phaseTwo: 3, never: 3 });
+});
+
+test('one change of the voters keeps a member in common with every majority before', () => {
+  for (let voters = 1; voters < 9; voters++) {
+    const [before, after] = [quorumsOf(membershipOf(voters)), quorumsOf(membershipOf(voters + 1))];
+    assert.ok(before.phaseOne + after.phaseTwo > voters + 1);
+    assert.ok(after.phaseOne + before.phaseTwo > voters + 1);
+  }
+});
+
+test('learners are members and do not vote; a group without voters is a defect', () => {
+  const membership = membershipOf(2, 1);
+  assert.equal(
+    votersOf(membership).map(({ node }) => node),
+    [1, 2],
+  );
+  assert.is(memberOf(membership, 3)?.role, 'learner');
+  assert.is(memberOf(membership, 4), undefined);
+  assert.throws(() => quorumsOf(membershipOf(0, 1)), /a group has a voter/);
+});
+
+test('a member is a node in one incarnation', () => {
+  const membership = membershipOf(3);
+  assert.ok(isMember(membership, { node: 1, incarnation: 2 }));
+  assert.not(isMember(membership, { node: 1, incarnation: 1 }));
+  assert.not(isMember(membership, { node: 1, incarnation: 3 }));
+  assert.not(isMember(membership, { node: 9, incarnation: 1 }));
+});
+
+test.run();

@@ -1,0 +1,114 @@
+/** The fields of each type of message: announced sizes, and what a reader must not believe. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { FieldWriter } from '../../../src/protocols/consensus/fields.js';
+import type { Message, Promised } from '../../../src/protocols/consensus/message.js';
+import {
+  bodyBytes,
+  putBody,
+  takeBody,
+  typeNumbers,
+} from '../../../src/protocols/consensus/message-body.js';
+import { ByteReader, isThemisError } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { seededRandom } from '../../../src/runtime/io/index.js';
+import { portableKernel } from '../../../src/runtime/kernel/index.js';
+import { messageTypes, randomEnvelope } from './message-fixture.js';
+
+const random = seededRandom(7).stream('bodies');
+const group = 3;
+const ballot = 70_000;
+
+function encode(message: Message): Uint8Array {
+  const bytes = new Uint8Array(bodyBytes(message));
+  const writer = new FieldWriter(bytes, 0);
+  putBody(writer, message, portableKernel);
+  assert.is(writer.at, bytes.length, `${message.type} is as long as announced`);
+  return bytes;
+}
+
+function decode(bytes: Uint8Array, type: number): Message {
+  const reader = new ByteReader('A message', bytes);
+  const message = takeBody(reader, type, group, ballot, portableKernel);
+  reader.done();
+  return message;
+}
+
+const isRefused = (why: string) => (error: unknown) =>
+  isThemisError(error, 'THEMIS_MESSAGE_INVALID') && error.message.includes(why);
+
+function promiseOf(change: Partial<Promised>): Message {
+  return {
+    type: 'promise',
+    group,
+    ballot,
+    firstIndex: 1,
+    lastBallot: 5,
+    lastIndex: 100_000,
+    commitIndex: 2,
+    tailKnown: true,
+    holes: [],
+    ...change,
+  };
+}
+
+test('every type announces its size, and no two share a number', () => {
+  for (const type of messageTypes) {
+    for (let i = 0; i < 20; i++) encode(randomEnvelope(random, type).message);
+  }
+  const numbers = Object.values(typeNumbers);
+  assert.is(new Set(numbers).size, numbers.length);
+  assert.is(numbers.length, messageTypes.length);
+});
+
+test('an unknown type is refused', () => {
+  for (const type of [0, 14, 255]) {
+    assert.throws(() => decode(new Uint8Array(0), type), isRefused('type is unknown'));
+  }
+});
+
+test('a heartbeat and a state hash have no ballot', () => {
+  const heartbeat = encode(randomEnvelope(random, 'heartbeat').message);
+  assert.throws(() => decode(heartbeat, typeNumbers.heartbeat), isRefused('of no group'));
+  const hash = encode(randomEnvelope(random, 'stateHash').message);
+  assert.throws(() => decode(hash, typeNumbers.stateHash), isRefused('no ballot'));
+});
+
+test('holes are in order, apart, and not behind the end of the log', () => {
+  const wrong = [
+    [{ first: 0, last: 3 }],
+    [{ first: 5, last: 4 }],
+    [{ first: 5, last: 100_001 }],
+    [
+      { first: 5, last: 9 },
+      { first: 9, last: 12 },
+    ],
+  ];
+  for (const holes of wrong) {
+    const bytes = encode(promiseOf({ holes }));
+    assert.throws(() => decode(bytes, typeNumbers.promise), isRefused('out of order'));
+  }
+});
+
+test('more holes than a message names become one that covers the rest', () => {
+  const holes = Array.from({ length: limits.promiseHolesMax + 9 }, (_, i) => ({
+    first: 10 * i + 1,
+    last: 10 * i + 2,
+  }));
+  const decoded = decode(encode(promiseOf({ holes })), typeNumbers.promise) as Promised;
+  const max = limits.promiseHolesMax;
+  assert.is(decoded.holes.length, max);
+  assert.equal(decoded.holes.slice(0, -1), holes.slice(0, max - 1));
+  assert.equal(decoded.holes.at(-1), { first: 10 * (max - 1) + 1, last: 10 * (max + 8) + 2 });
+});
+
+test('the block of an accept follows the entry that the accept names', () => {
+  let message = randomEnvelope(random, 'accept').message;
+  while (message.type !== 'accept' || message.block === null) {
+    message = randomEnvelope(random, 'accept').message;
+  }
+  const bytes = encode({ ...message, previousChain: message.previousChain + 1 });
+  assert.throws(() => decode(bytes, typeNumbers.accept), isRefused('follows another entry'));
+});
+
+test.run();

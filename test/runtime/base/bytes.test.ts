@@ -1,0 +1,71 @@
+/** Bytes: integers there and back, order, and views that share memory. */
+import * as fc from 'fast-check';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import {
+  bufferOf,
+  compareBytes,
+  isZero,
+  readU64,
+  smallBytes,
+  viewOf,
+  writeU64,
+} from '../../../src/runtime/base/index.js';
+
+test('every counter below 2^53 is read as it was written, and as BigInt has it', () => {
+  const counter = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));
+  fc.assert(
+    fc.property(counter, fc.nat(8), (value, offset) => {
+      const view = new DataView(new ArrayBuffer(16));
+      writeU64(view, offset, value);
+      assert.is(readU64(view, offset), value);
+      assert.is(view.getBigUint64(offset, true), BigInt(value));
+    }),
+  );
+});
+
+test('views and buffers are over the same bytes, also in the middle of a memory', () => {
+  const memory = Uint8Array.from([9, 1, 2, 3, 9]);
+  const middle = memory.subarray(1, 4);
+  assert.is(viewOf(middle).byteLength, 3);
+  assert.is(viewOf(middle).getUint8(0), 1);
+  bufferOf(middle)[1] = 7;
+  assert.equal([...memory], [9, 1, 7, 3, 9]);
+});
+
+test('order is that of the texts in which each byte is a letter', () => {
+  const bytes = fc.uint8Array({ maxLength: 4, max: 3 });
+  const letters = (value: Uint8Array): string => bufferOf(value).toString('latin1');
+  fc.assert(
+    fc.property(bytes, bytes, (a, b) => {
+      const expected = letters(a) < letters(b) ? -1 : letters(a) > letters(b) ? 1 : 0;
+      assert.is(Math.sign(compareBytes(a, b)), expected);
+    }),
+  );
+});
+
+test('small pieces of memory are zero, aligned, and share nothing', () => {
+  const pieces: Uint8Array[] = [];
+  for (let length = 0; length < 1_100; length++) {
+    const piece = smallBytes(length);
+    assert.is(piece.length, length);
+    assert.is(piece.byteOffset % 8, 0);
+    assert.ok(isZero(piece));
+    pieces.push(piece.fill(length));
+  }
+  for (const piece of pieces) assert.ok(piece.every((byte) => byte === (piece.length & 0xff)));
+});
+
+test('one bit anywhere makes bytes nonzero', () => {
+  assert.ok(isZero(new Uint8Array(0)));
+  for (const length of [8, 512, 513]) {
+    for (let bit = 0; bit < 8 * length; bit++) {
+      const bytes = new Uint8Array(length);
+      assert.ok(isZero(bytes));
+      bytes[bit >> 3] = 1 << (bit & 7);
+      assert.not(isZero(bytes));
+    }
+  }
+});
+
+test.run();

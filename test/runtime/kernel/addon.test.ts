@@ -1,0 +1,137 @@
+/**
+ * Every tier of the addon that runs here keeps the kernel contract, also when the wrapper that
+ * keeps short ranges in TypeScript is taken away, and in eight threads at once.
+ */
+
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { addonBytesMin, addonKernel, isAddon } from '../../../src/runtime/kernel/addon.js';
+import { loadKernel, naiveKernel, portableKernel } from '../../../src/runtime/kernel/index.js';
+import { kernelContract, sampleBytes } from '../../contract/kernel.js';
+import { nativeAddon } from './addon-coders.js';
+
+const { tiers } = loadKernel();
+process.stdout.write(`kernel tiers tested here: ${tiers.join(', ')}\n`);
+
+for (const tier of tiers.filter((name) => name.startsWith('addon/'))) {
+  kernelContract(test, loadKernel({ force: tier }).kernel);
+}
+
+/** Without the wrapper that keeps short ranges in TypeScript. */
+for (const tier of nativeAddon?.kernels ?? []) kernelContract(test, tier);
+
+test('short ranges do not enter the addon, long ones do', () => {
+  let calls = 0;
+  const kernel = addonKernel({
+    name: 'counted',
+    crc32c(bytes, offset, length, seed) {
+      calls += 1;
+      return portableKernel.crc32c(bytes, offset, length, seed);
+    },
+    crc32cRanges: portableKernel.crc32cRanges,
+  });
+  const bytes = new Uint8Array(1_000);
+  assert.is(kernel.name, 'addon/counted');
+  kernel.crc32c(bytes, 0, addonBytesMin - 1, 0);
+  assert.is(calls, 0);
+  kernel.crc32c(bytes, 0, addonBytesMin, 0);
+  assert.is(calls, 1);
+});
+
+test('an error of the addon that is not about arguments goes on as it is', () => {
+  const odd = new RangeError('odd');
+  const kernel = addonKernel({
+    name: 'odd',
+    crc32c: portableKernel.crc32c,
+    crc32cRanges() {
+      throw odd;
+    },
+  });
+  const none = new Uint32Array(0);
+  assert.throws(
+    () => kernel.crc32cRanges(new Uint8Array(0), none, 0, none),
+    (error: unknown) => error === odd,
+  );
+});
+
+test('isAddon accepts the addon and nothing that merely resembles it', () => {
+  const tier = { name: 'x', crc32c() {}, crc32cRanges() {} };
+  const coder = {
+    name: 'x',
+    planOpen() {},
+    planClose() {},
+    multiply() {},
+    verify() {},
+    multiplyChecksums() {},
+  };
+  const addon = {
+    kernels: [tier],
+    refused: [{ name: 'y', missing: 'Z' }],
+    coders: [coder],
+    refusedCoders: [{ name: 'y', missing: 'Z' }],
+    slabOpen() {},
+    slabClose() {},
+  };
+  assert.is(isAddon(addon), true);
+  assert.is(isAddon({ ...addon, refused: [], refusedCoders: [] }), true);
+  for (const other of [null, 'text', {}]) assert.is(isAddon(other), false);
+  for (const [name, values] of Object.entries({
+    kernels: [
+      undefined,
+      tier,
+      [],
+      [{ ...tier, name: 1 }],
+      [{ ...tier, crc32c: 1 }],
+      [{ ...tier, crc32cRanges: null }],
+    ],
+    refused: [undefined, [{ name: 'y' }]],
+    coders: [
+      undefined,
+      coder,
+      [],
+      [{ ...coder, name: 1 }],
+      ...Object.keys(coder).map((missing) => [{ ...coder, [missing]: undefined }]),
+    ],
+    refusedCoders: [undefined, [{ missing: 'Z' }]],
+    slabOpen: [undefined, 1],
+    slabClose: [undefined, 1],
+  })) {
+    for (const value of values) {
+      assert.is(isAddon({ ...addon, [name]: value }), false, `${name}: ${JSON.stringify(value)}`);
+    }
+  }
+});
+
+test('eight threads load the kernel at once and agree with the oracle', async () => {
+  const bytes = sampleBytes(20_000, true);
+  const sumWith = (kernel: typeof naiveKernel, rounds: number): number => {
+    const ranges = Uint32Array.from({ length: 200 }, (_, i) => (i % 2 === 0 ? i * 10 : 90 + i));
+    const results = new Uint32Array(100);
+    let sum = 0;
+    for (let round = 0; round < rounds; round++) {
+      sum = kernel.crc32c(bytes, round, bytes.length - round, sum);
+      kernel.crc32cRanges(bytes, ranges, 100, results);
+      for (const crc of results) sum = (sum ^ crc) >>> 0;
+    }
+    return sum;
+  };
+  const fast = tiers.filter((tier) => tier !== naiveKernel.name);
+  assert.is(sumWith(portableKernel, 3), sumWith(naiveKernel, 3));
+  const expected = sumWith(portableKernel, 50);
+  const sums = await Promise.all(
+    Array.from({ length: 8 }, async (_, i) => {
+      const worker = new Worker(new URL('./addon-worker.js', import.meta.url), {
+        workerData: { bytes, tier: fast[i % fast.length], rounds: 50 },
+      });
+      const exited = once(worker, 'exit');
+      const [sum] = await once(worker, 'message');
+      assert.equal(await exited, [0]);
+      return sum;
+    }),
+  );
+  assert.equal(sums, Array(8).fill(expected));
+});
+
+test.run();

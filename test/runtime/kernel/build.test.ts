@@ -1,0 +1,106 @@
+/** Where the addon cannot be built, an installation says why and goes on, and a release fails. */
+
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { addonFile, root } from './addon-file.js';
+
+interface Outcome {
+  readonly status: number | null;
+  readonly output: string;
+}
+
+/** Runs the build in a copy of the checkout with an empty PATH. */
+function buildWithoutTools(
+  folder: string,
+  env: Record<string, string>,
+  [script, ...args]: readonly string[] = ['build.mjs'],
+): Outcome {
+  cpSync(join(root, 'native'), join(folder, 'native'), { recursive: true });
+  cpSync(join(root, 'binding.gyp'), join(folder, 'binding.gyp'));
+  if (!existsSync(join(folder, 'node_modules'))) {
+    symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
+  }
+  const empty = join(folder, 'empty');
+  mkdirSync(empty, { recursive: true });
+  const result = spawnSync(process.execPath, [join(folder, `native/${script}`), ...args], {
+    cwd: folder,
+    encoding: 'utf8',
+    env: { PATH: empty, HOME: folder, ...env },
+  });
+  return { status: result.status, output: `${result.stdout}${result.stderr}` };
+}
+
+test('without a compiler one line says so, and the installation goes on', () => {
+  const folder = temporaryFolder();
+  const { status, output } = buildWithoutTools(folder, {});
+  assert.is(output, 'themis: no C++ compiler found, using the portable kernel\n');
+  assert.is(status, 0);
+  assert.is(existsSync(join(folder, 'build/Release/themis.node')), false);
+});
+
+test('THEMIS_REQUIRE_NATIVE=1 turns that into a failure', () => {
+  const folder = temporaryFolder();
+  const { status, output } = buildWithoutTools(folder, { THEMIS_REQUIRE_NATIVE: '1' });
+  assert.is(status, 1);
+  assert.match(output, 'no C++ compiler found, and THEMIS_REQUIRE_NATIVE=1 forbids');
+});
+
+test('an addon newer than its sources is packed and not built again', () => {
+  if (addonFile === null) return assert.not(existsSync(join(root, 'build/Release/themis.node')));
+  const built = addonFile;
+  const folder = temporaryFolder();
+  cpSync(join(root, 'native'), join(folder, 'native'), {
+    recursive: true,
+    preserveTimestamps: true,
+  });
+  mkdirSync(join(folder, 'build/Release'), { recursive: true });
+  cpSync(built, join(folder, 'build/Release/themis.node'));
+  cpSync(join(root, 'binding.gyp'), join(folder, 'binding.gyp'), { preserveTimestamps: true });
+  const result = spawnSync(process.execPath, [join(folder, 'native/build.mjs')], {
+    encoding: 'utf8',
+    env: { PATH: folder, THEMIS_REQUIRE_NATIVE: '1' },
+  });
+  assert.is(`${result.stdout}${result.stderr}`, '');
+  assert.is(result.status, 0);
+  const platform = `${process.platform}-${process.arch}`;
+  assert.ok(existsSync(join(folder, 'prebuilds', platform, 'themis.node')));
+});
+
+test('a release is refused before it compiles, with every tool that is missing', () => {
+  const { status, output } = buildWithoutTools(temporaryFolder(), {}, ['release.mjs']);
+  assert.is(status, 1);
+  for (const name of ['linux-x64', 'linux-arm64']) {
+    assert.match(output, `no release: ${name}: no compiler found (Debian has it as g++-`);
+  }
+  assert.match(output, /no CMake found(.*\n)+.*qemu-user/);
+});
+
+test('a tarball that lacks a promised platform is no release', () => {
+  const folder = temporaryFolder();
+  mkdirSync(join(folder, 'package/prebuilds/linux-x64'), { recursive: true });
+  writeFileSync(join(folder, 'package/prebuilds/linux-x64/themis.node'), '');
+  spawnSync('tar', ['-czf', 'half.tgz', 'package'], { cwd: folder });
+  const env = { PATH: process.env['PATH'] ?? '' };
+  assert.equal(buildWithoutTools(folder, env, ['release.mjs', 'half.tgz']), {
+    status: 1,
+    output: 'themis: no release: linux-arm64: its addon is not in the tarball\n',
+  });
+});
+
+// `npm pack` refuses other functions, and takes too long for a test.
+const onLinux = addonFile !== null && process.platform === 'linux' ? test : test.skip;
+onLinux('the addon calls only functions that a packed one may call', async () => {
+  const { importsOf, unportable } = await import(join(root, 'native/portable.mjs'));
+  const called = (importsOf(addonFile) as string[]).map((name) =>
+    name.replace(/@.*|64(v(?=2))?/g, ''),
+  );
+  // A packed addon has the C++ runtime inside, and native/prebuild has `stat`.
+  const runtime = /^(_Z|__cxa_|__libc_single_threaded$|__stack_chk_|__\w+_chk$|stat$)/;
+  assert.equal(unportable(called.filter((name) => !runtime.test(name))), []);
+});
+
+test.run();

@@ -1,0 +1,25 @@
+/** Free space below a real quota: that of a btrfs subvolume, where this machine can mount one. */
+import { dirname } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { MiB } from '../../../src/runtime/base/index.js';
+import { loadFileSystem } from '../../../src/runtime/kernel/file-system.js';
+import { withSmallDisk } from '../../crash/small-disk.js';
+import { addonFile } from './addon-file.js';
+
+const name = 'a subvolume has the space that its quota leaves';
+
+test(name, async () => {
+  if (addonFile === null) return;
+  const isDone = await withSmallDisk('quota', 100, async (limited) => {
+    const files = loadFileSystem(undefined);
+    const { freeBytes, totalBytes } = files.space(limited);
+    assert.is(totalBytes, 100 * MiB);
+    assert.ok(freeBytes > 99 * MiB && freeBytes <= 100 * MiB, `${freeBytes}`);
+    assert.ok(files.space(dirname(limited)).totalBytes > 100 * MiB, 'outside the subvolume');
+    assert.ok(loadFileSystem('portable').space(limited).totalBytes > 100 * MiB);
+  });
+  if (!isDone) console.log(`skip: ${name}: needs the right to mount, and mkfs.btrfs`);
+});
+
+test.run();

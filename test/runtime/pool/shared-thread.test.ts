@@ -1,0 +1,105 @@
+/** One thread for all users, with parts of their own; it ends a while after the last one left. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf } from '../../../src/runtime/base/index.js';
+import { SharedThread, type ThreadUser } from '../../../src/runtime/pool/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
+
+const url = new URL('../../fixtures/shared-worker.js', import.meta.url);
+
+interface Answer {
+  readonly threadId: number;
+  readonly part: number;
+}
+
+function shared() {
+  const clock = new ManualClock();
+  return { clock, thread: new SharedThread({ name: 'test', url }, memoryTimers(clock)) };
+}
+
+const ask = (user: ThreadUser) => user.run<Answer>('ask', null);
+
+test('users share a thread, and each part has its requests and events', async () => {
+  const { thread, clock } = shared();
+  const [a, b] = [thread.use(), thread.use()];
+  assert.not(a.isAlone);
+  const parts = [a.part(), b.part()];
+  const events: unknown[][] = [[], []];
+  const answers: Answer[] = [];
+  for (const [i, part] of parts.entries()) {
+    part.reported = (event) => events[i]?.push(event);
+    answers.push(await part.request<Answer>('open', i));
+  }
+  assert.equal(events, [[{ seen: 0 }], [{ seen: 1 }]]);
+  assert.is(answers[0]?.threadId, answers[1]?.threadId);
+  assert.is.not(answers[0]?.part, answers[1]?.part);
+  a.leave();
+  a.leave();
+  assert.ok(b.isAlone);
+  b.leave();
+  clock.advance(60_000);
+});
+
+test('a user soon after the last one has the same thread, a late one has another', async () => {
+  const { thread, clock } = shared();
+  const threads: number[] = [];
+  for (const pauseMs of [100, 60_000, 60_000]) {
+    const user = thread.use();
+    threads.push((await ask(user)).threadId);
+    user.leave();
+    clock.advance(pauseMs);
+  }
+  assert.is(threads[0], threads[1]);
+  assert.is.not(threads[1], threads[2]);
+});
+
+test('a busy user keeps its thread, and later ones share another', async () => {
+  const { thread, clock } = shared();
+  const idle = thread.use();
+  const busy = thread.use();
+  busy.isBusy = () => true;
+  const later = [thread.use(), thread.use()];
+  const alone = thread.useAlone();
+  const users = [idle, busy, ...later, alone];
+  const threads: number[] = [];
+  for (const user of users) threads.push((await ask(user)).threadId);
+  const [a, b, c, d, e] = threads;
+  assert.is(a, b);
+  assert.is(c, d);
+  assert.is(new Set([a, c, e]).size, 3);
+  assert.ok(alone.isAlone);
+  for (const user of users) user.leave();
+  clock.advance(60_000);
+});
+
+test('a part that does not open is closed, and tells why', async () => {
+  const { thread, clock } = shared();
+  const user = thread.use();
+  const [a, b] = [user.part(), user.part()];
+  assert.is((await user.open(a, () => a.request<Answer>('open', 0))).part, 1);
+  const failing = user.open(b, () => b.request('open', 'exit'));
+  assert.is(await failing.catch(codeOf), 'THEMIS_TASK_FAILED');
+  user.leave();
+  clock.advance(60_000);
+});
+
+test('the death of the thread reaches every part, and the next user has a new one', async () => {
+  const { thread, clock } = shared();
+  const user = thread.use();
+  const parts = [user.part(), user.part()];
+  const deaths = parts.map(
+    (part) =>
+      new Promise((resolve) => {
+        part.onExit = resolve;
+      }),
+  );
+  assert.is(await user.run('ask', 'exit').catch(codeOf), 'THEMIS_TASK_FAILED');
+  for (const death of await Promise.all(deaths)) assert.is(codeOf(death), 'THEMIS_TASK_FAILED');
+  const next = thread.use();
+  assert.is((await ask(next)).part, 0);
+  user.leave();
+  next.leave();
+  clock.advance(60_000);
+});
+
+test.run();

@@ -1,0 +1,135 @@
+/** Threads of devices: as few as are needed, shared by stores, and never held up by one drive. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf } from '../../../src/runtime/base/index.js';
+import type { ThreadPool } from '../../../src/runtime/pool/index.js';
+import { SharedDeviceThreads } from '../../../src/storage/device/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { clusterId } from './device-fixture.js';
+
+interface Running {
+  readonly what: string;
+  readonly answer: () => void;
+}
+
+/** Threads whose tasks run until they are answered. */
+function played() {
+  const clock = new ManualClock();
+  const running: Running[] = [];
+  const heard: string[] = [];
+  let started = 0;
+  const start = (): ThreadPool => {
+    const thread = started++;
+    heard.push(`start ${thread}`);
+    return {
+      queued: 0,
+      run: (task, argument) => {
+        const { setting, isMoved } = argument as { setting: { path: string }; isMoved?: boolean };
+        const what = `${thread} ${task} ${setting.path}${isMoved ? ' moved' : ''}`;
+        return new Promise((resolve) => {
+          running.push({ what, answer: () => resolve(null as never) });
+        });
+      },
+      close: async () => {
+        heard.push(`end ${thread}`);
+      },
+    };
+  };
+  const threads = new SharedDeviceThreads({ start, clock, timers: memoryTimers(clock) });
+  /** Answers what runs, after so long, as often as something runs. */
+  const answerAll = async (tookMs: number): Promise<string[]> => {
+    const order: string[] = [];
+    for (await settled(); running.length > 0; await settled()) {
+      clock.advance(tookMs);
+      for (const { what, answer } of running.splice(0)) {
+        order.push(what);
+        answer();
+      }
+    }
+    return order;
+  };
+  return { clock, running, heard, threads, answerAll };
+}
+
+async function settled(): Promise<void> {
+  await new Promise((resolve) => setImmediate(resolve));
+}
+
+const argumentFor = (path: string) => {
+  return { setting: { path, clusterId, deviceId: new Uint8Array(16), kernel: undefined } };
+};
+
+test('one thread serves all devices of all stores, each in the order of its calls', async () => {
+  const { threads, heard, answerAll } = played();
+  const [one, other] = [threads.use(6), threads.use(6)];
+  for (const path of ['/a', '/b']) {
+    void one.run('make-folder', argumentFor(path));
+    void one.run('probe', argumentFor(path));
+  }
+  void other.run('probe', argumentFor('/c'));
+  assert.equal(await answerAll(2), [
+    '0 make-folder /a moved',
+    '0 make-folder /b moved',
+    '0 probe /c moved',
+    '0 probe /a',
+    '0 probe /b',
+  ]);
+  assert.equal(heard, ['start 0']);
+});
+
+test('a drive that does not answer is left its thread, and others get another one', async () => {
+  const { threads, clock, running, heard, answerAll } = played();
+  const store = threads.use(2);
+  void store.run('probe', argumentFor('/a'));
+  await answerAll(300);
+  void store.run('probe', argumentFor('/hangs'));
+  const others = ['/a', '/b', '/c'].map((path) => store.run('probe', argumentFor(path)));
+  await settled();
+  const [hanging] = running.splice(0);
+  clock.advance(400);
+  assert.equal(heard, ['start 0', 'start 1']);
+  assert.equal(await answerAll(1), ['1 probe /a moved', '1 probe /b moved', '1 probe /c moved']);
+  await Promise.all(others);
+  hanging?.answer();
+});
+
+test('threads come with a long run of writes, up to the most, and go when it is over', async () => {
+  const { threads, clock, heard, answerAll } = played();
+  const store = threads.use(3);
+  const round = async (tookMs: number): Promise<void> => {
+    for (const path of ['/a', '/b', '/c', '/d']) void store.run('probe', argumentFor(path));
+    await answerAll(tookMs);
+  };
+  for (let i = 0; i < 6; i++) {
+    await round(5);
+    clock.advance(2_000);
+  }
+  assert.equal(heard, ['start 0'], 'values now and then need one thread');
+  for (let i = 0; i < 80; i++) await round(5);
+  assert.equal(heard, ['start 0', 'start 1', 'start 2']);
+  for (let i = 0; i < 4; i++) {
+    clock.advance(20_000);
+    await round(0);
+  }
+  assert.equal(heard.slice(3), ['end 2', 'end 1']);
+});
+
+test('closing waits for the tasks of the store, and leaves none of its files open', async () => {
+  const { threads, answerAll, running } = played();
+  const [one, other] = [threads.use(6), threads.use(6)];
+  void one.run('probe', argumentFor('/a'));
+  let isClosed = false;
+  const close = one.close().then(() => {
+    isClosed = true;
+  });
+  await settled();
+  assert.not(isClosed);
+  assert.equal(await answerAll(1), ['0 probe /a moved', '0 close-files /a']);
+  await close;
+  assert.is(await one.run('probe', argumentFor('/a')).catch(codeOf), 'THEMIS_CLOSED');
+  void other.run('probe', argumentFor('/b'));
+  await settled();
+  assert.is(running.length, 1);
+});
+
+test.run();

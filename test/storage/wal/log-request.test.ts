@@ -1,0 +1,58 @@
+/** Requests reach the writer's methods by name, and a name that nobody knows is refused. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type LogWriter, readSuperblock, writeSuperblock } from '../../../src/storage/wal/index.js';
+import { answerRequest } from '../../../src/storage/wal/log-request.js';
+import { FaultyFileSystem } from '../../doubles/index.js';
+import { hasCode } from '../../fixtures/failures.js';
+import { append, dir, folder, identity, kernel, openLog, run } from './log-fixture.js';
+
+test('truncate, restart and status are answered by the writer', () => {
+  const { writer } = openLog(folder());
+  for (let index = 1; index <= 4; index++) append(writer, run(1, index, [30_000]));
+  assert.equal(answerRequest(writer, 'status', null), writer.status());
+  assert.ok(writer.status().segments > 1);
+  assert.is(answerRequest(writer, 'truncate', { stream: 1, index: 4 }), null);
+  assert.is(writer.status().segments, 1);
+  assert.is(answerRequest(writer, 'restart', { stream: 1 }), null);
+  append(writer, run(1, 9, [10]));
+});
+
+test('a promise ceiling is durable before it is answered, and its failure ends the log', () => {
+  let fs = folder();
+  const before = {
+    ...identity,
+    sequence: 1,
+    ballot: 7,
+    membershipEpoch: 1,
+    ballotCeiling: 100,
+    logPosition: 0,
+    firstSequence: 0,
+  };
+  writeSuperblock(fs, `${dir}/superblock`, kernel, before);
+  const raise = (writer: LogWriter, ballotCeiling: number) =>
+    answerRequest(writer, 'promise-ceiling', { ballotCeiling });
+  const { writer } = openLog(fs);
+  assert.is(raise(writer, 300), 300);
+  assert.is(raise(writer, 200), 300);
+  fs = fs.crash('drop-unsynced');
+  const read = readSuperblock(fs, `${dir}/superblock`, kernel);
+  assert.equal(read, {
+    kind: 'valid',
+    superblock: { ...before, sequence: 2, ballotCeiling: 300 },
+    repaired: 0,
+  });
+  const faulty = new FaultyFileSystem(fs);
+  const failing = openLog(faulty).writer;
+  faulty.inject({ operation: 'sync', path: 'superblock', error: 'EIO' });
+  const hasFailed = hasCode('THEMIS_LOG_FAILED');
+  assert.throws(() => raise(failing, 400), hasFailed);
+  assert.throws(() => append(failing, run(1, 1, [10])), hasFailed);
+});
+
+test('an unknown request is an assertion', () => {
+  const { writer } = openLog(folder());
+  assert.throws(() => answerRequest(writer, 'sing', null), hasCode('THEMIS_ASSERTION'));
+});
+
+test.run();

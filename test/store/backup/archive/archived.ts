@@ -1,0 +1,127 @@
+/** Stores whose archive advances by steps of a test, and the states that an archive gives back. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { openAnyStore } from '../../../../src/api/database/open-any-store.js';
+import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
+import { type ThemisOptions, validateOptions } from '../../../../src/runtime/config/index.js';
+import { EventLog } from '../../../../src/runtime/events/index.js';
+import { nodeClock, nodeTimers, systemRandom } from '../../../../src/runtime/io/index.js';
+import { BlobReference, pagesOf, userRange } from '../../../../src/storage/state/index.js';
+import type { ArchiveOptions } from '../../../../src/store/backup/archive/archiver.js';
+import { Archiver, openArchive, restorePointAt } from '../../../../src/store/backup/index.js';
+import type { PublicStore } from '../../../../src/store/contract/index.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+
+export const small = { segmentBytes: 1 * MiB, computeThreads: 1, redundancy: { copies: 2 } };
+export const bytes = (text: string): Buffer => Buffer.from(text);
+
+export function optionsFor(options: ThemisOptions): ThemisOptions {
+  const own = options.replicas === undefined ? small : { computeThreads: 1, segmentBytes: 4 * MiB };
+  return { ...own, ...options };
+}
+
+export async function inFolder(work: (at: (name: string) => string) => Promise<void>) {
+  const root = temporaryFolder();
+  const held = setInterval(() => undefined, 1_000);
+  try {
+    await work((name) => join(root, name));
+  } finally {
+    clearInterval(held);
+    rmSync(root, { recursive: true, force: true });
+  }
+}
+
+export function codeFrom(work: Promise<unknown>): Promise<string | undefined> {
+  return work.then(() => 'ok', codeOf);
+}
+
+/** A store and its archiver, whose clock advances a second with each step. */
+export class Stepped {
+  readonly store: PublicStore;
+  readonly archiver: Archiver;
+  readonly events = new EventLog(nodeClock());
+  readonly time: { nowMs: number; tick: () => void };
+
+  private constructor(store: PublicStore, archiver: Archiver, time: Stepped['time']) {
+    this.store = store;
+    this.archiver = archiver;
+    this.time = time;
+  }
+
+  static async open(
+    folder: string,
+    archive: ArchiveOptions,
+    options: ThemisOptions = {},
+    nowMs = Date.now(),
+    term = 0,
+  ): Promise<Stepped> {
+    const time = { nowMs, tick: (): void => undefined };
+    const every = (_: number, tick: () => void) => {
+      time.tick = tick;
+      return { cancel: () => undefined };
+    };
+    const archiver = await Archiver.of(folder, archive, {
+      clock: { wallMs: () => time.nowMs, monotonicMs: () => time.nowMs },
+      timers: { ...nodeTimers(), every },
+      random: systemRandom(),
+    });
+    const store = await openAnyStore(validateOptions(folder, optionsFor(options)));
+    const stepped = new Stepped(store, must(archiver, 'it has an archive'), time);
+    stepped.archiver.start({ events: stepped.events, store: () => store, term: () => term });
+    await stepped.archiver.flush();
+    return stepped;
+  }
+
+  get eventNames(): string[] {
+    return this.events.all.map(({ event }) => event);
+  }
+
+  /** Takes a cut and tries to ship it; returns a time between this cut and the next. */
+  async step(ms = 1_000): Promise<number> {
+    this.time.nowMs += ms;
+    this.time.tick();
+    await this.archiver.flush();
+    return this.time.nowMs + 1;
+  }
+
+  /** The clock stands still while a job runs, so the speed of the machine changes no outcome. */
+  async stepUntil(holds: () => boolean): Promise<void> {
+    while (!holds()) {
+      await this.step(3_000);
+      await this.archiver.job;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.archiver.close();
+    await this.store.close();
+  }
+}
+
+/** The user's entries at a time. Long values are given by their length and last byte. */
+export async function stateAt(
+  location: string,
+  atMs: number | null,
+  { keyFile, sortBytes = 64 * MiB }: { keyFile?: string; sortBytes?: number } = {},
+): Promise<Record<string, string>> {
+  const archive = await openArchive(location, { keyFile });
+  const point = await restorePointAt(archive, { atMs, range: null, takesOver: false, sortBytes });
+  const state: Record<string, string> = {};
+  try {
+    for await (const page of pagesOf(point.source.iterate(userRange({})), 100)) {
+      for (const [key, value] of page) {
+        const chunks: Buffer[] = [];
+        const read = value instanceof BlobReference ? point.source.readLarge(value) : [value];
+        for await (const chunk of read) chunks.push(chunk);
+        state[String(Buffer.from(key))] = shown(Buffer.concat(chunks));
+      }
+    }
+    return state;
+  } finally {
+    await point.close();
+  }
+}
+
+export function shown(value: Buffer): string {
+  return value.length < 100 ? String(value) : `${value.length} x ${value.at(-1)}`;
+}

@@ -1,0 +1,327 @@
+/** Of several copies of a store, only the one with the archive's history writes to it. */
+// long: each case archives a store and its copies
+import { cpSync, renameSync, rmSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open, restore, restoreFrom } from '../../../../src/api/database/index.js';
+import { KiB, MiB, ThemisError } from '../../../../src/runtime/base/index.js';
+import { probeKeysStart } from '../../../../src/storage/state/index.js';
+import { openArchive, releaseArchive, restorePointAt } from '../../../../src/store/backup/index.js';
+import { skipLostVersions } from '../../../../src/store/contract/index.js';
+import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
+
+const stateOf = ({ archiver }: Stepped) => archiver.status().state;
+
+/** The store `db`, which runs, and its folder `copy` from before. */
+async function withCopy(at: (name: string) => string, options = {}): Promise<Stepped> {
+  const archive = at('archive');
+  await (await Stepped.open(at('db'), { archive }, options)).close();
+  cpSync(at('db'), at('copy'), { recursive: true });
+  return Stepped.open(at('db'), { archive }, options);
+}
+
+for (const options of [{}, { replicas: 3, shards: 1 }]) {
+  test(`a stale copy is fenced until the archive is released, ${JSON.stringify(options)}`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const original = await withCopy(at, options);
+      await original.store.put(bytes('n'), bytes('1'));
+      const copy = await Stepped.open(at('copy'), { archive }, options, await original.step());
+      assert.is(stateOf(copy), 'fenced');
+      assert.match(copy.archiver.status().problem ?? '', /"themis archive release .*".*\.$/);
+      // It passes the version that the archive has, with other writes.
+      for (const value of '12345') await copy.store.put(bytes('a'), bytes(value));
+      for (let second = 0; second < 6; second++) await copy.step();
+      await original.store.put(bytes('n'), bytes('2'));
+      const before = await original.step();
+      assert.equal([stateOf(original), stateOf(copy)], ['shipping', 'fenced']);
+      for (const value of '3456789') await original.store.put(bytes('n'), bytes(value));
+      await original.step();
+      await original.close();
+      assert.equal(await stateAt(archive, null), { n: '9' });
+
+      await releaseArchive(await openArchive(archive));
+      await copy.stepUntil(() => stateOf(copy) === 'shipping');
+      await copy.close();
+      // The longer log of the original does not continue a chain that has no write yet.
+      const former = await Stepped.open(at('db'), { archive }, options, copy.time.nowMs + 1);
+      assert.is(stateOf(former), 'fenced');
+      await former.close();
+      assert.equal(await stateAt(archive, before), { n: '2' });
+      assert.equal(await stateAt(archive, null), { a: '5' });
+    }));
+}
+
+async function writeAll({ store }: Stepped, entries: Record<string, string>): Promise<void> {
+  for (const [key, value] of Object.entries(entries)) await store.put(bytes(key), bytes(value));
+}
+
+for (const options of [{}, { replicas: 3, shards: 1 }]) {
+  test(`copies that end with the same write are told apart, ${JSON.stringify(options)}`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      await (await Stepped.open(at('db'), { archive }, options)).close();
+      cpSync(at('db'), at('copy'), { recursive: true });
+      for (const name of ['copy', 'db']) {
+        const db = await open(at(name), optionsFor(options));
+        await db.put('order', name.slice(0, 2));
+        await db.put('job', 'done');
+        await db.close();
+      }
+      await (await Stepped.open(at('copy'), { archive }, options)).close();
+      const original = await Stepped.open(at('db'), { archive }, options);
+      await writeAll(original, { later: '1' });
+      await original.step(10_000);
+      assert.is(stateOf(original), 'fenced');
+      await original.close();
+      assert.equal(await stateAt(archive, null), { job: 'done', order: 'co' });
+    }));
+}
+
+test('a copy that ships the writes of a crashed store does not fence it', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const crashed = await withCopy(at);
+    await crashed.archiver.abort();
+    await writeAll(crashed, { a: '1', b: '2' });
+    await crashed.store.close();
+    cpSync(at('db'), at('same'), { recursive: true });
+    await (await Stepped.open(at('same'), { archive })).close();
+    const original = await Stepped.open(at('db'), { archive });
+    await writeAll(original, { c: '3' });
+    assert.is(await settled(original), 'shipping');
+    await original.close();
+    assert.equal(await stateAt(archive, null), { a: '1', b: '2', c: '3' });
+  }));
+
+test('a first segment that arrives after the next attempt does not fence its store', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    for (const attempt of ['first', 'second']) {
+      const store = await Stepped.open(at('db'), { archive });
+      await store.archiver.abort();
+      await writeAll(store, { [attempt]: '1' });
+      await store.store.close();
+      renameSync(at('archive/log'), at(attempt));
+      rmSync(at('archive/bases'), { recursive: true, force: true });
+    }
+    renameSync(at('first'), at('archive/log'));
+    const store = await Stepped.open(at('db'), { archive });
+    assert.is(await settled(store), 'shipping');
+    await store.close();
+    assert.equal(await stateAt(archive, null), { first: '1', second: '1' });
+  }));
+
+test('with trimmed logs, the store goes on from a new base and its stale copy does not', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const first = await withCopy(at);
+    await writeAll(first, { n: '1' });
+    await first.close();
+    for (const [name, state] of Object.entries({ copy: 'fenced', db: 'shipping' })) {
+      const db = await open(at(name), { ...small, snapshotLogBytes: 1 * MiB });
+      const isKept = () => codeFrom(db.watch({ since: 1 })[Symbol.asyncIterator]().next());
+      do {
+        for (let i = 0; i < 64; i++) await db.put('n', name.padEnd(32 * KiB));
+        await db.takeSnapshot();
+      } while ((await isKept()) === 'ok');
+      await db.put('n', name);
+      await db.close();
+      const stepped = await Stepped.open(at(name), { archive });
+      assert.is(await settled(stepped), state);
+      assert.is(stepped.eventNames.includes('archive gap'), name === 'db');
+      await stepped.close();
+    }
+    assert.equal(await stateAt(archive, null), { n: 'db' });
+  }));
+
+for (const options of [{}, { replicas: 3, shards: 2 }]) {
+  test(`a store that could not record its history goes on, ${JSON.stringify(options)}`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const first = await Stepped.open(at('db'), { archive }, options);
+      const refused = () => Promise.reject(new ThemisError('THEMIS_DISK_FULL', 'No space.'));
+      Object.assign(first.store.watches.logs ?? {}, { writeRecord: refused });
+      await writeAll(first, { a: '1', large: 'x'.repeat(99 * KiB) });
+      await upkeep(first, 'a', 'expiry');
+      await upkeep(first, 'a', 'probe');
+      await first.store.write([...'bcdef'].map((key) => ({ type: 'del', key: bytes(key) })));
+      await writeAll(first, { b: '22' });
+      await first.close();
+      assert.equal(await stateAt(archive, null), { a: '1', b: '22', large: '101376 x 120' });
+      const second = await Stepped.open(at('db'), { archive }, options);
+      assert.is(stateOf(second), 'shipping');
+      assert.not(second.eventNames.includes('archive gap'));
+      await second.close();
+    }));
+}
+
+test('an archive that is put back from a copy does not fence its store', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    await (await Stepped.open(at('db'), { archive })).close();
+    cpSync(archive, at('saved'), { recursive: true });
+    let stepped = await Stepped.open(at('db'), { archive });
+    for (const restarts of [false, true]) {
+      for (const n of '123') {
+        await writeAll(stepped, { n });
+        await stepped.step();
+      }
+      await stepped.archiver.job;
+      if (restarts) await stepped.close();
+      rmSync(archive, { recursive: true });
+      cpSync(at('saved'), archive, { recursive: true });
+      if (restarts) stepped = await Stepped.open(at('db'), { archive });
+      assert.is(await settled(stepped), 'shipping');
+      assert.equal(await stateAt(archive, null), { n: '3' });
+    }
+    await stepped.close();
+  }));
+
+test('a copy that is up to date, and is only opened, does not keep the archive', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const original = await withCopy(at);
+    await (await Stepped.open(at('copy'), { archive })).close();
+    await original.store.put(bytes('n'), bytes('1'));
+    for (let second = 0; second < 3; second++) await original.step(10_000);
+    assert.is(stateOf(original), 'shipping');
+    await original.close();
+    assert.equal(await stateAt(archive, null), { n: '1' });
+  }));
+
+/** Logs what a store logs by itself: a probe, or the expiry of `key`. */
+function upkeep({ store }: Stepped, key: string, kind: 'probe' | 'expiry'): Promise<unknown> {
+  if (kind === 'probe') return store.put(Buffer.concat([probeKeysStart, bytes(key)]), bytes('1'));
+  return store.write([{ type: 'del', key: bytes(key), expiresMs: 1_000_000_000_000 }]);
+}
+
+async function settled(stepped: Stepped): Promise<string> {
+  // A fenced store looks at its archive with every fifth step.
+  for (let round = 0; round < 6; round++) await stepped.step(10_000);
+  await stepped.archiver.job;
+  return stateOf(stepped);
+}
+
+for (const [term, writes] of [
+  [1, '1'],
+  [0, '123456789'],
+] as const) {
+  test(`the elections of a copy neither fence the original nor hide its writes, term ${term}`, () =>
+    inFolder(async (at) => {
+      const [archive, options] = [at('archive'), { replicas: 3, shards: 1 }];
+      const original = await withCopy(at, options);
+      for (let start = 0; start < 3; start++) {
+        await (await Stepped.open(at('copy'), { archive }, options, Date.now(), term)).close();
+      }
+      for (const key of writes) await original.store.put(bytes(key), bytes('x'));
+      assert.is(await settled(original), 'shipping');
+      await original.close();
+      assert.equal(Object.keys(await stateAt(archive, null)), [...writes]);
+    }));
+}
+
+for (const kind of ['probe', 'expiry'] as const) {
+  test(`a copy's ${kind} is no write, and does not make up for one`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const first = await withCopy(at);
+      await first.store.put(bytes('n'), bytes('1'));
+      await upkeep(first, 'first', kind);
+      await first.close();
+      cpSync(at('db'), at('equal'), { recursive: true });
+      const equal = await Stepped.open(at('equal'), { archive });
+      for (const key of 'abc') await upkeep(equal, key, kind);
+      await equal.close();
+      const original = await Stepped.open(at('db'), { archive });
+      assert.is(await settled(original), 'shipping');
+      await original.close();
+      for (let start = 0; start < 2; start++) {
+        const stale = await Stepped.open(at('copy'), { archive });
+        for (const key of 'abcde') await upkeep(stale, key, kind);
+        assert.is(await settled(stale), 'fenced');
+        await stale.close();
+      }
+      assert.equal(await stateAt(archive, null), { n: '1' });
+    }));
+}
+
+test('of two idle copies one gives way, until the other stops or it is written to', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const original = await withCopy(at);
+    const copy = await Stepped.open(at('copy'), { archive });
+    const gapsOf = ({ eventNames }: Stepped) => eventNames.filter((one) => one === 'archive gap');
+    for (let round = 0; round < 4; round++) {
+      for (const [name, one] of Object.entries({ copy, original })) {
+        await upkeep(one, name, 'probe');
+        await one.step();
+        await one.step();
+        await one.archiver.job;
+      }
+    }
+    assert.equal([stateOf(original), stateOf(copy)], ['shipping', 'fenced']);
+    assert.equal([gapsOf(original).length, gapsOf(copy).length], [1, 0]);
+    for (let round = 0; round < 2; round++) await settled(copy);
+    assert.is(stateOf(copy), 'shipping');
+    await original.store.put(bytes('n'), bytes('1'));
+    assert.equal([await settled(original), await settled(copy)], ['shipping', 'fenced']);
+    await Promise.all([original.close(), copy.close()]);
+    assert.equal(await stateAt(archive, null), { n: '1' });
+  }));
+
+test('a recovery that accepts a loss goes on, and fences those that it gave up', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const givenUp = await withCopy(at);
+    for (const value of '123') await givenUp.store.put(bytes('lost'), bytes(value));
+    const survivor = await Stepped.open(at('copy'), { archive }, {}, await givenUp.step());
+    await skipLostVersions(survivor.store, Date.now());
+    await survivor.stepUntil(() => stateOf(survivor) === 'shipping');
+    assert.ok(survivor.eventNames.includes('archive gap'));
+    await survivor.close();
+    await givenUp.store.put(bytes('late'), bytes('1'));
+    await givenUp.stepUntil(() => stateOf(givenUp) === 'fenced');
+    await givenUp.close();
+    assert.equal(await stateAt(archive, null), {});
+  }));
+
+test('after a takeover, the newest moment is the one that was restored', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const former = await Stepped.open(at('db'), { archive });
+    await former.store.put(bytes('n'), bytes('right'));
+    const atMs = await former.step();
+    await former.store.put(bytes('n'), bytes('undone'));
+    const laterMs = await former.step();
+    await former.close();
+    const choice = { atMs, range: null, takesOver: true };
+    const { source, beforeFinish } = await restorePointAt(await openArchive(archive), choice);
+    await restoreFrom(source, at('new'), { store: small, beforeFinish });
+    assert.equal(await stateAt(archive, null), { n: 'right' });
+    const heir = await Stepped.open(at('new'), { archive }, {}, laterMs + 1_000);
+    await heir.store.put(bytes('n'), bytes('new'));
+    await heir.close();
+    assert.equal(await stateAt(archive, null), { n: 'new' });
+  }));
+
+test('archives, URLs and backups are not taken for each other', () =>
+  inFolder(async (at) => {
+    const db = await open(at('db'), { ...small, archive: at('archive') });
+    await db.put('a', '1');
+    await db.backup(at('backup'));
+    assert.match(await db.backup('s3://bucket/x').then(String, String), 'is a URL');
+    await db.close();
+    assert.match(await restore(at('archive'), at('new')).then(String, String), 'is an archive');
+    const range = { gte: bytes('a') };
+    const choice = { atMs: null, range, takesOver: false };
+    const { source } = await restorePointAt(await openArchive(at('archive')), choice);
+    const backup = await open(at('backup'));
+    assert.is((await restoreFrom(source, backup, { range })).written, 0);
+    await backup.close();
+    const again = await open(at('db'), small);
+    assert.is(await codeFrom(again.backup(at('backup'))), 'ok');
+    await again.close();
+  }));
+
+test.run();

@@ -1,0 +1,167 @@
+/** The archive of a cluster: through transfers, a split, the loss of its writer or all nodes. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect, type Themis } from '../../../../src/index.js';
+import type { Attempt } from '../../../../src/protocols/transaction/index.js';
+import { must } from '../../../../src/runtime/base/index.js';
+import {
+  nodeClock,
+  nodeTimers,
+  systemRandom,
+  type Timers,
+} from '../../../../src/runtime/io/index.js';
+import { readSegment } from '../../../../src/store/backup/archive/segments.js';
+import {
+  Archiver,
+  openArchive,
+  readContents,
+  rehearse,
+} from '../../../../src/store/backup/index.js';
+import type { PublicStore } from '../../../../src/store/contract/index.js';
+import { clientOf } from '../../../api/server/client-of.js';
+import { freeAddresses } from '../../../api/server/free-ports.js';
+import { NodeWorld } from '../../../cluster/member/node-world.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { until } from '../../../promises/trial.js';
+import { startCli } from '../../../tools/cli/spawn-cli.js';
+import { bytes, stateAt } from './archived.js';
+
+const accounts = 24;
+const tickMs = 60;
+
+/** Each lane has accounts of its own, and a key that counts its transfers. */
+function transfer(client: PublicStore, lane: number, round: number): Promise<unknown> {
+  const [from, to] = [0, 1].map((at) => bytes(`account ${lane * 6 + ((round + at) % 6)}`));
+  const run = async (attempt: Attempt): Promise<void> => {
+    for (const [key, amount] of [
+      [from, -round],
+      [to, round],
+    ] as [Buffer, number][]) {
+      const value = bytes(`${Number(String((await attempt.get(key)) ?? 0)) + amount}`);
+      attempt.write([{ type: 'put', key, value }]);
+    }
+  };
+  const work = { run, commit: (attempt: Attempt) => attempt.commit(attempt.operations) };
+  return client.transactions.run(work, { timeoutMs: 30_000, attemptsMax: 1_000 });
+}
+
+test('every moment has whole transfers, and the last one all of them', async () => {
+  const world = new NodeWorld(3);
+  const archive = `${world.root}/archive`;
+  const real = nodeTimers();
+  const timers: Timers = { ...real, every: (_, tick) => real.every(tickMs, tick) };
+  const archivers = new Map<number, Archiver>();
+  const writer = () => [...archivers].find(([, one]) => one.status().state === 'shipping');
+  try {
+    for (const node of [1, 2, 3]) {
+      const deps = { clock: nodeClock(), timers, random: systemRandom() };
+      world.archiver = await Archiver.of(world.folder(node), { archive }, deps);
+      archivers.set(node, must(world.archiver, 'it has an archive'));
+      await world.start(node);
+    }
+    await world.until(() => writer() !== undefined);
+    const client = await clientOf(world);
+    let isOver = false;
+    const lanes = Array.from({ length: accounts / 6 }, async (_, lane) => {
+      // The outcome of a transfer may be unknown when its node stops; the sum is the same.
+      for (let round = 1; !isOver; round++) await transfer(client, lane, round).catch(() => null);
+    });
+    const shippedLater = async (): Promise<void> => {
+      const nowMs = Date.now() + 3 * tickMs;
+      await world.until(() => (writer()?.[1].status().archivedMs ?? 0) > nowMs);
+    };
+    await shippedLater();
+    await world.change({ kind: 'split', shard: 1 });
+    await world.until(() => client.watches.logs.shardsOf({}).length === 3);
+    await shippedLater();
+    const [first] = must(writer(), 'a node ships');
+    archivers.delete(first);
+    await world.stop(first);
+    await shippedLater();
+    isOver = true;
+    await Promise.all(lanes);
+    await shippedLater();
+    const keys = Array.from({ length: accounts }, (_, at) => `account ${at}`);
+    const values = await client.getMany(keys.map(bytes));
+    assert.is((await client.status()).archive?.state, 'shipping');
+    await client.close();
+    for (const node of archivers.keys()) await world.stop(node);
+    const expected = Object.fromEntries(keys.map((key, at) => [key, String(values[at])]));
+    assert.equal(await stateAt(archive, null), expected);
+    await checkMoments(archive);
+  } finally {
+    await world.close();
+  }
+});
+
+async function checkMoments(location: string): Promise<void> {
+  const archive = await openArchive(location);
+  const { spans, newest } = await readContents(archive);
+  assert.is(spans.length, 1, 'neither the split nor the new writer needs a base');
+  const stride = Math.ceil(newest / 25);
+  for (let number = 2; number <= newest; number += stride) {
+    const { timeMs } = (await readSegment(archive, number)).header;
+    const balances = Object.values(await stateAt(location, timeMs));
+    assert.is(
+      balances.reduce((sum, balance) => sum + Number(balance), 0),
+      0,
+      `segment ${number}`,
+    );
+  }
+  await rehearse(archive, () => undefined);
+}
+
+const lackingMsMax = 5_000;
+const loadMs = 15_000;
+
+/** Puts rising numbers until it is stopped; notes when each one was acknowledged. */
+async function count(db: Themis, lane: number, times: number[], stop: AbortSignal): Promise<void> {
+  while (!stop.aborted) {
+    await db.put(`${lane} ${times.length}`, 'v'.repeat(100), { signal: stop });
+    times.push(performance.now());
+  }
+}
+
+test('when all nodes are killed under load, it lacks at most 5 s of writes', async () => {
+  const cwd = temporaryFolder();
+  const archive = join(cwd, 'archive');
+  const peers = await freeAddresses(3);
+  const nodes = peers.map((address, at) => {
+    const place = ['--dir', `n${at}`, '--listen', address, '--peers', peers.join(), '--insecure'];
+    const node = startCli(['node', ...place, '--shards', '3', '--archive', archive], { cwd });
+    for (const output of [node.stdout, node.stderr]) output?.resume();
+    return { node, closed: once(node, 'close') };
+  });
+  const killAll = () =>
+    Promise.all(nodes.map(({ node, closed }) => node.kill('SIGKILL') && closed));
+  const lanes = Array.from({ length: 64 }, (): number[] => []);
+  const stop = new AbortController();
+  try {
+    const db = await connect<string, string>(peers, { insecure: true });
+    await until('it ships', async () => (await db.info()).archive?.state === 'shipping');
+    const load = Promise.allSettled(
+      lanes.map((times, lane) => count(db, lane, times, stop.signal)),
+    );
+    // The kill falls anywhere between two moments.
+    const endMs = performance.now() + loadMs + systemRandom().stream('kill').below(1_000);
+    await until('the load has lasted', () => lanes.every((times) => (times.at(-1) ?? 0) > endMs));
+    const killedMs = performance.now();
+    await killAll();
+    stop.abort();
+    await Promise.all([load, db.close()]);
+    const state = await stateAt(archive, null);
+    const lacking = lanes.flatMap((times, lane) => times.filter((_, n) => !state[`${lane} ${n}`]));
+    const lackingMs = Math.ceil(killedMs - lacking.reduce((a, b) => Math.min(a, b), killedMs));
+    const found = `${lacking.length} of ${lanes.flat().length} puts are lacking, ${lackingMs} ms`;
+    console.log(found);
+    assert.ok(lackingMs <= lackingMsMax, found);
+  } finally {
+    stop.abort();
+    await killAll();
+  }
+});
+
+test.run();

@@ -1,0 +1,142 @@
+/** Objects vanish from an archive: its writer notices, says so, and writes a new base. */
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open } from '../../../../src/api/database/index.js';
+import { messageOf } from '../../../../src/runtime/base/index.js';
+import { limits } from '../../../../src/runtime/config/index.js';
+import { EventLog } from '../../../../src/runtime/events/index.js';
+import { nodeClock, nodeTimers, systemRandom } from '../../../../src/runtime/io/index.js';
+import { Archiver } from '../../../../src/store/backup/index.js';
+import { bytes, inFolder, Stepped, small, stateAt } from './archived.js';
+
+function remove(folder: string, from: number, to?: number): void {
+  for (const name of readdirSync(folder).sort().slice(from, to)) rmSync(`${folder}/${name}`);
+}
+
+const losses: Record<string, (archive: string) => void> = {
+  'the newest segments': (archive) => remove(`${archive}/log/000000000`, -3),
+  'a segment in the middle': (archive) => remove(`${archive}/log/000000000`, -4, -3),
+  'the whole log': (archive) => remove(`${archive}/log/000000000`, 0),
+  'the base': (archive) => remove(`${archive}/bases`, 0),
+  'the log and the base': (archive) => {
+    for (const folder of ['log/000000000', 'bases', 'parts']) remove(`${archive}/${folder}`, 0);
+  },
+  'a part of the base': (archive) => remove(`${archive}/parts`, -1),
+};
+
+async function write(stepped: Stepped, values: string, stepMs?: number): Promise<void> {
+  for (const value of values) {
+    await stepped.store.put(bytes('n'), bytes(value));
+    await stepped.step(stepMs);
+    await stepped.archiver.job;
+  }
+}
+
+async function written(folder: string, archive: string): Promise<Stepped> {
+  const db = await open(folder, small);
+  await db.put('n', 'in the base');
+  await db.close();
+  const stepped = await Stepped.open(folder, { archive });
+  await write(stepped, '123');
+  return stepped;
+}
+
+const gapsOf = ({ eventNames }: Stepped) => eventNames.filter((one) => one === 'archive gap');
+
+for (const [what, lose] of Object.entries(losses)) {
+  test(`a running writer gets over the loss of ${what}`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const stepped = await written(at('db'), archive);
+      try {
+        lose(archive);
+        await write(stepped, '4');
+        await write(stepped, '567', 10_000);
+        assert.equal(await stateAt(archive, null), { n: '7' });
+        assert.is(gapsOf(stepped).length, 1);
+        const { state, problem } = stepped.archiver.status();
+        assert.equal([state, problem], ['shipping', null]);
+      } finally {
+        await stepped.close();
+      }
+    }));
+
+  test(`a store that is only opened and closed gets over the loss of ${what}`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const first = await written(at('db'), archive);
+      await first.close();
+      lose(archive);
+      const second = await Stepped.open(at('db'), { archive }, {}, first.time.nowMs + 1_000);
+      await second.close();
+      // The store's own log still has the end.
+      assert.is(gapsOf(second).length, what === 'the newest segments' ? 0 : 1);
+      assert.equal(await stateAt(archive, null), { n: '3' });
+    }));
+}
+
+test('until the new base is there, the lag is that of the last whole moment', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const stepped = await written(at('db'), archive);
+    let look = (): void => undefined;
+    const standby = await Archiver.of(
+      at('db'),
+      { archive },
+      {
+        clock: { wallMs: () => stepped.time.nowMs, monotonicMs: () => stepped.time.nowMs },
+        timers: {
+          ...nodeTimers(),
+          every: (_, tick) => {
+            look = tick;
+            return { cancel: () => undefined };
+          },
+        },
+        random: systemRandom(),
+      },
+    );
+    const standbyShows = async (timeMs: number | null): Promise<void> => {
+      while (standby?.status().archivedMs !== timeMs) await new Promise(setImmediate).then(look);
+    };
+    standby?.start({
+      events: new EventLog(nodeClock()),
+      store: () => stepped.store,
+      term: () => null,
+    });
+    try {
+      await standbyShows(stepped.archiver.status().archivedMs);
+      const lostMs = stepped.time.nowMs;
+      losses['a segment in the middle']?.(archive);
+      assert.match(await stateAt(archive, null).then(String, messageOf), /--at.*new base/);
+      // The parts of the next bases find their names taken.
+      const taken = Array.from({ length: 60 }, (_, number) => {
+        return `${archive}/parts/${String(number + 2).padStart(12, '0')}-0`;
+      });
+      for (const path of taken) writeFileSync(path, '');
+      await write(stepped, '45', limits.archiveLookMs);
+      const { lagMs, archivedMs, problem } = stepped.archiver.status();
+      assert.ok(archivedMs !== null && archivedMs < lostMs);
+      assert.is(lagMs, stepped.time.nowMs - archivedMs);
+      assert.ok(await stateAt(archive, archivedMs));
+      assert.match(problem ?? '', /log\/0+\/\d+ is missing/);
+      await standbyShows(archivedMs);
+      for (const path of taken) rmSync(path);
+      await stepped.stepUntil(() => stepped.archiver.status().problem === null);
+      assert.equal(await stateAt(archive, null), { n: '5' });
+    } finally {
+      await standby?.abort();
+      await stepped.close();
+    }
+  }));
+
+test('another store does not take an archive that has lost its log', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    await (await written(at('db'), archive)).close();
+    losses['the whole log']?.(archive);
+    await (await Stepped.open(at('other'), { archive })).close();
+    assert.equal(readdirSync(`${archive}/log/000000000`), []);
+  }));
+
+test.run();

@@ -1,0 +1,69 @@
+/** The faults that chaos injects do arrive: in a thread of a process, and on a link. */
+// real-time: a delayed link is measured against the clock
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { machineMs, nodeTimers, seededRandom } from '../../../src/runtime/io/index.js';
+import { workerUrls } from '../../../src/runtime/pool/index.js';
+import { Proxies } from '../../../src/tools/chaos/rig/proxies.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+
+const thread = `
+  import * as fs from 'node:fs';
+  import { isMainThread, Worker } from 'node:worker_threads';
+  if (isMainThread) new Worker(new URL(import.meta.url));
+  else {
+    const file = fs.openSync('data', 'r+');
+    const write = (position) => {
+      try { return fs.writeSync(file, Buffer.from('ab'), 0, 2, position); }
+      catch (error) { return error.code; }
+    };
+    const isAhead = Date.now() - performance.timeOrigin > 86400000;
+    console.log(JSON.stringify([write(0), write(3), fs.statfsSync('.').bavail === 0, isAhead]));
+  }`;
+
+test('a thread has the disk and the clock of its process', () => {
+  const cwd = temporaryFolder();
+  writeFileSync(join(cwd, 'thread.mjs'), thread);
+  const cases = [
+    ['full', 2 * 86_400_000, [2, 'ENOSPC', true, true]],
+    ['broken', 0, ['EIO', 'EIO', false, false]],
+  ] as const;
+  for (const [kind, clockMs, expected] of cases) {
+    writeFileSync(join(cwd, 'data'), 'four');
+    writeFileSync(join(cwd, 'faults'), JSON.stringify({ clockMs, disk: { kind }, detours: {} }));
+    const words = ['--import', workerUrls.faults.href, 'thread.mjs'];
+    const out = execFileSync(process.execPath, words, { cwd, env: { CHAOS_FAULTS: 'faults' } });
+    assert.equal(JSON.parse(`${out}`), expected);
+  }
+});
+
+test('a link that is cut one way delivers its bytes late and in order', async () => {
+  const server = createServer((socket) => socket.pipe(socket).write('hello'));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const links = new Proxies(nodeTimers(), seededRandom(1).stream('loss'));
+  const port = await links.open('near', () => 'far', (server.address() as AddressInfo).port);
+  links.disturb(['near'], ['far'], { delayMs: Number.POSITIVE_INFINITY });
+  const socket = connect(port, '127.0.0.1').setEncoding('utf8');
+  try {
+    const sentMs = machineMs();
+    socket.write('a');
+    assert.equal(await once(socket, 'data'), ['hello']);
+    links.disturb(['near'], ['far'], { delayMs: 100 });
+    socket.write('b');
+    let echoed = '';
+    while (echoed.length < 2) echoed += await once(socket, 'data');
+    assert.is(echoed, 'ab');
+    assert.ok(machineMs() - sentMs >= 100);
+  } finally {
+    socket.destroy();
+    links.close();
+    server.close();
+  }
+});
+
+test.run();

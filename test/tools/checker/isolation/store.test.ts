@@ -1,0 +1,33 @@
+/** Transactions of a store on real files are strictly serializable under every workload. */
+import { test } from 'uvu';
+import { open } from '../../../../src/api/database/index.js';
+import { seededRandom } from '../../../../src/runtime/io/index.js';
+import { mustBeClean } from '../../../../src/tools/checker/isolation/check.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import type { WorkloadDatabase } from './database.js';
+import { bank, cycle } from './invariant-workloads.js';
+import { listAppend, longFork, writeSkew } from './list-workloads.js';
+
+test('no workload finds an anomaly', async () => {
+  const db = await open(temporaryFolder());
+  for (const workload of [listAppend, longFork, writeSkew, bank, cycle]) {
+    const random = seededRandom(3).stream(workload.name);
+    mustBeClean(await workload(db, { random, clients: 8, transactions: 150 }));
+  }
+  await db.close();
+});
+
+test('snapshot isolation allows write skew and nothing else', async () => {
+  const db = await open(temporaryFolder());
+  const weaker: WorkloadDatabase = {
+    transaction: (work) => db.transaction(work, { protocol: 'percolator' }),
+  };
+  for (const workload of [listAppend, longFork, writeSkew, bank, cycle]) {
+    const random = seededRandom(4).stream(workload.name);
+    const load = { random, clients: 8, transactions: 150 };
+    mustBeClean(await workload(weaker, load), 'snapshot');
+  }
+  await db.close();
+});
+
+test.run();

@@ -1,0 +1,70 @@
+/**
+ * The checker accepts what is linearizable by construction, with an order that a plain store
+ * confirms, and rejects the same histories after each kind of violation was planted in them.
+ */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type RandomStream, seededRandom, systemRandom } from '../../../../src/runtime/io/index.js';
+import {
+  checkLinearizability,
+  mustBeLinearizable,
+} from '../../../../src/tools/checker/linearizability/check.js';
+import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';
+import { keyValueModel } from '../../../../src/tools/checker/linearizability/key-value-model.js';
+import { plants } from './planted-violations.js';
+import { type HistoryShape, RandomHistory } from './random-history.js';
+import { assertExplains } from './replay.js';
+
+const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());
+console.log(`seed ${seed} (repeat with THEMIS_TEST_SEED=${seed})`);
+const random = seededRandom(seed);
+
+const mixes: readonly HistoryShape['mix'][] = [
+  { get: 3, put: 2, delete: 1 },
+  { get: 4, put: 1, append: 1, delete: 1, cas: 2 },
+  { get: 1, put: 2 },
+  { get: 3, append: 1 },
+];
+
+function randomShape(stream: RandomStream, mix: HistoryShape['mix']): HistoryShape {
+  return {
+    operations: 10 + stream.below(120),
+    clients: 1 + stream.below(6),
+    keys: 1 + stream.below(4),
+    unknown: stream.below(3) * 0.04,
+    failed: stream.below(2) * 0.1,
+    mix,
+  };
+}
+
+test('what a plain store answered to overlapping clients is accepted, with an order', () => {
+  const stream = random.stream('good');
+  let open = 0;
+  for (let round = 0; round < 600; round++) {
+    const mix = mixes[round % mixes.length] ?? {};
+    const operations = operationsOf(new RandomHistory(stream, randomShape(stream, mix)).run());
+    const order = mustBeLinearizable(keyValueModel, operations);
+    assertExplains(order, operations);
+    open += order.filter(({ outcome }) => outcome.kind === 'open').length;
+  }
+  assert.ok(open > 50, `${open} unanswered operations were needed for an explanation`);
+});
+
+for (const [name, plant] of Object.entries(plants)) {
+  test(`${name} is found`, () => {
+    const stream = random.stream(name);
+    let planted = 0;
+    for (let round = 0; round < 2000 && planted < 150; round++) {
+      const mix = name.startsWith('appends') ? { get: 3, append: 1 } : { get: 2, put: 2 };
+      const shape = { ...randomShape(stream, mix), operations: 20 + stream.below(100) };
+      const events = plant(new RandomHistory(stream, shape).run(), stream);
+      if (events === null) continue;
+      planted++;
+      const verdict = checkLinearizability(keyValueModel, operationsOf(events));
+      assert.is(verdict.kind, 'not-linearizable', `${planted}th plant`);
+    }
+    assert.ok(planted >= 100, `${planted} were planted`);
+  });
+}
+
+test.run();
