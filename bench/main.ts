@@ -32,6 +32,7 @@ import { type BenchOptions, type BenchPlan, planOf } from './options.js';
 import { runOverview } from './overview.js';
 import { runRecoverySuite } from './recovery/index.js';
 import { runRpcSuite } from './rpc/index.js';
+import { renderSizeReport, runSizeSuite } from './size/index.js';
 import { runTxnSuite, txnLayouts, txnPeers } from './txn/index.js';
 import { runWalSuite } from './wal/index.js';
 
@@ -46,6 +47,7 @@ export {
 
 /** Everything for people. */
 export function renderReport(report: BenchReport): string {
+  if (report.suite === 'size') return renderSizeReport(report);
   return report.suite === 'cluster' ? renderClusterReport(report) : renderTables(report);
 }
 
@@ -194,6 +196,16 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
       folder,
       stores: plan.quick ? 3 : 20,
       keptStores: plan.quick ? 3 : 100,
+    }),
+
+  size: ({ plan, folder }) =>
+    runSizeSuite({
+      ...plan,
+      folder,
+      engines: plan.engines ?? [
+        'themis',
+        ...(plan.peers.includes('none') ? [] : ['classic-level']),
+      ],
     }),
 
   rpc: ({ plan, folder }) =>

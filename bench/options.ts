@@ -17,6 +17,7 @@ export const suiteNames = [
   'consensus',
   'recovery',
   'cost',
+  'size',
   'rpc',
   'cluster',
   'txn',
@@ -42,6 +43,18 @@ export interface BenchOptions {
   readonly keys?: number | undefined;
   /** Names of peers, or `all`, or `none`. */
   readonly peers?: readonly string[] | undefined;
+  /** Data of `size`, in units of 10^9 bytes of values. */
+  readonly gigabytes?: number | undefined;
+  /** The stores that `size` measures, in place of Themis and its peer. */
+  readonly engines?: readonly string[] | undefined;
+  /** How often `size` writes every record again. */
+  readonly overwrites?: number | undefined;
+  /** `size` loads in key order. */
+  readonly sequential?: boolean | undefined;
+  /** Records of `size` are random throughout. */
+  readonly incompressible?: boolean | undefined;
+  /** Stores of `size` stay in `dir`, and those that are there already are not loaded again. */
+  readonly keep?: boolean | undefined;
   /** How `wal` makes a batch durable: `direct` (default), `dsync` or `fdatasync`. */
   readonly sync?: 'direct' | 'dsync' | 'fdatasync' | undefined;
   readonly seed?: number | undefined;
@@ -85,6 +98,9 @@ export function planOf(options: BenchOptions) {
       'manual has its own --writers, --value-bytes, --keys and --peers; use kv or cluster',
     );
   }
+  if (options.keep === true && options.dir === undefined) throw usage('--keep needs --dir');
+  if (options.engines?.length === 0) throw usage('--engines takes at least one name');
+  const gigabytes = positive('gigabytes', options.gigabytes ?? (quick ? 0.003 : 0.1));
   const usual = { seconds: 3, rounds: 5, ...usuals[suite], ...(quick ? quickRun : {}) };
   const seconds = positive('seconds', options.seconds ?? usual.seconds);
   const isOverview = suite === 'overview';
@@ -104,6 +120,13 @@ export function planOf(options: BenchOptions) {
     /** Entries of the log that a restart of `recovery` goes through. */
     recoveryEntries: whole('keys', options.keys ?? (quick ? 2_000 : 1_000_000)),
     peers: options.peers ?? ['all'],
+    /** Records of `size`, of 1,000 bytes each. */
+    records: Math.max(1, Math.round(gigabytes * 1e6)),
+    engines: options.engines ?? null,
+    overwrites: whole('overwrites', options.overwrites ?? 0, 0),
+    isSequential: options.sequential === true,
+    isIncompressible: options.incompressible === true,
+    keptIn: options.keep === true ? (options.dir ?? null) : null,
     sync: options.sync ?? 'direct',
     seed: options.seed ?? 1,
     quick,
@@ -144,6 +167,12 @@ export function parseBenchArguments(words: readonly string[]): BenchCommand {
       valueBytes: numbersOf('value-bytes', values['value-bytes']),
       keys: numberOf('keys', values.keys),
       peers: listOf(values.peers),
+      gigabytes: numberOf('gigabytes', values.gigabytes),
+      engines: listOf(values.engines),
+      overwrites: numberOf('overwrites', values.overwrites),
+      sequential: values.sequential,
+      incompressible: values.incompressible,
+      keep: values.keep,
       sync,
       seed: numberOf('seed', values.seed),
       quick: values.quick,
@@ -168,6 +197,12 @@ function readWords(words: readonly string[]) {
         'value-bytes': { type: 'string' },
         keys: { type: 'string' },
         peers: { type: 'string' },
+        gigabytes: { type: 'string' },
+        engines: { type: 'string' },
+        overwrites: { type: 'string' },
+        sequential: { type: 'boolean' },
+        incompressible: { type: 'boolean' },
+        keep: { type: 'boolean' },
         sync: { type: 'string' },
         seed: { type: 'string' },
         quick: { type: 'boolean' },
@@ -207,9 +242,9 @@ function positive(name: string, value: number): number {
   throw usage(`--${name} takes a number above 0, not ${value}`);
 }
 
-function whole(name: string, value: number): number {
-  if (Number.isInteger(value) && value >= 1) return value;
-  throw usage(`--${name} takes whole numbers from 1, not ${value}`);
+function whole(name: string, value: number, min = 1): number {
+  if (Number.isInteger(value) && value >= min) return value;
+  throw usage(`--${name} takes whole numbers from ${min}, not ${value}`);
 }
 
 function wholes(name: string, values: readonly number[] | undefined): readonly number[] | null {

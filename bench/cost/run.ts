@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
+import { diskBytes } from '../harness/index.js';
 
 export const engines = ['themis', 'classic-level'] as const;
 export type Engine = (typeof engines)[number];
@@ -55,8 +56,15 @@ export async function runCost({ engine, folder, kind, stores }: CostRun): Promis
   const added = threads === null ? null : (threadsOf() ?? 0) - threads;
   const idleCpuMs = isKept ? await idleProcessorMs() : 0;
   for (const store of kept) await store.close();
-  const diskBytes = bytesIn(path.join(folder, kind === 'reopen' ? 'x' : '0'));
-  return { wallMs, ...after, threads: added, idleCpuMs, diskBytes, processCpuMs: processorMs() };
+  const disk = diskBytes(path.join(folder, kind === 'reopen' ? 'x' : '0'));
+  return {
+    wallMs,
+    ...after,
+    threads: added,
+    idleCpuMs,
+    diskBytes: disk,
+    processCpuMs: processorMs(),
+  };
 }
 
 /** Loads the code of this engine alone. */
@@ -86,10 +94,4 @@ function residentMiB(): number {
 
 function threadsOf(): number | null {
   return fs.existsSync('/proc/self/task') ? fs.readdirSync('/proc/self/task').length : null;
-}
-
-/** Bytes that the files occupy. */
-function bytesIn(folder: string): number {
-  const names = fs.readdirSync(folder, { recursive: true, encoding: 'utf8' });
-  return names.reduce((sum, name) => sum + fs.statSync(path.join(folder, name)).blocks * 512, 0);
 }

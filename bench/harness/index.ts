@@ -5,6 +5,7 @@
 export { closedLoop, syncLoop } from './closed-loop.js';
 export { compareReports, readReport } from './compare.js';
 export { Digest } from './digest.js';
+export { diskBytes, withDiskPeak } from './disk-usage.js';
 export { entryUrl } from './entry-url.js';
 export { describeEnvironment, type Environment, renderEnvironment } from './environment.js';
 export { EventLoopMonitor, type EventLoopResult } from './event-loop.js';
@@ -16,9 +17,11 @@ export {
   type UnaryLoad,
 } from './h2load.js';
 export { Histogram } from './histogram.js';
-export { endIsolated, runIsolated, serveIsolated } from './isolate.js';
+export { endIsolated, IsolatedProcess, runIsolated, serveIsolated } from './isolate.js';
 export { openLoop, type Pacer, realPacer } from './open-loop.js';
+export { processIo } from './process-io.js';
 export { createRandomSource, type RandomSource } from './random.js';
+export { randomText } from './random-text.js';
 export {
   type BenchReport,
   type Interval,

@@ -8,16 +8,21 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { inspect } from 'node:util';
 import { ThemisError } from '../../src/runtime/base/index.js';
 
-type FromChild =
-  | { readonly kind: 'progress'; readonly line: string }
+type Outcome =
   | { readonly kind: 'done'; readonly result: unknown }
   | { readonly kind: 'failed'; readonly message: string };
 
-export interface IsolatedRun {
+type FromChild = Outcome | { readonly kind: 'progress'; readonly line: string };
+
+interface ToChild {
+  readonly request: unknown;
+  /** The child exits after its answer. */
+  readonly isLast: boolean;
+}
+
+export interface IsolatedOptions {
   /** The compiled module that calls `serveIsolated`. */
   readonly entry: URL;
-  /** The argument for the child's function, as plain data. */
-  readonly request: unknown;
   readonly progress?: (line: string) => void;
   /** Added to the environment of this process. */
   readonly environment?: Readonly<Record<string, string>>;
@@ -32,33 +37,66 @@ export function endIsolated(): void {
   for (const child of children) child.kill('SIGKILL');
 }
 
-/** The child's result, not validated: both sides are one version of one file. */
-export function runIsolated<T = unknown>(run: IsolatedRun): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const env = { ...process.env, ...run.environment };
-    const child = fork(run.entry, { env, serialization: 'advanced', stdio: 'inherit' });
+/**
+ * A child that answers requests, one at a time. Requests are plain data. Results are not validated:
+ * both sides are one version of one file.
+ */
+export class IsolatedProcess<Request = unknown> {
+  readonly #child: ChildProcess;
+  readonly #name: string;
+  readonly #ended: Promise<Outcome>;
+  #answer: (outcome: Outcome) => void = () => undefined;
+
+  constructor({ entry, progress, environment, name }: IsolatedOptions) {
+    const env = { ...process.env, ...environment };
+    const child = fork(entry, { env, serialization: 'advanced', stdio: 'inherit' });
     children.add(child);
-    let outcome: FromChild | null = null;
     child.on('message', (message) => {
       const update = message as FromChild;
-      if (update.kind === 'progress') run.progress?.(update.line);
-      else outcome = update;
+      if (update.kind === 'progress') progress?.(update.line);
+      else this.#answer(update);
     });
-    child.on('error', reject);
-    child.on('close', (code, signal) => {
-      children.delete(child);
-      if (outcome?.kind === 'done') resolve(outcome.result as T);
-      else {
-        const how =
-          outcome?.kind === 'failed' ? outcome.message : `it ended with ${signal ?? code}`;
-        reject(new ThemisError('THEMIS_TASK_FAILED', `Benchmark ${run.name} failed: ${how}`));
-      }
+    this.#ended = new Promise((resolve) => {
+      child.on('error', (error) => resolve({ kind: 'failed', message: describe(error) }));
+      child.on('close', (code, signal) => {
+        children.delete(child);
+        resolve({ kind: 'failed', message: `it ended with ${signal ?? code}` });
+      });
     });
-    child.send({ request: run.request });
-  });
+    this.#child = child;
+    this.#name = name;
+  }
+
+  /** With `isLast`, and after a failure, it settles when the child has exited. */
+  async ask<T>(request: Request, isLast = false): Promise<T> {
+    const answer = new Promise<Outcome>((resolve) => {
+      this.#answer = resolve;
+    });
+    this.#child.send({ request, isLast } satisfies ToChild);
+    const outcome = await Promise.race([answer, this.#ended]);
+    if (isLast || outcome.kind === 'failed') await this.#ended;
+    if (outcome.kind === 'done') return outcome.result as T;
+    throw new ThemisError(
+      'THEMIS_TASK_FAILED',
+      `Benchmark ${this.#name} failed: ${outcome.message}`,
+    );
+  }
+
+  /** Sends SIGKILL, unless the child has exited already. */
+  async kill(): Promise<void> {
+    this.#child.kill('SIGKILL');
+    await this.#ended;
+  }
 }
 
-/** The child's half: waits for the request, runs it, answers, ends the process. */
+/** The result of a child that serves one request. */
+export function runIsolated<T = unknown>(
+  run: IsolatedOptions & { readonly request: unknown },
+): Promise<T> {
+  return new IsolatedProcess(run).ask(run.request, true);
+}
+
+/** The child's half: answers each request, and exits after the last or after a failure. */
 export function serveIsolated(
   work: (request: unknown, progress: (line: string) => void) => Promise<unknown>,
 ): void {
@@ -67,15 +105,17 @@ export function serveIsolated(
       process.send?.(message, () => resolve());
     });
   process.once('disconnect', () => process.exit(1));
-  process.once('message', (message) => {
-    const { request } = message as { request: unknown };
-    work(request, (line) => void send({ kind: 'progress', line }))
-      .then(
-        (result) => send({ kind: 'done', result }),
-        (error: unknown) => send({ kind: 'failed', message: describe(error) }),
-      )
-      // A store that leaves a handle open must not keep the process and spoil the next run.
-      .then(() => process.exit(0));
+  process.on('message', async (message) => {
+    const { request, isLast } = message as ToChild;
+    try {
+      const result = await work(request, (line) => void send({ kind: 'progress', line }));
+      await send({ kind: 'done', result });
+      if (!isLast) return;
+    } catch (error) {
+      await send({ kind: 'failed', message: describe(error) });
+    }
+    // A store that leaves a handle open must not keep the process and spoil the next run.
+    process.exit(0);
   });
 }
 

@@ -53,6 +53,8 @@ export interface Row {
   readonly subjectRatio: number | null;
   /** The same for the median latency: below 1 the subject is faster. */
   readonly subjectP50Ratio: number | null;
+  /** Figures that only this workload has, such as the bytes on disk. */
+  readonly amounts?: Readonly<Record<string, number>>;
 }
 
 export interface Verdict {

@@ -28,6 +28,11 @@ export function keyOf(number: number): Uint8Array {
   return key;
 }
 
+/** The same key as a string. */
+export function stringKey(number: number): string {
+  return `${number}`.padStart(keyBytes, '0');
+}
+
 let lastPool: { readonly seed: number; readonly bytes: Uint8Array } | null = null;
 
 /** Bytes that values are cut from; the last ones are kept, because they take a while to make. */

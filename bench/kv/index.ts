@@ -2,7 +2,7 @@
  * bench/kv: Themis and its peers as key-value stores, with the workloads of db_bench and YCSB.
  * May import: harness, and base of src; the engine only through its public API.
  */
-export { keyOf, Shuffle, stampedKey, ValueSource } from './data.js';
+export { keyBytes, keyOf, Shuffle, stampedKey, stringKey, ValueSource } from './data.js';
 export type { LoadedPeer, Peer, PeerEntry } from './peer.js';
 export { loadPeer, peerNames, themisName } from './peers.js';
 export { loadKv, runKv } from './run.js';

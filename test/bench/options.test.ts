@@ -11,6 +11,8 @@ test('every option is read', () => {
     ...['--workload', 'fillsync,ycsb', '--writers', '1,16', '--value-bytes', '100,1024'],
     ...['--keys', '5m', '--peers', 'lmdb,classic-level', '--sync', 'dsync', '--seed', '9'],
     ...['--in-process', '--compare', 'old.json'],
+    ...['--gigabytes', '0.5', '--engines', 'themis,themis-node', '--overwrites', '2'],
+    ...['--sequential', '--incompressible', '--keep'],
   ]);
   assert.is(json, true);
   assert.equal(options, {
@@ -23,6 +25,12 @@ test('every option is read', () => {
     valueBytes: [100, 1024],
     keys: 5_000_000,
     peers: ['lmdb', 'classic-level'],
+    gigabytes: 0.5,
+    engines: ['themis', 'themis-node'],
+    overwrites: 2,
+    sequential: true,
+    incompressible: true,
+    keep: true,
     sync: 'dsync',
     seed: 9,
     quick: true,
@@ -53,6 +61,9 @@ const senseless = [
   { seconds: 0 },
   { seconds: Number.NaN },
   { keys: -1 },
+  { gigabytes: 0 },
+  { overwrites: 0.5 },
+  { keep: true },
   { writers: [] },
   { writers: [0] },
   { valueBytes: [2.5] },

@@ -1,0 +1,7 @@
+/**
+ * bench/size: stores of gigabytes: their load, their disk and their open.
+ * May import: harness, kv, and base and io of src; the engine only through its public API.
+ */
+export { checkRecord, makeRecord } from './records.js';
+export { renderSizeReport } from './report-text.js';
+export { runSizeSuite } from './suite.js';
