@@ -35,8 +35,11 @@
         "native/kernel/fragment.cc",
         "native/kernel/tiers.cc",
         "native/leveldb/environment.cc",
+        "native/leveldb/levels.cc",
         "native/leveldb/peek.cc",
-        "native/leveldb/store.cc"
+        "native/leveldb/store.cc",
+        "native/leveldb/table_file.cc",
+        "native/leveldb/table_parity.cc"
       ],
       "include_dirs": [
         "<!(node -p \"require('node-addon-api').include_dir\")",

@@ -66,8 +66,11 @@ if(CMAKE_JS_VERSION)
     binding/state.cc
     binding/tiers.cc
     leveldb/environment.cc
+    leveldb/levels.cc
     leveldb/peek.cc
     leveldb/store.cc
+    leveldb/table_file.cc
+    leveldb/table_parity.cc
     ${KERNEL_SOURCES})
   set_target_properties(themis PROPERTIES PREFIX "" SUFFIX ".node")
   target_include_directories(themis SYSTEM PRIVATE ${CMAKE_JS_INC} ${THEMIS_LEVELDB_FOLDERS})
@@ -80,7 +83,8 @@ if(CMAKE_JS_VERSION)
     # Parsing napi.h takes most of the time of each file of the glue.
     target_precompile_headers(themis PRIVATE <napi.h>)
     set_source_files_properties(${KERNEL_SOURCES} leveldb/database.cc leveldb/environment.cc
-      leveldb/peek.cc leveldb/store.cc prebuild/runtime.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+      leveldb/levels.cc leveldb/peek.cc leveldb/store.cc leveldb/table_file.cc
+      leveldb/table_parity.cc prebuild/runtime.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
   endif()
   if(NOT APPLE)
     # LevelDB's own thread outlives the thread that loaded the addon.

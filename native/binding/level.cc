@@ -2,8 +2,10 @@
 // that runs in a thread holds references to its resources, so the environment may end meanwhile.
 #include "level.h"
 
+#include "../leveldb/levels.h"
 #include "../leveldb/peek.h"
 #include "../leveldb/store.h"
+#include "../leveldb/table_parity.h"
 #include "arguments.h"
 #include "state.h"
 
@@ -17,6 +19,9 @@ void add_level(Napi::Env, Napi::Object) {}
 }  // namespace themis::binding
 
 #else
+
+#include <fcntl.h>
+#include <unistd.h>
 
 #include <functional>
 
@@ -260,13 +265,14 @@ napi_value open(napi_env env, napi_callback_info info) {
   Call call(env, info);
   std::string path;
   uint64_t cache = 0, write_buffer = 0, file = 0;
+  bool compresses = false;
   if (!call.text(0, path) || !call.integer(1, cache) || !call.integer(2, write_buffer) ||
-      !call.integer(3, file)) {
-    return refuse(env, "open takes (path, cacheBytes, writeBufferBytes, fileBytes)");
+      !call.integer(3, file) || !call.flag(4, compresses)) {
+    return refuse(env, "open takes (path, cacheBytes, writeBufferBytes, fileBytes, compresses)");
   }
-  const store::Sizes sizes{cache, write_buffer, file};
-  return call.start([path, sizes](Job& job) {
-    return store::Store::open(path, sizes, job.opened);
+  const store::Settings settings{cache, write_buffer, file, compresses};
+  return call.start([path, settings](Job& job) {
+    return store::Store::open(path, settings, job.opened);
   });
 }
 
@@ -330,7 +336,9 @@ napi_value write(napi_env env, napi_callback_info info) {
     return nullptr;
   }
   return call.start([entries = entries.ToString()](Job& job) {
-    return job.level->store->write(entries);
+    const leveldb::Status status = job.level->store->write(entries);
+    job.answer.assign(1, static_cast<char>(job.level->store->unmerged_tables()));
+    return status;
   });
 }
 
@@ -436,6 +444,61 @@ napi_value compact(napi_env env, napi_callback_info info) {
   });
 }
 
+napi_value flush(napi_env env, napi_callback_info info) {
+  const Call call(env, info);
+  if (call.level == nullptr) return call.refuse("flush takes (level)");
+  return call.start([](Job& job) { return store::flush(*job.level->store); });
+}
+
+napi_value link_tables(napi_env env, napi_callback_info info) {
+  const Call call(env, info);
+  std::string target, key;
+  if (call.level == nullptr || !call.text(1, target) || !call.bytes(2, key)) {
+    return call.refuse("linkTables takes (level, target, key)");
+  }
+  return call.start([target, key](Job& job) {
+    return store::link_tables(*job.level->store, target, key, job.answer);
+  });
+}
+
+napi_value repairs(napi_env env, napi_callback_info info) {
+  const Call call(env, info);
+  if (call.level == nullptr) return call.refuse("repairs takes (level)");
+  return number_of(env, call.level->store->repairs());
+}
+
+// Runs `work` on an open file, in this thread. It returns a number, or -1 with errno set.
+template <typename Work>
+napi_value with_file(napi_env env, const std::string& path, int flags, Work work) {
+  const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC);
+  const int result = descriptor < 0 ? -1 : work(descriptor);
+  if (result < 0) napi_throw(env, error_of(env, leveldb::Status::IOError(path, strerror(errno))));
+  if (descriptor >= 0) ::close(descriptor);
+  return result < 0 ? nullptr : number_of(env, result);
+}
+
+napi_value repair_table(napi_env env, napi_callback_info info) {
+  const Call call(env, info);
+  std::string path;
+  if (!call.text(0, path)) return refuse(env, "repairTable takes (path)");
+  return with_file(env, path, O_RDONLY, [&path](int descriptor) {
+    store::Pages rebuilt;
+    return static_cast<int>(store::repair_table(descriptor, path, rebuilt));
+  });
+}
+
+napi_value add_parity(napi_env env, napi_callback_info info) {
+  const Call call(env, info);
+  std::string path;
+  uint64_t bytes = 0;
+  if (!call.text(0, path) || !call.integer(1, bytes) || bytes == 0) {
+    return refuse(env, "addParity takes (path, tableBytes)");
+  }
+  return with_file(env, path, O_RDWR | O_NOFOLLOW, [bytes](int descriptor) {
+    return store::append_parity(descriptor, bytes) ? fsync(descriptor) : -1;
+  });
+}
+
 }  // namespace
 
 void add_level(Napi::Env env, Napi::Object exports) {
@@ -446,7 +509,8 @@ void add_level(Napi::Env env, Napi::Object exports) {
       {"open", open}, {"close", close},       {"get", get},         {"read", read},
       {"scan", scan}, {"next", next},         {"end", end},         {"write", write},
       {"size", size}, {"snapshot", snapshot}, {"release", release}, {"compact", compact},
-      {"peek", peek}, {"peekNext", peek_next},
+      {"peek", peek}, {"peekNext", peek_next}, {"flush", flush},    {"repairs", repairs},
+      {"linkTables", link_tables}, {"repairTable", repair_table}, {"addParity", add_parity},
   };
   Napi::Object level = Napi::Object::New(env);
   for (const auto& [name, callback] : functions) {

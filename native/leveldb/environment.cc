@@ -1,15 +1,12 @@
-// LevelDB's Env, with our own locks and reads, and Snappy: tables of other programs may be
-// compressed.
+// LevelDB's Env, with our own locks, tables and deletions, and Snappy.
 #include "environment.h"
 
 #ifdef THEMIS_LEVELDB
-#include <sys/syscall.h>
-#include <sys/uio.h>
-
-#include <memory>
 #include <mutex>
 #include <string>
 #include <vector>
+
+#include "table_file.h"
 
 #pragma GCC diagnostic ignored "-Wsign-compare"
 #pragma GCC diagnostic ignored "-Wunused-function"
@@ -30,86 +27,9 @@ leveldb::Status failure(const std::string& name) {
   return leveldb::Status::IOError(name, strerror(errno));
 }
 
-thread_local bool may_wait = true;
-thread_local bool has_failed = false;
-
-leveldb::Status would_wait() {
-  has_failed = true;
-  return leveldb::Status::IOError("would wait");
+bool has_ending(const std::string& name, const char (&ending)[5]) {
+  return name.size() >= 4 && name.compare(name.size() - 4, 4, ending) == 0;
 }
-
-// Whether all bytes were in the page cache. Some file systems, and other systems, cannot tell.
-bool read_cached(int descriptor, uint64_t offset, size_t length, char* target) {
-#if defined(RWF_NOWAIT) && defined(__LP64__)
-  iovec part = {target, length};
-  // Older C libraries have no preadv2.
-  const long read = syscall(SYS_preadv2, descriptor, &part, 1, offset, 0, RWF_NOWAIT);
-  return read == static_cast<long>(length);
-#else
-  return false;
-#endif
-}
-
-int open_table(const std::string& name) { return open(name.c_str(), O_RDONLY | O_CLOEXEC); }
-
-// Reads a table with system calls. LevelDB maps tables into memory: a sector that cannot be read
-// would end the process, and the kernel would fetch 128 KiB around every block.
-class TableFile : public leveldb::RandomAccessFile {
- public:
-  TableFile(const std::string& name, int descriptor)
-      : name_(name), descriptor_(kept().Acquire() ? descriptor : -1) {
-    if (descriptor_ < 0) close(descriptor);
-  }
-  ~TableFile() override {
-    if (descriptor_ < 0) return;
-    close(descriptor_);
-    kept().Release();
-  }
-
-  leveldb::Status Read(uint64_t offset, size_t length, leveldb::Slice* result,
-                       char* scratch) const override {
-    if (!may_wait) {
-      if (has_failed || descriptor_ < 0 || length > kPeekedBytesMax) return would_wait();
-      if (!read_cached(descriptor_, offset, length, scratch)) return would_wait();
-      *result = leveldb::Slice(scratch, length);
-      return leveldb::Status::OK();
-    }
-    if (descriptor_ >= 0) return read(descriptor_, offset, length, result, scratch);
-    const int descriptor = open_table(name_);
-    if (descriptor < 0) return failure(name_);
-    const leveldb::Status status = read(descriptor, offset, length, result, scratch);
-    close(descriptor);
-    return status;
-  }
-
- private:
-  // Descriptors that tables of all stores may keep: a fifth of the process's. Other tables are
-  // opened for each read.
-  static leveldb::Limiter& kept() {
-    static auto& limiter = *new leveldb::Limiter(leveldb::MaxOpenFiles());
-    return limiter;
-  }
-
-  leveldb::Status read(int descriptor, uint64_t offset, size_t length, leveldb::Slice* result,
-                       char* scratch) const {
-    size_t done = 0;
-    while (done < length) {
-      const off_t at = static_cast<off_t>(offset + done);
-      const ssize_t read = pread(descriptor, scratch + done, length - done, at);
-      if (read == 0) break;
-      if (read > 0) {
-        done += static_cast<size_t>(read);
-      } else if (errno != EINTR) {
-        return failure(name_);
-      }
-    }
-    *result = leveldb::Slice(scratch, done);
-    return leveldb::Status::OK();
-  }
-
-  const std::string name_;
-  const int descriptor_;
-};
 
 #ifdef __linux__
 struct OpenFileLock : leveldb::FileLock {
@@ -155,24 +75,27 @@ Deletions& deletions() {
 
 class Environment : public leveldb::EnvWrapper {
  public:
-  Environment() : EnvWrapper(leveldb::Env::Default()) {}
+  explicit Environment(std::atomic<uint32_t>& repairs)
+      : EnvWrapper(leveldb::Env::Default()), repairs_(repairs) {}
 
   // Tables and logs are large, and their names are never reused. The name of a MANIFEST that could
   // not be written is reused by the next attempt.
   leveldb::Status DeleteFile(const std::string& name) override {
-    const std::string ending = name.substr(name.size() < 4 ? 0 : name.size() - 4);
-    if (ending != ".ldb" && ending != ".log") return EnvWrapper::DeleteFile(name);
+    if (!has_ending(name, ".ldb") && !has_ending(name, ".log")) return EnvWrapper::DeleteFile(name);
     deletions().add(name);
     return leveldb::Status::OK();
   }
 
   leveldb::Status NewRandomAccessFile(const std::string& name,
                                       leveldb::RandomAccessFile** file) override {
-    if (!may_wait) return would_wait();
-    const int descriptor = open_table(name);
-    if (descriptor < 0) return failure(name);
-    *file = new TableFile(name, descriptor);
-    return leveldb::Status::OK();
+    // A fifth of the process's descriptors.
+    static const intptr_t descriptors_max = leveldb::MaxOpenFiles();
+    return open_table_file(name, repairs_, descriptors_max, file);
+  }
+
+  leveldb::Status NewWritableFile(const std::string& name, leveldb::WritableFile** file) override {
+    if (has_ending(name, ".ldb")) return create_table_file(name, file);
+    return EnvWrapper::NewWritableFile(name, file);
   }
 
 #ifdef __linux__
@@ -201,21 +124,17 @@ class Environment : public leveldb::EnvWrapper {
     return leveldb::Status::OK();
   }
 #endif
+
+ private:
+  std::atomic<uint32_t>& repairs_;
 };
 
 }  // namespace
 
-WithoutWaiting::WithoutWaiting() { may_wait = has_failed = false; }
-WithoutWaiting::~WithoutWaiting() { may_wait = true; }
-bool WithoutWaiting::is_on() { return !may_wait; }
-bool WithoutWaiting::has_given_up() { return has_failed; }
-
 void end_deletions() { deletions().end(); }
 
-leveldb::Env* environment() {
-  // Never destroyed: at the end of the process other threads may still run.
-  static Environment* const env = new Environment;
-  return env;
+std::unique_ptr<leveldb::Env> new_environment(std::atomic<uint32_t>& repairs) {
+  return std::unique_ptr<leveldb::Env>(new Environment(repairs));
 }
 
 }  // namespace themis::store

@@ -4,23 +4,13 @@
 #include "leveldb.h"
 
 #ifdef THEMIS_LEVELDB
+#include <atomic>
+#include <memory>
 
 namespace themis::store {
 
-// Longer blocks and values are not read on the event loop.
-inline constexpr size_t kPeekedBytesMax = 96 * 1024;
-
-// While one exists, this thread's reads of tables fail unless the system has the bytes in memory.
-struct WithoutWaiting {
-  WithoutWaiting();
-  ~WithoutWaiting();
-
-  static bool is_on();
-  // Whether a read has failed since this one was made.
-  static bool has_given_up();
-};
-
-leveldb::Env* environment();
+// Of one folder. `repairs` counts the tables that its reads have repaired, and outlives it.
+std::unique_ptr<leveldb::Env> new_environment(std::atomic<uint32_t>& repairs);
 // Completes pending deletions. Call it when a folder closes, because another LevelDB may reuse the
 // names there.
 void end_deletions();

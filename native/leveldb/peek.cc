@@ -1,43 +1,19 @@
 // LevelDB's public reads take its lock twice, so these repeat DBImpl::Get and DBIter on its parts.
-// The version of classic-level is pinned, and with it these parts.
 #include "peek.h"
 
-#include "environment.h"
+#include "internals.h"
+#include "table_file.h"
 
 #ifdef THEMIS_LEVELDB
 #include <algorithm>
 #include <cstring>
 #include <vector>
 
-#pragma GCC diagnostic ignored "-Wsign-compare"
-#pragma GCC diagnostic ignored "-Wunused-parameter"
-
-#include "db/db_impl.h"
-#include "db/memtable.h"
-#include "db/version_set.h"
 #include "table/merger.h"
 
 namespace themis::store {
 
-using leveldb::DBImpl;
-using leveldb::MemTable;
 using leveldb::Slice;
-
-// An explicit instantiation may name private members; this one hands them out as `name()`.
-#define THEMIS_EXPOSE(name, Type, Class, member)     \
-  Type Class::*name();                               \
-  template <Type Class::*pointer>                    \
-  struct name##_exposed {                            \
-    friend Type Class::*name() { return pointer; }   \
-  };                                                 \
-  template struct name##_exposed<&Class::member>
-
-using PortMutex = leveldb::port::Mutex;
-THEMIS_EXPOSE(lock_member, PortMutex, DBImpl, mutex_);
-THEMIS_EXPOSE(memtable_member, MemTable*, DBImpl, mem_);
-THEMIS_EXPOSE(full_memtable_member, MemTable*, DBImpl, imm_);
-THEMIS_EXPOSE(versions_member, leveldb::VersionSet*, DBImpl, versions_);
-THEMIS_EXPOSE(system_lock_member, pthread_mutex_t, PortMutex, mu_);
 
 namespace {
 

@@ -18,8 +18,8 @@ namespace {
 
 constexpr size_t kHeaderBytes = 8;
 constexpr int kBloomBitsPerKey = 10;
-// With as many files at level 0 LevelDB delays writes (db/dbformat.h).
-constexpr uint64_t kSlowdownFiles = 8;
+// LevelDB compacts level 0 when it has as many tables (db/dbformat.h).
+constexpr uint64_t kMergedTables = 4;
 // A scan that asks for as many entries from the first key on, as a snapshot does, reads each block
 // once. Cached, they would take memory and evict those that are read often.
 constexpr size_t kLongScanEntries = 1000;
@@ -33,6 +33,12 @@ uint32_t read_u32(const char* at) {
 void append_header(std::string& bytes, uint32_t key_bytes, uint32_t value_bytes) {
   const uint32_t header[] = {key_bytes, value_bytes};
   bytes.append(reinterpret_cast<const char*>(header), sizeof header);
+}
+
+uint64_t property(leveldb::DB& db, const char* name) {
+  std::string value;
+  db.GetProperty(name, &value);
+  return std::strtoull(value.c_str(), nullptr, 10);
 }
 
 // Iterates over entries, checking their lengths.
@@ -126,7 +132,10 @@ struct Folder {
 
   std::mutex mutex;
   size_t users = 0;
+  std::string path;
   size_t write_buffer = 0;
+  std::atomic<uint32_t> repairs{0};
+  const std::unique_ptr<leveldb::Env> environment = new_environment(repairs);
   std::shared_ptr<leveldb::Cache> cache;
   std::unique_ptr<const leveldb::FilterPolicy> filter;
   std::unique_ptr<leveldb::DB> db;
@@ -167,19 +176,21 @@ std::shared_ptr<leveldb::Cache> shared_cache(size_t bytes) {
   return cache;
 }
 
-leveldb::Status open_folder(const std::string& path, const Sizes& sizes, Folder& folder) {
-  folder.cache = shared_cache(sizes.cache);
+leveldb::Status open_folder(const std::string& path, const Settings& settings, Folder& folder) {
+  folder.path = path;
+  folder.repairs = 0;
+  folder.cache = shared_cache(settings.cache);
   folder.filter.reset(leveldb::NewBloomFilterPolicy(kBloomBitsPerKey));
   leveldb::Options options;
   options.create_if_missing = true;
   // Otherwise a compaction would copy damaged data under a new, valid checksum.
   options.paranoid_checks = true;
-  options.env = environment();
+  options.env = folder.environment.get();
   options.block_cache = folder.cache.get();
   options.filter_policy = folder.filter.get();
-  options.compression = leveldb::kNoCompression;
-  options.write_buffer_size = folder.write_buffer = sizes.write_buffer;
-  options.max_file_size = sizes.file;
+  options.compression = settings.compresses ? leveldb::kSnappyCompression : leveldb::kNoCompression;
+  options.write_buffer_size = folder.write_buffer = settings.write_buffer;
+  options.max_file_size = settings.file;
   leveldb::DB* db = nullptr;
   const leveldb::Status status = leveldb::DB::Open(options, path, &db);
   folder.db.reset(db);
@@ -193,12 +204,12 @@ leveldb::Status open_folder(const std::string& path, const Sizes& sizes, Folder&
 
 }  // namespace
 
-leveldb::Status Store::open(const std::string& path, const Sizes& sizes,
+leveldb::Status Store::open(const std::string& path, const Settings& settings,
                             std::shared_ptr<Store>& result) {
   std::shared_ptr<Folder> folder = folder_at(path);
   const std::lock_guard<std::mutex> lock(folder->mutex);
   if (folder->users == 0) {
-    const leveldb::Status status = open_folder(path, sizes, *folder);
+    const leveldb::Status status = open_folder(path, settings, *folder);
     if (!status.ok()) return status;
   }
   folder->users += 1;
@@ -234,6 +245,10 @@ void Store::end_left() const { folder_->left.end(); }
 
 leveldb::DB& Store::db() const { return *folder_->db; }
 
+const std::string& Store::path() const { return folder_->path; }
+
+uint32_t Store::repairs() const { return folder_->repairs; }
+
 leveldb::Status Store::write(leveldb::Slice entries) const {
   leveldb::WriteBatch batch;
   Entries entry(entries);
@@ -251,17 +266,14 @@ leveldb::Status Store::write(leveldb::Slice entries) const {
   return status;
 }
 
+uint64_t Store::unmerged_tables() const { return property(db(), "leveldb.num-files-at-level0"); }
+
 // Mirrors the conditions of MakeRoomForWrite in db/db_impl.cc. The memory is that of the memtables
 // and the cache; a memtable that awaits compaction exceeds the limit by itself.
 bool Store::has_room() const {
-  const auto property = [this](const char* name) {
-    std::string value;
-    db().GetProperty(name, &value);
-    return std::strtoull(value.c_str(), nullptr, 10);
-  };
   const size_t cached = folder_->cache->TotalCharge();
-  return property("leveldb.num-files-at-level0") < kSlowdownFiles &&
-         property("leveldb.approximate-memory-usage") <= cached + folder_->write_buffer;
+  return unmerged_tables() <= kMergedTables &&
+         property(db(), "leveldb.approximate-memory-usage") <= cached + folder_->write_buffer;
 }
 
 leveldb::ReadOptions Store::options(const leveldb::Snapshot* at) {
@@ -320,9 +332,13 @@ leveldb::Status Scan::next(size_t count, size_t bytes, bool has_values, std::str
     if (has_left || count == 0 || answer.size() > bytes) {
       // LevelDB skips a block or table that it cannot read, so check the status.
       const leveldb::Status status = iterator_->status();
-      if (!has_left || !status.ok()) return status;
-      has_ended_ = true;
+      if (status.ok() && !has_left) {
+        continue_at(iterator_->key());
+        return status;
+      }
       iterator_.reset();
+      if (!status.ok()) return status;
+      has_ended_ = true;
       break;
     }
     count -= 1;
@@ -350,6 +366,15 @@ void Scan::seek(bool fills_cache) {
     iterator_->Seek(range_.to);
     iterator_->Valid() ? iterator_->Prev() : iterator_->SeekToLast();
   }
+}
+
+// Narrows the range to the keys that were not returned yet, of which `key` is the next.
+void Scan::continue_at(leveldb::Slice key) {
+  std::string& bound = range_.is_reverse ? range_.to : range_.from;
+  bound.assign(key.data(), key.size());
+  if (!range_.is_reverse) return;
+  bound.push_back('\0');
+  range_.has_end = true;
 }
 
 bool Scan::is_inside() const {

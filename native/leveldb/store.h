@@ -19,10 +19,12 @@ void append_entry(std::string& bytes, leveldb::Slice key, leveldb::Slice value);
 // After the last entry of a range: kNone twice.
 void append_end(std::string& bytes);
 
-struct Sizes {
+// Those of the first user of a folder apply.
+struct Settings {
   size_t cache;  // shared by all folders; the first one's value applies
   size_t write_buffer;
   size_t file;
+  bool compresses;
 };
 
 struct Folder;
@@ -31,18 +33,23 @@ struct View;
 // One of the users of an open folder. The first opens it, the last closes it.
 class Store {
  public:
-  static leveldb::Status open(const std::string& path, const Sizes& sizes,
+  static leveldb::Status open(const std::string& path, const Settings& settings,
                               std::shared_ptr<Store>& result);
   ~Store();
 
   leveldb::DB& db() const;
+  const std::string& path() const;
+  // Tables that reads and compactions have repaired since the folder was opened.
+  uint32_t repairs() const;
   // Options for reading at snapshot `at`, or the current state. Every block read from a file is
   // verified by its checksum.
   static leveldb::ReadOptions options(const leveldb::Snapshot* at = nullptr);
 
   // Entries, in the order of the writes; those without a value delete their key.
   leveldb::Status write(leveldb::Slice entries) const;
-  // Whether a write waits for no compaction, and begins none.
+  // Tables at level 0: the measure of how far compaction lags.
+  uint64_t unmerged_tables() const;
+  // Whether a write begins no compaction, and none lags.
   bool has_room() const;
   // Compacts the key range, dropping versions that no snapshot sees.
   void compact(const leveldb::Slice& from, const leveldb::Slice& to) const;
@@ -96,13 +103,15 @@ class Scan {
       : snapshot_(std::move(snapshot)), range_(std::move(range)) {}
   ~Scan();
 
-  // Appends entries until there are `count` or `bytes` are exceeded, and the end of the range.
+  // Appends entries until there are `count` or `bytes` are exceeded, and the end of the range. A
+  // call that failed may be repeated.
   leveldb::Status next(size_t count, size_t bytes, bool has_values, std::string& answer);
   // The same on the event loop; false if `next` must read them.
   bool peek(size_t count, size_t bytes, std::string& answer);
 
  private:
   void seek(bool fills_cache);
+  void continue_at(leveldb::Slice key);
   bool is_inside() const;
 
   const std::shared_ptr<Snapshot> snapshot_;

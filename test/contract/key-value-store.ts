@@ -1,5 +1,6 @@
 /** The contract of KeyValueStore, as a suite to be called once per implementation. */
 
+import { randomBytes } from 'node:crypto';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError } from '../../src/runtime/base/index.js';
 import { limits } from '../../src/runtime/config/index.js';
@@ -277,9 +278,9 @@ function spaceContract(withStore: WithStore): void {
   withStore(
     'sizes are about those of what is there, and compaction follows them',
     async (store) => {
-      const value = Buffer.alloc(1000, 'x');
       const batch = store.batch();
-      for (let i = 0; i < filledBytes / value.length; i++) batch.put(bytes(`${10_000 + i}`), value);
+      for (let i = 0; i < filledBytes / 1000; i++)
+        batch.put(bytes(`${10_000 + i}`), randomBytes(1000));
       await store.write(batch, { sync: false });
       await store.compact(bytes('0'), bytes('9'));
       const [all, part, none] = [

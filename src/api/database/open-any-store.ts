@@ -98,10 +98,10 @@ function shared({ location }: ValidatedOptions, store: EmbeddedStore): EmbeddedS
 
 /** The production backends of a cluster with these options. */
 export function clusterBackendsFor(options: ValidatedOptions, use: StoreUse = {}): ClusterBackends {
-  const { kernel, coder, computeThreads, deviceThreads } = options;
+  const { kernel, coder, compression, computeThreads, deviceThreads } = options;
   const threads = { computeThreads, deviceThreads };
   const memory = planMemory(options, nodesOf(options));
-  return createClusterBackends({ kernel, coder, ...threads, memory, ...use });
+  return createClusterBackends({ kernel, coder, compression, ...threads, memory, ...use });
 }
 
 /** A write to one node that the others do not get would break its replicas. */

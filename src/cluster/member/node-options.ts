@@ -79,6 +79,7 @@ const engineNames: readonly (keyof NodeStoreOptions)[] = [
   'kernel',
   'memoryBytes',
   'cacheBytes',
+  'compression',
   'computeThreads',
   'segmentBytes',
   'ringBytes',

@@ -16,6 +16,7 @@ export type NodeStoreOptions = Pick<
   | 'kernel'
   | 'memoryBytes'
   | 'cacheBytes'
+  | 'compression'
   | 'computeThreads'
   | 'segmentBytes'
   | 'ringBytes'

@@ -56,9 +56,9 @@ export function nodeMachine(kernelName: string | undefined): NodeMachine {
     },
     engine: (directory, given) => {
       const options = databaseOptions(directory, given);
-      const { kernel, coder, computeThreads, deviceThreads } = options;
-      const threads = { kernel, coder, computeThreads, deviceThreads, memory: planMemory(options) };
-      return { ...createClusterBackends(threads), options };
+      const { kernel, coder, compression, computeThreads, deviceThreads } = options;
+      const chosen = { kernel, coder, compression, computeThreads, deviceThreads };
+      return { ...createClusterBackends({ ...chosen, memory: planMemory(options) }), options };
     },
   };
 }

@@ -194,8 +194,13 @@ function settingOf(
   identity: Identity,
   group: number,
 ): ComputeTarget {
-  const { kernel } = options;
-  return { directory: shardFolder(directory, group), kernel, identity: { ...identity, group } };
+  const { kernel, compression } = options;
+  return {
+    directory: shardFolder(directory, group),
+    kernel,
+    compression,
+    identity: { ...identity, group },
+  };
 }
 
 /** Reads a group's journal from the log of a running node, from the newest snapshot on. */

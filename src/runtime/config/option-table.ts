@@ -151,6 +151,11 @@ const rows = {
     default: limits.stateCacheBytes,
     help: 'memory for values and ranges that were read; a plain store may default to more',
   },
+  compression: {
+    range: { kind: 'boolean' },
+    default: true,
+    help: 'compress the state with Snappy; may change at any open',
+  },
   computeThreads: {
     range: { kind: 'integer', min: 1, max: 64 },
     default: threadsFor(2),

@@ -96,8 +96,11 @@ export const applyEagerBytes = 256 * KiB;
 export const applyLingerMs = 100;
 /** Entries of one atomic batch into the applied state. */
 export const applyOperationsMax = 4_096;
-/** Bytes of one atomic batch into the applied state, unless one command alone is longer. */
-export const applyBytesMax = shareOfMemory(1 / 256, { least: MiB, most: 4 * MiB });
+/**
+ * Bytes of one atomic batch into the applied state, unless one command alone is longer. A paced
+ * writer waits for one at a time.
+ */
+export const applyBytesMax = 1 * MiB;
 
 /** Memory for the cache of values that were read, in a store with replicas. */
 export const stateCacheBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 64 * MiB });
@@ -114,6 +117,8 @@ export const rangePageBytes = 8 * KiB;
 export const recordCacheBytesMin = 64 * KiB;
 /** LevelDB's memtable: applied state that is not yet in a table. */
 export const stateWriteBufferBytes = shareOfMemory(1 / 128, { least: MiB, most: 8 * MiB });
+/** A state that has taken more writes empties its memtable when it closes: an open reads them twice. */
+export const stateReplayBytesMax = 1 * MiB;
 /** Size of one of LevelDB's tables. */
 export const stateFileBytes = 16 * MiB;
 /** Bytes that an iterator of the state fetches in one thread hop. */

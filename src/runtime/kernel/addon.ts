@@ -61,6 +61,7 @@ export interface LevelCalls {
     cacheBytes: number,
     writeBufferBytes: number,
     fileBytes: number,
+    compresses: boolean,
   ): Promise<number>;
   /** Waits for running calls, and closes the handle's open snapshots and scans. */
   close(level: number): Promise<unknown>;
@@ -73,10 +74,10 @@ export interface LevelCalls {
   /** An entry without a key for each of the keys. */
   read(level: number, keys: Uint8Array): Promise<Buffer>;
   /**
-   * Writes a small batch synchronously and returns undefined, unless LevelDB would stall for a
-   * compaction.
+   * Writes a small batch synchronously and returns undefined, unless a compaction is due. Otherwise
+   * resolves with one byte: the number of tables that wait to be merged.
    */
-  write(level: number, entries: Uint8Array): Promise<unknown> | undefined;
+  write(level: number, entries: Uint8Array): Promise<Buffer> | undefined;
   snapshot(level: number): number;
   /** This and `end` do nothing where there is nothing left to close. */
   release(level: number, snapshot: number): void;
@@ -102,6 +103,15 @@ export interface LevelCalls {
   /** A u64. */
   size(level: number, from: Uint8Array, to: Uint8Array): Promise<Buffer>;
   compact(level: number, from: Uint8Array, to: Uint8Array): Promise<unknown>;
+  /** Writes the memtable to a table. */
+  flush(level: number): Promise<unknown>;
+  /** See native/leveldb/levels.h. Resolves with the value of `key` in the linked tables. */
+  linkTables(level: number, target: string, key: Uint8Array): Promise<Buffer>;
+  /** Tables that reads and compactions have repaired since the folder was opened. */
+  repairs(level: number): number;
+  /** This and `addParity` block their thread. Returns a TableCondition of table_parity.h. */
+  repairTable(path: string): number;
+  addParity(path: string, tableBytes: number): unknown;
 }
 
 /** The addon's exports. */
@@ -200,6 +210,11 @@ const levelFunctions = [
   'end',
   'size',
   'compact',
+  'flush',
+  'linkTables',
+  'repairs',
+  'repairTable',
+  'addParity',
 ] as const;
 
 function isLevel(value: unknown): value is LevelCalls {

@@ -119,6 +119,8 @@ export {
   type StoredValue,
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';
+export { type TableFiles, tableFiles } from './table-files.js';
 export { eraOf, floorAbove, floorOf, logIndexesMax } from './version-floor.js';
 export { far, type ValueOrPromise, VersionedReader } from './versioned-reader.js';
 export type { HasExpired } from './versioned-records.js';
+export { writePace } from './write-pace.js';

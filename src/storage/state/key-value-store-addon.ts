@@ -14,8 +14,10 @@ import type {
   KeyValueIterator,
   KeyValueSnapshot,
   KeyValueStore,
+  StoreTables,
 } from './key-value-store.js';
 import { PackedEntries, readEntries, readValues } from './packed-entries.js';
+import type { WritePace } from './write-pace.js';
 
 /** Keys that are fetched in one call when they are counted or removed. */
 const keysAtOnce = 1_000;
@@ -27,10 +29,13 @@ export class AddonStore implements KeyValueStore {
   readonly #level: number;
   /** Reused for the keys of each call, which copies them. */
   readonly #keys = new PackedEntries();
+  readonly #pace: WritePace | undefined;
+  #writtenBytes = 0;
 
-  constructor(calls: LevelCalls, level: number) {
+  constructor(calls: LevelCalls, level: number, pace?: WritePace) {
     this.#calls = calls;
     this.#level = level;
+    this.#pace = pace;
   }
 
   batch(): PackedEntries {
@@ -38,7 +43,10 @@ export class AddonStore implements KeyValueStore {
   }
 
   async write(batch: KeyValueBatch): Promise<void> {
-    await this.#calls.write(this.#level, (batch as PackedEntries).bytes);
+    const { bytes } = batch as PackedEntries;
+    const answer = await this.#calls.write(this.#level, bytes);
+    this.#writtenBytes += bytes.length;
+    if (answer !== undefined) await this.#pace?.(bytes.length, answer.readUInt8());
   }
 
   async get(key: Uint8Array): Promise<Buffer | undefined> {
@@ -98,6 +106,22 @@ export class AddonStore implements KeyValueStore {
       count.last = keys.at(-1)?.[0] ?? null;
     }
     return count;
+  }
+
+  get tables(): StoreTables {
+    const [calls, level] = [this.#calls, this.#level];
+    return {
+      repairs: calls.repairs(level),
+      prepareReopen: async () => {
+        // It fails on a full disk, where the next open does the work.
+        if (this.#writtenBytes > limits.stateReplayBytesMax)
+          await calls.flush(level).catch(() => undefined);
+      },
+      link: async (folder, key) => {
+        await calls.flush(level);
+        return calls.linkTables(level, folder, key);
+      },
+    };
   }
 
   async close(): Promise<void> {

@@ -46,14 +46,15 @@ const asyncOptions = { sync: false } as const;
 /** Keys that are fetched in one call when they are counted. */
 const countedAtOnce = 1_000;
 
-export interface LevelSizes {
+export interface LevelSettings {
   readonly cacheBytes: number;
   readonly writeBufferBytes: number;
   readonly fileBytes: number;
+  readonly compression: boolean;
 }
 
 /** Opens or creates a LevelDB folder. */
-export async function openClassic(path: string, sizes: LevelSizes): Promise<KeyValueStore> {
+export async function openClassic(path: string, settings: LevelSettings): Promise<KeyValueStore> {
   // Loaded on use: a thread that has the addon starts faster without it.
   const classic: { ClassicLevel: typeof ClassicLevel } = createRequire(import.meta.url)(
     'classic-level',
@@ -61,10 +62,10 @@ export async function openClassic(path: string, sizes: LevelSizes): Promise<KeyV
   const level = new classic.ClassicLevel<Buffer, Buffer>(path, encodings);
   await level.open({
     multithreading: true,
-    compression: false,
-    cacheSize: sizes.cacheBytes,
-    writeBufferSize: sizes.writeBufferBytes,
-    maxFileSize: sizes.fileBytes,
+    compression: settings.compression,
+    cacheSize: settings.cacheBytes,
+    writeBufferSize: settings.writeBufferBytes,
+    maxFileSize: settings.fileBytes,
   });
   return new ClassicStore(level, rawLevel(level));
 }

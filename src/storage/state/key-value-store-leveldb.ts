@@ -17,23 +17,37 @@ import type {
   KeyValueSnapshot,
   KeyValueStore,
   KeyValueStores,
+  StoreTables,
 } from './key-value-store.js';
 import { AddonStore } from './key-value-store-addon.js';
-import { type LevelSizes, openClassic } from './key-value-store-classic.js';
+import { type LevelSettings, openClassic } from './key-value-store-classic.js';
 import { closedError, openError, storeError } from './leveldb-errors.js';
+import type { WritePace } from './write-pace.js';
 
 /** `kernel` is the forced one, if any: some do not use the addon. */
-export function levelStores(fileSystem: FileSystem, kernel?: string): KeyValueStores {
+export function levelStores(
+  fileSystem: FileSystem,
+  kernel?: string,
+  use?: LevelUse,
+): KeyValueStores {
   return {
-    open: (path) => openLevelStore(path, fileSystem, kernel),
+    open: (path) => openLevelStore(path, fileSystem, kernel, use),
     exists: (path) => fileSystem.stat(path) !== null && fileSystem.list(path).length > 0,
     rename: (from, to) => fileSystem.rename(from, to),
     remove: (path) => fileSystem.removeTree(path),
   };
 }
 
-/** Counts for the handle that opens a folder first. */
 type LevelMemory = Pick<MemoryPlan, 'blockCacheBytes' | 'memtableBytes'>;
+
+export interface LevelUse {
+  /** This and `compression` count for the handle that opens a folder first. */
+  readonly memory?: LevelMemory | undefined;
+  /** Of the tables that are written from now on. Default true. */
+  readonly compression?: boolean | undefined;
+  /** Only the addon reports the lag of compaction; without it LevelDB stalls writes by itself. */
+  readonly pace?: WritePace;
+}
 
 const usualMemory: LevelMemory = {
   blockCacheBytes: limits.blockCacheBytes,
@@ -45,25 +59,28 @@ export async function openLevelStore(
   path: string,
   fileSystem: FileSystem = nodeFileSystem(),
   kernel?: string,
-  memory: LevelMemory = usualMemory,
+  { memory = usualMemory, compression = true, pace }: LevelUse = {},
 ): Promise<KeyValueStore> {
-  const sizes = sizesFor(path, fileSystem, memory);
+  const settings = { ...sizesFor(path, fileSystem, memory), compression };
   const calls = loadLevelCalls(kernel);
   try {
-    const store = await (calls === null ? openClassic(path, sizes) : open(calls, path, sizes));
+    const store =
+      calls === null
+        ? await openClassic(path, settings)
+        : new AddonStore(calls, await open(calls, path, settings), pace);
     return new LevelStore(store, () => syncLogs(fileSystem, path));
   } catch (error) {
     throw openError(path, error);
   }
 }
 
-async function open(calls: LevelCalls, path: string, sizes: LevelSizes): Promise<KeyValueStore> {
-  const { cacheBytes, writeBufferBytes, fileBytes } = sizes;
-  return new AddonStore(calls, await calls.open(path, cacheBytes, writeBufferBytes, fileBytes));
+function open(calls: LevelCalls, path: string, settings: LevelSettings): Promise<number> {
+  const { cacheBytes, writeBufferBytes, fileBytes, compression } = settings;
+  return calls.open(path, cacheBytes, writeBufferBytes, fileBytes, compression);
 }
 
 /** Memtables and tables: so small on a small disk that compactions find space for new ones. */
-function sizesFor(path: string, fileSystem: FileSystem, memory: LevelMemory): LevelSizes {
+function sizesFor(path: string, fileSystem: FileSystem, memory: LevelMemory) {
   const folder = fileSystem.stat(path) === null ? path.slice(0, path.lastIndexOf('/')) : path;
   const space = stateSpaceOf(fileSystem.space(folder));
   return {
@@ -170,6 +187,11 @@ class LevelStore implements KeyValueStore {
 
   countKeys(range: KeyRange, most: number): Promise<KeyCount> {
     return this.#ask((store) => store.countKeys(range, most));
+  }
+
+  get tables(): StoreTables | undefined {
+    const tables = this.#isOpen ? this.#store.tables : undefined;
+    return tables && { ...tables, link: (...what) => this.#ask(() => tables.link(...what)) };
   }
 
   async close(): Promise<void> {

@@ -33,8 +33,22 @@ export interface KeyValueStore {
   compact(from: Uint8Array, to: Uint8Array): Promise<void>;
   /** Counts the keys of a range from its start, `most` at most, without reading values. */
   countKeys(range: KeyRange, most: number): Promise<KeyCount>;
+  /** Present where the store keeps its tables with parity: with the addon. */
+  readonly tables?: StoreTables | undefined;
   /** Waits for pending calls. Later calls throw THEMIS_CLOSED. */
   close(): Promise<void>;
+}
+
+export interface StoreTables {
+  /** Tables that reads and compactions of any handle have repaired since the folder was opened. */
+  readonly repairs: number;
+  /** Before a close: writes the memtable to a table, unless the next open replays little anyway. */
+  prepareReopen(): Promise<void>;
+  /**
+   * Writes all batches to tables. Then puts hard links to all tables, and a MANIFEST of them, into
+   * an empty folder, which the caller syncs. Resolves with the value that they have under `key`.
+   */
+  link(folder: string, key: Uint8Array): Promise<Buffer>;
 }
 
 export interface KeyCount {

@@ -266,11 +266,11 @@ class Audit {
     const bytes = live.tables.get(name);
     if (bytes === undefined) return null;
     const size = this.#fs.stat(`${this.#directory}/${name}`)?.bytes;
-    if (size !== undefined && size !== bytes) {
+    if (size !== undefined && size < bytes) {
       const why = `it has ${size} bytes and should have ${bytes}`;
-      return { kind: 'damaged', file: name, offset: Math.min(size, bytes), why };
+      return { kind: 'damaged', file: name, offset: size, why };
     }
-    const verdict = yield* this.#check(name, (file) => checkTable(file, this.#kernel));
+    const verdict = yield* this.#check(name, (file) => checkTable(file, this.#kernel, bytes));
     return verdict.kind === 'damaged' ? { ...verdict, file: name } : null;
   }
 

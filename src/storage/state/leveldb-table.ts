@@ -50,8 +50,9 @@ class TableDamage {
 export function* checkTable(
   file: FileHandle,
   kernel: Kernel,
+  /** From the MANIFEST; the table's parity may follow. */
+  fileBytes: number,
 ): Generator<number, TableVerdict, undefined> {
-  const fileBytes = file.size();
   const handles = findBlocks(file, kernel, fileBytes);
   if (handles instanceof TableDamage) return damaged(handles);
   const gap = findGap(handles, fileBytes);

@@ -78,6 +78,9 @@ function gated(store: KeyValueStore, gate: SpaceGate): KeyValueStore {
     approximateBytes: (from, to) => store.approximateBytes(from, to),
     compact: (from, to) => store.compact(from, to),
     countKeys: (range, most) => store.countKeys(range, most),
+    get tables() {
+      return store.tables;
+    },
     close: () => store.close(),
   };
 }

@@ -72,8 +72,8 @@ export const openStore = (
   use: Pick<NodeBackendOptions, 'keepsExpired'> = {},
 ): Promise<Store> => {
   const { readOnly, location, kernel, coder, computeThreads, deviceThreads } = options;
-  const { cacheBytes = limits.plainCacheBytes } = options;
-  const given = { kernel, coder, computeThreads, deviceThreads, cacheBytes, ...use };
+  const { cacheBytes = limits.plainCacheBytes, compression } = options;
+  const given = { kernel, coder, computeThreads, deviceThreads, cacheBytes, compression, ...use };
   const backend = readOnly ? createReadOnlyBackend(location, given) : createNodeBackend(given);
   return openStoreOn(backend, readOnly ? { ...options, createIfMissing: false } : options);
 };
@@ -121,7 +121,8 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   undo.add(await backend.lock(directory));
   const { clusterId, nodeId, isNew } = openFolder(backend, options);
   const identity = { clusterId, nodeId };
-  const setting: ComputeTarget = { directory, kernel: options.kernel, identity };
+  const { kernel, compression } = options;
+  const setting: ComputeTarget = { directory, kernel, compression, identity };
   const survey = await backend.compute('survey-snapshots', setting);
   const opener = new StateOpener(backend, setting, survey);
   undo.add(() => opener.close());

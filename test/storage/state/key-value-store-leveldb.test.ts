@@ -20,6 +20,7 @@ import {
 } from '../../../src/storage/state/index.js';
 import { keyValueStoreContract, powerCutContract } from '../../contract/key-value-store.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
+import { tablesOf, wreckTable } from '../../fixtures/table-damage.js';
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), 'themis-leveldb-'));
 const addonStore = new URL('../../../src/storage/state/key-value-store-addon.js', import.meta.url)
@@ -198,10 +199,10 @@ test('one binding opens what the other wrote, and is kept out while the other ha
   }
 });
 
-/** An open store with 100 values of 8 KiB in tables. */
+/** An open store with 100 values of 8 KiB in tables, uncompressed. */
 async function openWithTables() {
   const place = nextPath();
-  const stores = levelStores(nodeFileSystem());
+  const stores = levelStores(nodeFileSystem(), undefined, { compression: false });
   const written = await stores.open(place);
   const batch = written.batch();
   for (let i = 0; i < 100; i++) batch.put(Uint8Array.of(i), Buffer.alloc(8_192, i));
@@ -258,10 +259,7 @@ test('addon: a closed folder has no file that LevelDB has deleted', async () => 
 
 test('addon: a scan ends at a block that cannot be read, and skips nothing', async () => {
   const { place, store } = await openWithTables();
-  const [table = ''] = fs.readdirSync(place).filter((name) => name.endsWith('.ldb'));
-  const bytes = fs.readFileSync(path.join(place, table));
-  bytes.fill(0, 50 * 8_192 + 4_000, 50 * 8_192 + 4_001);
-  fs.writeFileSync(path.join(place, table), bytes);
+  for (const table of tablesOf(place)) wreckTable(table, 0.505);
   for (const reverse of [false, true]) {
     const scan = store.iterate({ reverse });
     const keys: (number | undefined)[] = [];
@@ -292,7 +290,7 @@ const manyTables = `
   const { AddonStore } = load(${JSON.stringify(addonStore)});
   const { loadLevelCalls } = load(${JSON.stringify(kernels)});
   const calls = loadLevelCalls();
-  const store = new AddonStore(calls, await calls.open(process.argv[1], 1e6, 65_536, 1_048_576));
+  const store = new AddonStore(calls, await calls.open(process.argv[1], 1e6, 65_536, 1e6, false));
   const value = new Uint8Array(70_000);
   for (let i = 0; i < 100; i++) {
     const batch = store.batch();

@@ -149,7 +149,7 @@ test('a flipped bit in every sector is damage, or in a file that is not used', a
   }
 });
 
-test('a missing file, or one of another length, is damage', () => {
+test('a missing file, or a shorter one, is damage', () => {
   const sound = inMemory(packed);
   for (const name of sound.list('/db').filter((each) => !unused.has(each))) {
     const missing = sound.clone();
@@ -158,7 +158,7 @@ test('a missing file, or one of another length, is damage', () => {
     assert.is(found.kind, 'damaged', name);
     if (!name.endsWith('.ldb')) continue;
     const length = sound.bytesOf(`/db/${name}`).length;
-    for (const other of [0, 47, length - 1, length + 1]) {
+    for (const other of [0, 47, length - 1]) {
       const result = auditMemory(cut(sound, name, other));
       assert.ok(result.kind === 'damaged' && result.file === name, `${name} of ${other} bytes`);
     }

@@ -25,7 +25,7 @@ function check(bytes: Uint8Array): { readonly verdict: TableVerdict; readonly re
   const fs = new MemoryFileSystem();
   const file = fs.open('/table', { access: 'read-write', create: true });
   file.write(bytes, 0, bytes.length, 0);
-  const steps = checkTable(file, tableKernel);
+  const steps = checkTable(file, tableKernel, file.size());
   let read = 0;
   for (let step = steps.next(); ; step = steps.next()) {
     if (step.done === true) return { verdict: step.value, read };

@@ -1,6 +1,6 @@
 /** Reads on the event loop: they equal those of a thread, or give way to one. */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
+import { readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { test } from 'uvu';
@@ -12,6 +12,7 @@ import type {
   KeyValueStore,
 } from '../../../src/storage/state/key-value-store.js';
 import { openLevelStore } from '../../../src/storage/state/key-value-store-leveldb.js';
+import { wreckTable } from '../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const keyOf = (number: number): Buffer => Buffer.from(`k${String(number).padStart(5, '0')}`);
@@ -51,7 +52,7 @@ async function drain(iterator: KeyValueIterator, count: number, peeks: number) {
 /** A store with one table of 2,000 keys, open, of which only the first block was read. */
 async function withTable(change: (table: string) => void): Promise<KeyValueStore> {
   const folder = join(temporaryFolder(), 'state');
-  const first = await openLevelStore(folder);
+  const first = await openLevelStore(folder, undefined, undefined, { compression: false });
   await write(
     first,
     Array.from({ length: 2_000 }, (_, at) => [at, `value ${at} `.padEnd(200, '.')]),
@@ -115,12 +116,9 @@ testAddon('a block that is only on the disk is left to a thread', async () => {
 });
 
 testAddon('a damaged block is neither served nor skipped', async () => {
-  const store = await withTable((table) => {
-    const bytes = readFileSync(table);
-    bytes.write('V', bytes.indexOf('value 1000 '));
-    writeFileSync(table, bytes, { flag: 'r+' });
-  });
-  assert.is(store.peek?.(keyOf(1_000)), null);
+  const store = await withTable((table) => wreckTable(table, 0.49));
+  const unanswered = Array.from({ length: 100 }, (_, at) => store.peek?.(keyOf(950 + at)));
+  assert.ok(unanswered.includes(null) && !unanswered.includes(undefined));
   const iterator = store.iterate({ gte: keyOf(950) });
   assert.is(iterator.peek?.(100), null);
   assert.is(await iterator.nextv(100).catch(({ code }) => code), 'THEMIS_STATE_CORRUPT');

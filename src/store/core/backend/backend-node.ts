@@ -54,6 +54,8 @@ export interface NodeBackendOptions {
   readonly deviceThreads: number;
   /** Size of the read cache, in bytes. */
   readonly cacheBytes: number;
+  /** Of the state's tables. Default true. */
+  readonly compression?: boolean;
   /** Absent for a plain store. */
   readonly memory?: MemoryPlan;
   /** No value expires: none is read as absent, and none is deleted. Default false. */
@@ -118,7 +120,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     cacheBytes: options.cacheBytes,
     memory: options.memory ?? planMemory({ ...options, ringBytes: limits.ringBytes }),
     discard: loadDiscard(kernel),
-    openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options.memory),
+    openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options),
     startState: (serve, shared, renew) => {
       isOpening = false;
       const start = (started: StateServe) => startStateIn(states, kernel, started, shared);

@@ -61,6 +61,8 @@ export interface ComputeTarget {
   readonly directory: string;
   readonly kernel: string | undefined;
   readonly identity: Identity;
+  /** Of a state that the task builds. Default true. */
+  readonly compression?: boolean;
 }
 
 export interface SnapshotSurvey {
@@ -218,16 +220,17 @@ export async function runComputeTask(
   message: ComputeMessage | BlobMessage,
 ): Promise<Outcome<unknown>> {
   if (isBlobMessage(message)) return runBlobTask(message);
-  const deps = await outcomeOf(() => nodeTaskDeps(message.argument.kernel));
+  const deps = await outcomeOf(() => nodeTaskDeps(message.argument));
   return deps.kind === 'ok' ? runTask(message, deps.value) : deps;
 }
 
-function nodeTaskDeps(force: string | undefined): ComputeTaskDeps {
+function nodeTaskDeps(target: Pick<ComputeTarget, 'kernel' | 'compression'>): ComputeTaskDeps {
+  const { kernel: force, compression } = target;
   const fileSystem = loadFileSystem(force);
   const { kernel } = loadKernel({ force });
   return {
     fileSystem,
-    stores: levelStores(fileSystem, force),
+    stores: levelStores(fileSystem, force, { compression }),
     kernel,
     repair: (statePath) => repairLevelDb(fileSystem, statePath, kernel),
   };

@@ -10,11 +10,11 @@
  *   lock/         one process at a time (folder-lock.ts)
  *   lost/         only of a cluster's node: what was left when it began anew (lost-nodes.ts)
  *
- * `identity` is one 4 KiB block, twice, never changed after it was created:
+ * `identity` is one 4 KiB block, twice. Only its version ever changes, which is that of the folder:
  *
  *   offset  size  field
  *        0     8  magic            "THEMISID"
- *        8     4  format version   1
+ *        8     4  format version   2: tables have parity, and snapshots may be links; 1 is raised
  *       12     4  checksum         algorithm: 1 = CRC32C
  *       16    16  clusterId        random
  *       32    16  nodeId           random
@@ -65,7 +65,8 @@ import {
 import { type Identity, identityBytes, releaseReserve } from '../../../storage/wal/index.js';
 import type { Backend } from './backend.js';
 
-const format: BlockFormat = { magic: 'THEMISID', version: 1 };
+const format: BlockFormat = { magic: 'THEMISID', version: 2 };
+const firstFormat: BlockFormat = { ...format, version: 1 };
 const fieldsEnd = 56;
 const crcOffset = limits.blockBytes - 4;
 const copies = 2;
@@ -335,9 +336,15 @@ function readIdentity(fileSystem: FileSystem, path: string, kernel: Kernel): Fol
     );
     if (!equal) throw invalid(path, 'holds two identities. Restore this file from a backup.');
     const damaged = [...found.keys()].filter((copy) => found[copy] === null);
-    for (const copy of damaged) writeWhole(file, block, block.length, copy * block.length);
-    if (damaged.length > 0) file.sync();
-    return { ...good, isNew: false, repaired: damaged.length };
+    const older = [...found.keys()].filter((copy) => found[copy]?.isOlder === true);
+    // One after the other, so that a crash leaves a whole copy. One of the new version is enough
+    // for an older Themis to refuse the folder.
+    for (const copy of [...damaged, ...older]) {
+      writeWhole(file, block, block.length, copy * block.length);
+      file.sync();
+    }
+    const { clusterId, nodeId, createdMs } = good;
+    return { clusterId, nodeId, createdMs, isNew: false, repaired: damaged.length };
   } finally {
     file.close();
   }
@@ -356,7 +363,11 @@ function encode(kernel: Kernel, identity: StoredIdentity): Uint8Array {
 }
 
 /** The identity in a copy, or null when the copy is damaged. Throws THEMIS_FORMAT_NEWER. */
-function decode(path: string, kernel: Kernel, block: Uint8Array): StoredIdentity | null {
+function decode(
+  path: string,
+  kernel: Kernel,
+  block: Uint8Array,
+): (StoredIdentity & { readonly isOlder: boolean }) | null {
   const seal = checkSeal(kernel, block, format);
   if (seal.kind === 'newer') {
     throw new ThemisError(
@@ -365,12 +376,15 @@ function decode(path: string, kernel: Kernel, block: Uint8Array): StoredIdentity
         'Open the folder with the newer Themis.',
     );
   }
-  if (seal.kind === 'bad' || !isZero(block.subarray(fieldsEnd, crcOffset))) return null;
+  const isOlder = seal.kind === 'bad';
+  if (isOlder && checkSeal(kernel, block, firstFormat).kind !== 'sound') return null;
+  if (!isZero(block.subarray(fieldsEnd, crcOffset))) return null;
   const view = viewOf(block);
   return {
     clusterId: block.slice(16, 16 + identityBytes),
     nodeId: block.slice(32, 32 + identityBytes),
     createdMs: readU64(view, 48),
+    isOlder,
   };
 }
 

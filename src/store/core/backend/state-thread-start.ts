@@ -4,7 +4,7 @@
  * plain store is the only user, the thread also runs the tasks of its open.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { alignedBytes, nodeClock, nodeTimers } from '../../../runtime/io/index.js';
+import { alignedBytes, nodeClock, nodeTimers, pause } from '../../../runtime/io/index.js';
 import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.js';
 import {
   answerRequests,
@@ -19,6 +19,7 @@ import {
   LiveSnapshots,
   levelStores,
   StateControl,
+  writePace,
 } from '../../../storage/state/index.js';
 import { type ComputeMessage, runComputeTask } from './compute-tasks.js';
 import { stagingBytes } from './log-service.js';
@@ -52,7 +53,9 @@ async function openState(argument: StateThreadArgument, port: ThreadPort, part: 
   const isStopping = () => control.stopWanted;
   const stalled = (isStalled: boolean) => control.publishStalled(isStalled);
   const gate = { fileSystem, clock: nodeClock(), timers: nodeTimers(), isStopping, stalled };
-  const stores = levelStores(fileSystem, argument.kernel);
+  // The few writes that are left at a close go in at once.
+  const pace = writePace((ms) => (isStopping() ? undefined : pause(gate.timers, ms)));
+  const stores = levelStores(fileSystem, argument.kernel, { pace });
   const serving = await serveState(argument.serve, {
     fileSystem,
     // A replica does not wait for space: it fails, so that another one leads.
@@ -74,6 +77,7 @@ function serve({ loop, store }: ServingState): Promise<Outcome<null>> {
   return outcomeOf(async () => {
     try {
       await loop.run();
+      await store.tables?.prepareReopen();
     } finally {
       await store.close();
     }

@@ -12,6 +12,7 @@ const decidedByNode: ReadonlySet<string> = new Set([
   'kernel',
   'memoryBytes',
   'cacheBytes',
+  'compression',
   'computeThreads',
   'segmentBytes',
   'ringBytes',

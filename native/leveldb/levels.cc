@@ -1,0 +1,130 @@
+// Works on LevelDB's versions: the sets of tables that its MANIFEST describes.
+#include "levels.h"
+
+#ifdef THEMIS_LEVELDB
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+
+#include "internals.h"
+// After the header that silences their warnings.
+#include "db/filename.h"
+#include "util/mutexlock.h"
+
+namespace themis::store {
+
+using leveldb::FileMetaData;
+using leveldb::Status;
+using leveldb::config::kNumLevels;
+
+namespace {
+
+// Size of a level to that of the one above. Less takes more space, and more takes more writes.
+constexpr double kLevelRatio = 6;
+// Least limit of a level, in memtables: level 0 is compacted with four.
+constexpr double kLevelMemtables = 4;
+constexpr uint64_t kManifestBytesMax = 1024 * 1024;
+// An edit names a table in about a tenth of this.
+constexpr uint64_t kManifestBytesPerTable = 1024;
+
+Status write_manifest(const std::string& name, const leveldb::VersionEdit& edit) {
+  leveldb::WritableFile* opened = nullptr;
+  Status status = leveldb::Env::Default()->NewWritableFile(name, &opened);
+  if (!status.ok()) return status;
+  const std::unique_ptr<leveldb::WritableFile> file(opened);
+  std::string record;
+  edit.EncodeTo(&record);
+  status = leveldb::log::Writer(opened).AddRecord(record);
+  if (status.ok()) status = file->Sync();
+  return status.ok() ? file->Close() : status;
+}
+
+// Keeps the tables of one moment from being deleted.
+class HeldVersion {
+ public:
+  explicit HeldVersion(DBImpl& db) : lock_(db.*lock_member()) {
+    const leveldb::MutexLock locked(&lock_);
+    VersionSet& versions = *(db.*versions_member());
+    tables = versions.current();
+    tables->Ref();
+    sequence = versions.LastSequence();
+    next_file = versions.NewFileNumber();
+  }
+  ~HeldVersion() {
+    const leveldb::MutexLock locked(&lock_);
+    tables->Unref();
+  }
+
+  leveldb::Version* tables;
+  leveldb::SequenceNumber sequence;
+  uint64_t next_file;
+
+ private:
+  PortMutex& lock_;
+};
+
+}  // namespace
+
+double level_bytes_max(const std::vector<FileMetaData*>* files, const leveldb::Options* options,
+                       int level) {
+  const double least = kLevelMemtables * static_cast<double>(options->write_buffer_size);
+  int last = kNumLevels - 1;
+  while (last > level && files[last].empty()) last -= 1;
+  double bytes = 0;
+  if (last == level) {
+    // Beyond this, level 1 would have to grow; the last level then moves down table by table.
+    bytes = least;
+    for (int above = 1; above < level; above += 1) bytes *= kLevelRatio;
+  } else {
+    for (const FileMetaData* file : files[last]) bytes += static_cast<double>(file->file_size);
+    for (int below = last; below > level; below -= 1) bytes /= kLevelRatio;
+  }
+  return std::max(least, bytes);
+}
+
+void end_long_manifest(VersionSet& versions, const std::string& folder) {
+  uint64_t tables = 0, bytes = 0;
+  for (int level = 0; level < kNumLevels; level += 1) tables += versions.NumLevelFiles(level);
+  const std::string name = leveldb::DescriptorFileName(folder, versions.ManifestFileNumber());
+  if (!leveldb::Env::Default()->GetFileSize(name, &bytes).ok()) return;
+  if (bytes < kManifestBytesMax + tables * kManifestBytesPerTable) return;
+  // LevelDB deletes the earlier MANIFEST only after an edit has succeeded, and so changed CURRENT.
+  delete (versions.*manifest_log_member());
+  delete (versions.*manifest_file_member());
+  versions.*manifest_log_member() = nullptr;
+  versions.*manifest_file_member() = nullptr;
+  versions.*manifest_number_member() = versions.NewFileNumber();
+}
+
+Status flush(const Store& store) { return static_cast<DBImpl&>(store.db()).TEST_CompactMemTable(); }
+
+Status link_tables(const Store& store, const std::string& target, const std::string& key,
+                   std::string& value) {
+  const HeldVersion held(static_cast<DBImpl&>(store.db()));
+  leveldb::VersionEdit edit;
+  edit.SetComparatorName(leveldb::BytewiseComparator()->Name());
+  edit.SetLogNumber(0);
+  edit.SetNextFile(held.next_file);
+  edit.SetLastSequence(held.sequence);
+  for (int level = 0; level < kNumLevels; level += 1) {
+    std::vector<FileMetaData*> files;
+    held.tables->GetOverlappingInputs(level, nullptr, nullptr, &files);
+    for (const FileMetaData* file : files) {
+      const std::string from = leveldb::TableFileName(store.path(), file->number);
+      if (link(from.c_str(), leveldb::TableFileName(target, file->number).c_str()) != 0) {
+        return Status::IOError(from, strerror(errno));
+      }
+      edit.AddFile(level, file->number, file->file_size, file->smallest, file->largest);
+    }
+  }
+  leveldb::StringValueSink sink(&value);
+  leveldb::Version::GetStats unused;
+  const leveldb::LookupKey wanted(key, held.sequence);
+  const Status status = held.tables->Get(Store::options(), wanted, &sink, &unused);
+  return status.ok() ? write_manifest(leveldb::DescriptorFileName(target, 1), edit) : status;
+}
+
+}  // namespace themis::store
+#endif

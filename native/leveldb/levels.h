@@ -1,0 +1,41 @@
+// The set of a LevelDB's tables: how large its levels grow, its MANIFEST, and links to all of it.
+#pragma once
+
+#include "store.h"
+
+#ifdef THEMIS_LEVELDB
+#include <vector>
+
+namespace leveldb {
+struct FileMetaData;
+class VersionSet;
+}  // namespace leveldb
+
+namespace themis::store {
+
+// Files at level 0 at which LevelDB makes a write wait for a compaction. Writers are paced long
+// before (src/storage/state/write-pace.ts).
+inline constexpr int kStoppingFiles = 36;
+
+// The size at which a level is compacted into the next; `files` are those of each level.
+//
+// LevelDB's own limits are fixed: 10 MB, 100 MB, 1 GB, ... A state of 1.2 GB then has 1 GB of
+// replaced values above its last level. These limits follow the size of the last level instead, so
+// that all others together have a fifth of it.
+double level_bytes_max(const std::vector<leveldb::FileMetaData*>* files,
+                       const leveldb::Options* options, int level);
+
+// LevelDB appends to one MANIFEST until it is closed, and the next open reads all of it. This makes
+// the next edit begin a new one, once that is long. For the compaction thread, under the lock.
+void end_long_manifest(leveldb::VersionSet& versions, const std::string& folder);
+
+// Writes the memtable to a table.
+leveldb::Status flush(const Store& store);
+
+// Makes `target` a LevelDB folder with hard links to the current tables and a MANIFEST of them, but
+// without CURRENT. The caller syncs the folder. `value` is that of `key` in those tables.
+leveldb::Status link_tables(const Store& store, const std::string& target, const std::string& key,
+                            std::string& value);
+
+}  // namespace themis::store
+#endif

@@ -1,0 +1,46 @@
+// The files of tables: written with parity (table_parity.h), and repaired by the read that meets
+// damage, be it a get, a scan or a compaction.
+#pragma once
+
+#include "leveldb.h"
+
+#ifdef THEMIS_LEVELDB
+#include <atomic>
+#include <string>
+
+namespace leveldb {
+class BlockHandle;
+struct BlockContents;
+class Table;
+}  // namespace leveldb
+
+namespace themis::store {
+
+// Longer blocks and values are not read on the event loop.
+inline constexpr size_t kPeekedBytesMax = 96 * 1024;
+
+// While one exists, this thread's reads of tables fail unless the system has the bytes in memory.
+struct WithoutWaiting {
+  WithoutWaiting();
+  ~WithoutWaiting();
+
+  static bool is_on();
+  // Whether a read has failed since this one was made.
+  static bool has_given_up();
+};
+
+leveldb::Status create_table_file(const std::string& name, leveldb::WritableFile** file);
+
+// `repairs` counts the repairs of the file, and outlives it. At most `descriptors_max` tables of
+// the process keep a descriptor; the others are opened for each read.
+leveldb::Status open_table_file(const std::string& name, std::atomic<uint32_t>& repairs,
+                                intptr_t descriptors_max, leveldb::RandomAccessFile** file);
+
+// LevelDB's ReadBlock and Table::Open, which repair the file and try again after a failure.
+leveldb::Status read_block(leveldb::RandomAccessFile* file, const leveldb::ReadOptions& options,
+                           const leveldb::BlockHandle& handle, leveldb::BlockContents* result);
+leveldb::Status open_table(const leveldb::Options& options, leveldb::RandomAccessFile* file,
+                           uint64_t bytes, leveldb::Table** table);
+
+}  // namespace themis::store
+#endif

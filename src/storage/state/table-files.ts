@@ -1,0 +1,42 @@
+/** The parity that the addon keeps in each table's file (native/leveldb/table_parity.h). */
+import { must } from '../../runtime/base/index.js';
+import { loadLevelCalls } from '../../runtime/kernel/index.js';
+import { storeError } from './leveldb-errors.js';
+
+/** In the order of the addon's numbers. */
+const conditions = [
+  'sound',
+  'repaired',
+  // The file cannot be written, so each process repairs it again when it reads it.
+  'repaired in memory',
+  'without parity',
+  'beyond repair',
+] as const;
+
+export type TableCondition = (typeof conditions)[number];
+
+/** Both block their thread, and throw the errors of a store. */
+export interface TableFiles {
+  /** Reads the whole file, and rewrites its damaged pages. */
+  repair(path: string): TableCondition;
+  /** Replaces all that follows the table in its file, durably. The caller has verified the table. */
+  addParity(path: string, tableBytes: number): void;
+}
+
+/** Null without the addon. */
+export function tableFiles(kernel: string | undefined): TableFiles | null {
+  const calls = loadLevelCalls(kernel);
+  if (calls === null) return null;
+  return {
+    repair: (path) => must(conditions[typed(() => calls.repairTable(path))], 'a known condition'),
+    addParity: (path, tableBytes) => void typed(() => calls.addParity(path, tableBytes)),
+  };
+}
+
+function typed<T>(call: () => T): T {
+  try {
+    return call();
+  } catch (error) {
+    throw storeError(error);
+  }
+}
