@@ -13,6 +13,7 @@ import { runCheckSuite } from './check/index.js';
 import { renderClusterReport, runClusterSuite } from './cluster/index.js';
 import { runConsensusSuite } from './consensus/index.js';
 import { runCostSuite } from './cost/index.js';
+import { runDefaultsSuite } from './defaults/index.js';
 import { runErasureSuite } from './erasure/index.js';
 import {
   type BenchReport,
@@ -33,6 +34,7 @@ import { runOverview } from './overview.js';
 import { runRecoverySuite } from './recovery/index.js';
 import { runRpcSuite } from './rpc/index.js';
 import { renderSizeReport, runSizeSuite } from './size/index.js';
+import { runSoakSuite } from './soak/index.js';
 import { runTxnSuite, txnLayouts, txnPeers } from './txn/index.js';
 import { runWalSuite } from './wal/index.js';
 
@@ -47,6 +49,8 @@ export {
 
 /** Everything for people. */
 export function renderReport(report: BenchReport): string {
+  // Its rows repeat the verdicts.
+  if (report.suite === 'soak') return renderTables({ ...report, rows: [] });
   if (report.suite === 'size') return renderSizeReport(report);
   return report.suite === 'cluster' ? renderClusterReport(report) : renderTables(report);
 }
@@ -155,6 +159,14 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
       valueBytes: bench.plan.valueBytes ?? (bench.plan.quick ? [100] : [100, 1024]),
     }),
 
+  defaults: ({ plan, folder }) =>
+    runDefaultsSuite({
+      ...plan,
+      folder,
+      cachedKeys: Math.min(plan.keys, 100_000),
+      warmupMs: plan.quick ? 0 : 1_500,
+    }),
+
   blob: ({ plan, folder }) =>
     runBlobSuite({
       ...plan,
@@ -206,6 +218,17 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
         'themis',
         ...(plan.peers.includes('none') ? [] : ['classic-level']),
       ],
+    }),
+
+  soak: ({ plan, folder, environment }) =>
+    runSoakSuite({
+      ...plan,
+      folder,
+      // Beside the temporary folder, which is removed.
+      logFile: path.resolve(
+        plan.dir ?? os.tmpdir(),
+        `themis-soak-${environment.startedAt.replaceAll(':', '')}.jsonl`,
+      ),
     }),
 
   rpc: ({ plan, folder }) =>

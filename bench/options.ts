@@ -12,12 +12,14 @@ export const suiteNames = [
   'overview',
   'wal',
   'kv',
+  'defaults',
   'blob',
   'erasure',
   'consensus',
   'recovery',
   'cost',
   'size',
+  'soak',
   'rpc',
   'cluster',
   'txn',
@@ -43,7 +45,7 @@ export interface BenchOptions {
   readonly keys?: number | undefined;
   /** Names of peers, or `all`, or `none`. */
   readonly peers?: readonly string[] | undefined;
-  /** Data of `size`, in units of 10^9 bytes of values. */
+  /** Data of `size` and `soak`, in units of 10^9 bytes of values. */
   readonly gigabytes?: number | undefined;
   /** The stores that `size` measures, in place of Themis and its peer. */
   readonly engines?: readonly string[] | undefined;
@@ -53,8 +55,12 @@ export interface BenchOptions {
   readonly sequential?: boolean | undefined;
   /** Records of `size` are random throughout. */
   readonly incompressible?: boolean | undefined;
-  /** Stores of `size` stay in `dir`, and those that are there already are not loaded again. */
+  /** Stores of `size` and `soak` stay in `dir`; a store that is there is not loaded again. */
   readonly keep?: boolean | undefined;
+  /** Length of `soak`. */
+  readonly minutes?: number | undefined;
+  /** Puts a second in `soak`, and as many gets. */
+  readonly rate?: number | undefined;
   /** How `wal` makes a batch durable: `direct` (default), `dsync` or `fdatasync`. */
   readonly sync?: 'direct' | 'dsync' | 'fdatasync' | undefined;
   readonly seed?: number | undefined;
@@ -85,6 +91,7 @@ const longWarmupMs = 4_000;
 const quickRun = { seconds: 0.3, rounds: 1 };
 const usuals: Partial<Record<SuiteName, typeof quickRun>> = {
   overview: { seconds: 0.5, rounds: 3 },
+  defaults: { seconds: 0.5, rounds: 3 },
   cluster: { seconds: 1.2, rounds: 3 },
   txn: { seconds: 0.5, rounds: 1 },
   manual: { seconds: 1, rounds: 3 },
@@ -120,13 +127,17 @@ export function planOf(options: BenchOptions) {
     /** Entries of the log that a restart of `recovery` goes through. */
     recoveryEntries: whole('keys', options.keys ?? (quick ? 2_000 : 1_000_000)),
     peers: options.peers ?? ['all'],
-    /** Records of `size`, of 1,000 bytes each. */
+    /** Keys of the workload `large` in `defaults`. */
+    largeKeys: whole('keys', options.keys ?? (quick ? 5_000 : 3_000_000)),
+    /** Records of `size` and `soak`, of 1,000 bytes each. */
     records: Math.max(1, Math.round(gigabytes * 1e6)),
     engines: options.engines ?? null,
     overwrites: whole('overwrites', options.overwrites ?? 0, 0),
     isSequential: options.sequential === true,
     isIncompressible: options.incompressible === true,
     keptIn: options.keep === true ? (options.dir ?? null) : null,
+    soakMs: positive('minutes', options.minutes ?? (quick ? 0.05 : 10)) * 60_000,
+    soakRate: positive('rate', options.rate ?? 2_000),
     sync: options.sync ?? 'direct',
     seed: options.seed ?? 1,
     quick,
@@ -173,6 +184,8 @@ export function parseBenchArguments(words: readonly string[]): BenchCommand {
       sequential: values.sequential,
       incompressible: values.incompressible,
       keep: values.keep,
+      minutes: numberOf('minutes', values.minutes),
+      rate: numberOf('rate', values.rate),
       sync,
       seed: numberOf('seed', values.seed),
       quick: values.quick,
@@ -203,6 +216,8 @@ function readWords(words: readonly string[]) {
         sequential: { type: 'boolean' },
         incompressible: { type: 'boolean' },
         keep: { type: 'boolean' },
+        minutes: { type: 'string' },
+        rate: { type: 'string' },
         sync: { type: 'string' },
         seed: { type: 'string' },
         quick: { type: 'boolean' },

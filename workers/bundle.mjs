@@ -25,7 +25,7 @@ const benchmarks = [
   ...['main', 'blob/child', 'blob/compute-thread', 'check/wake-up-thread', 'consensus/child'],
   ...['erasure/coding-thread', 'erasure/node-child', 'kv/child', 'recovery/child'],
   ...['cost/child', 'rpc/child', 'cluster/child', 'cluster/node-child', 'txn/child'],
-  ...['size/child', 'wal/themis-log-thread'],
+  ...['defaults/child', 'size/child', 'soak/child', 'wal/themis-log-thread'],
 ];
 const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
 const shared = {

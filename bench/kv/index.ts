@@ -3,11 +3,12 @@
  * May import: harness, and base of src; the engine only through its public API.
  */
 export { keyBytes, keyOf, Shuffle, stampedKey, stringKey, ValueSource } from './data.js';
-export type { LoadedPeer, Peer, PeerEntry } from './peer.js';
+export type { Encoding, LoadedPeer, Peer, PeerEntry, PeerModule } from './peer.js';
 export { loadPeer, peerNames, themisName } from './peers.js';
-export { loadKv, runKv } from './run.js';
+export { loadKv, moduleOf, runKv } from './run.js';
 export { type KvSuiteOptions, runKvSuite } from './suite.js';
-export { patient, themisPeerOf } from './themis.js';
+export { inlineName, patient, themisPeerOf } from './themis.js';
 export { Meter } from './workload.js';
 export { workloadNames } from './workloads.js';
+export { untilWritesRest } from './write-rest.js';
 export { ycsbValueBytes, ycsbWorkloads } from './ycsb.js';

@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { codeOf, messageOf, ThemisError } from '../../src/runtime/base/index.js';
 import { packageFolder } from '../../src/runtime/io/index.js';
 import type { LoadedPeer, PeerModule } from './peer.js';
-import { archivingName, loadThemis, themisName } from './themis.js';
+import { archivingName, inlineName, loadThemis, themisName } from './themis.js';
 
 export { themisName } from './themis.js';
 
@@ -29,8 +29,9 @@ export async function loadPeer(
   name: string,
   folder = path.join(packageFolder, 'bench', 'peers'),
 ): Promise<LoadedPeer> {
-  if (name === themisName || name === archivingName) return loadThemis(name);
-  const names = [themisName, archivingName, ...peerNames, ...tunedPeerNames];
+  const own = [themisName, archivingName, inlineName];
+  if (own.includes(name)) return loadThemis(name);
+  const names = [...own, ...peerNames, ...tunedPeerNames];
   if (!names.includes(name)) {
     const known = names.join(', ');
     throw new ThemisError('THEMIS_USAGE', `No peer is called ${name}; choose among ${known}`);

@@ -97,7 +97,8 @@ export function valueBytesOf(dataset: Dataset, asked: number): number {
 
 type FindPeer = (name: string) => Promise<LoadedPeer>;
 
-async function moduleOf(name: string, find: FindPeer): Promise<PeerModule> {
+/** THEMIS_USAGE for a contestant that cannot be loaded. */
+export async function moduleOf(name: string, find: FindPeer = loadPeer): Promise<PeerModule> {
   const loaded = await find(name);
   if (loaded.kind === 'loaded') return loaded.module;
   throw new ThemisError('THEMIS_USAGE', loaded.reason);

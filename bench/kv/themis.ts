@@ -8,28 +8,35 @@ import type { LoadedPeer, Peer } from './peer.js';
 export const themisName = 'themis';
 /** The same with an archive in a folder of the same disk. */
 export const archivingName = 'themis-archive';
+/** The same with `inlineCommit`. */
+export const inlineName = 'themis-inline';
 
 type Database = Themis<Uint8Array, Uint8Array>;
 
 /** A busy machine makes a measurement slow, and does not end it. */
 export const patient = { timeoutMs: 60_000, attemptsMax: 10_000 };
 
+const encodings = {
+  buffer: { keyEncoding: 'buffer', valueEncoding: 'buffer' },
+  string: {},
+  json: { valueEncoding: 'json' },
+} as const;
+
 /** Loads the engine only where it is measured. */
 export async function loadThemis(name: string): Promise<LoadedPeer> {
   const { open } = await import('../../src/index.js');
-  const bytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
   return {
     kind: 'loaded',
     module: {
       name,
       version: packageVersion(),
       durability: { sync: 'sync per group', buffered: 'synced every 100 ms' },
-      writesOnly: name === archivingName,
-      open: async (folder, options) => {
+      writesOnly: name !== themisName,
+      open: async (folder, { durability, encoding = 'buffer' }) => {
         const archive = name === archivingName ? { archive: join(folder, 'archive') } : {};
-        const store = join(folder, 'store');
-        const db = await open<Uint8Array, Uint8Array>(store, { ...bytes, ...options, ...archive });
-        return themisPeerOf(db);
+        const inline = name === inlineName ? { inlineCommit: true } : {};
+        const options = { durability, ...encodings[encoding], ...archive, ...inline };
+        return themisPeerOf(await open<Uint8Array, Uint8Array>(join(folder, 'store'), options));
       },
     },
   };
@@ -53,6 +60,13 @@ export function themisPeerOf(db: Database, options: TransactionOptions = {}): Pe
     },
     load: (entries) => db.batch(entries.map(([key, value]) => ({ type: 'put', key, value }))),
     scan: async (start, count) => bytesOf(await db.iterator({ gte: start, limit: count }).all()),
+    visit: async (start, limit, visitor) => {
+      for (const [key, value] of await db.iterator({ gte: start, limit }).all())
+        visitor(key, value);
+    },
+    iterate: async (start, limit, visitor) => {
+      for await (const [key, value] of db.iterator({ gte: start, limit })) visitor(key, value);
+    },
     readAll: async (visit) => {
       const iterator = db.iterator();
       try {

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { ClassicLevel } from 'classic-level';
 import { groupCommit } from './group-commit.mjs';
-import { levelPeer } from './level-peer.mjs';
+import { levelEncodings, levelPeer } from './level-peer.mjs';
 
 export const name = 'classic-level-group';
 export const version = createRequire(import.meta.url)('classic-level/package.json').version;
@@ -10,9 +10,9 @@ export const durability = { sync: 'fdatasync per group', buffered: 'none' };
 export const writesOnly = true;
 export const lacksTransactions = true;
 
-/** @param options `{ durability: 'sync' | 'buffered' }` */
+/** @param options `PeerOptions` of kv/peer.ts */
 export async function open(folder, options) {
-  const db = new ClassicLevel(folder, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
+  const db = new ClassicLevel(folder, levelEncodings[options.encoding ?? 'buffer']);
   await db.open();
   const sync = options.durability === 'sync';
   const write = groupCommit((batch) => db.batch(batch, { sync }));

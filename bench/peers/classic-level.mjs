@@ -1,7 +1,7 @@
 /** classic-level (LevelDB), each put on its own with `sync: true`. */
 import { createRequire } from 'node:module';
 import { ClassicLevel } from 'classic-level';
-import { levelPeer } from './level-peer.mjs';
+import { levelEncodings, levelPeer } from './level-peer.mjs';
 
 export const name = 'classic-level';
 export const version = createRequire(import.meta.url)('classic-level/package.json').version;
@@ -9,9 +9,9 @@ export const durability = { sync: 'fdatasync per put', buffered: 'none' };
 export const writesOnly = false;
 export const lacksTransactions = true;
 
-/** @param options `{ durability: 'sync' | 'buffered' }` */
+/** @param options `PeerOptions` of kv/peer.ts */
 export async function open(folder, options) {
-  const db = new ClassicLevel(folder, { keyEncoding: 'buffer', valueEncoding: 'buffer' });
+  const db = new ClassicLevel(folder, levelEncodings[options.encoding ?? 'buffer']);
   await db.open();
   const sync = options.durability === 'sync';
   return {

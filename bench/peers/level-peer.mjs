@@ -1,4 +1,11 @@
 /** The operations, except writes, of any abstract-level database as a peer. */
+
+export const levelEncodings = {
+  buffer: { keyEncoding: 'buffer', valueEncoding: 'buffer' },
+  string: {},
+  json: { valueEncoding: 'json' },
+};
+
 export function levelPeer(db) {
   return {
     get: (key) => db.get(key),
@@ -10,6 +17,13 @@ export function levelPeer(db) {
       let bytes = 0;
       for (const [key, value] of entries) bytes += key.length + value.length;
       return bytes;
+    },
+    async visit(start, limit, visitor) {
+      for (const [key, value] of await db.iterator({ gte: start, limit }).all())
+        visitor(key, value);
+    },
+    async iterate(start, limit, visitor) {
+      for await (const [key, value] of db.iterator({ gte: start, limit })) visitor(key, value);
     },
     async readAll(visit) {
       const iterator = db.iterator();

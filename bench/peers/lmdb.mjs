@@ -12,9 +12,15 @@ export const durability = { sync: 'put + flushed', buffered: 'put' };
 export const writesOnly = false;
 export const loadsInOrder = true;
 
-/** @param options `{ durability: 'sync' | 'buffered' }` */
+const encodings = {
+  buffer: { keyEncoding: 'binary', encoding: 'binary' },
+  string: { encoding: 'string' },
+  json: { encoding: 'json' },
+};
+
+/** @param options `PeerOptions` of kv/peer.ts */
 export async function open(folder, options) {
-  const db = openLmdb({ path: folder, keyEncoding: 'binary', encoding: 'binary' });
+  const db = openLmdb({ path: folder, ...encodings[options.encoding ?? 'buffer'] });
   const sync = options.durability === 'sync';
   const durable = async (write) => {
     await write;
@@ -43,6 +49,9 @@ export async function open(folder, options) {
         bytes += key.length + value.length;
       }
       return bytes;
+    },
+    async visit(start, limit, visitor) {
+      for (const { key, value } of db.getRange({ start, limit })) visitor(key, value);
     },
     async readAll(visit) {
       let count = 0;

@@ -5,48 +5,61 @@ import { groupCommit } from './group-commit.mjs';
 
 export const version = createRequire(import.meta.url)('better-sqlite3/package.json').version;
 
+const same = (value) => value;
+const encodings = {
+  buffer: { type: 'BLOB', encode: same, decode: same },
+  string: { type: 'TEXT', encode: same, decode: same },
+  json: { type: 'TEXT', encode: JSON.stringify, decode: (text) => text && JSON.parse(text) },
+};
+
 /**
  * @param durability `sync` is synchronous=FULL (the log is synced at each commit).
  * @param schedule begins a commit of all writes that wait; without it each has its own.
  */
-export function sqlitePeer(folder, { durability, pragmas = [], schedule }) {
+export function sqlitePeer(folder, { durability, encoding = 'buffer', pragmas = [], schedule }) {
+  const { type: column, encode, decode } = encodings[encoding];
   const db = new Database(`${folder}/peer.sqlite`);
   for (const pragma of pragmas) db.pragma(pragma);
   db.pragma('journal_mode = WAL');
   db.pragma(`synchronous = ${durability === 'sync' ? 'FULL' : 'NORMAL'}`);
-  db.exec('CREATE TABLE IF NOT EXISTS kv (k BLOB PRIMARY KEY, v BLOB) WITHOUT ROWID');
+  db.exec(`CREATE TABLE IF NOT EXISTS kv (k ${column} PRIMARY KEY, v ${column}) WITHOUT ROWID`);
   const insert = db.prepare('INSERT OR REPLACE INTO kv VALUES (?, ?)');
   const remove = db.prepare('DELETE FROM kv WHERE k = ?');
   const select = db.prepare('SELECT v FROM kv WHERE k = ?').pluck();
   const range = db.prepare('SELECT k, v FROM kv WHERE k >= ? ORDER BY k LIMIT ?').raw();
   const all = db.prepare('SELECT k, v FROM kv ORDER BY k').raw();
+  const put = (key, value) => insert.run(key, encode(value));
+  const get = (key) => decode(select.get(key));
   const insertAll = db.transaction((entries) => {
-    for (const [key, value] of entries) insert.run(key, value);
+    for (const [key, value] of entries) put(key, value);
   });
   const applyAll = db.transaction((operations) => {
     for (const { type, key, value } of operations) {
-      if (type === 'put') insert.run(key, value);
+      if (type === 'put') put(key, value);
       else remove.run(key);
     }
   });
   const transactAll = db.transaction((transactions) => {
     for (const { keys, change } of transactions) {
-      const values = change(keys.map((key) => select.get(key)));
-      for (const [at, key] of keys.entries()) insert.run(key, values[at]);
+      const values = change(keys.map(get));
+      for (const [at, key] of keys.entries()) put(key, values[at]);
     }
   });
   const peer = {
-    put: async (key, value) => void insert.run(key, value),
+    put: async (key, value) => void put(key, value),
     del: async (key) => void remove.run(key),
     transact: async (keys, change) => transactAll([{ keys, change }]),
-    get: async (key) => select.get(key),
-    getSync: (key) => select.get(key),
-    getMany: async (keys) => keys.map((key) => select.get(key)),
+    get: async (key) => get(key),
+    getSync: get,
+    getMany: async (keys) => keys.map(get),
     load: async (entries) => insertAll(entries),
     async scan(start, count) {
       let bytes = 0;
       for (const [key, value] of range.all(start, count)) bytes += key.length + value.length;
       return bytes;
+    },
+    async visit(start, count, visitor) {
+      for (const [key, value] of range.all(start, count)) visitor(key, decode(value));
     },
     async readAll(visit) {
       let count = 0;

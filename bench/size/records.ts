@@ -24,6 +24,11 @@ export interface RecordSet {
 const syntaxBytes = '{"id":,"version":,"random":"","text":""}'.length;
 const sentences = 'The order was packed, and left the warehouse on time. '.repeat(10);
 
+/** Above every version of a load, an overwrite or an earlier run on the same store. */
+export function freshVersion(): number {
+  return Date.now() * 1000;
+}
+
 export function makeRecord(set: RecordSet, id: number, version: number): JsonRecord {
   const room = valueBytes - syntaxBytes - `${id}${version}`.length;
   const random = randomText(id, version, set.isIncompressible ? room : valueBytes / 2);

@@ -12,7 +12,7 @@ import {
   sampleOfRate,
 } from '../harness/index.js';
 import { type EngineName, engineReplicas } from './engines.js';
-import { recordBytes } from './records.js';
+import { freshVersion, recordBytes } from './records.js';
 import { phaseLine } from './report-text.js';
 import type { Acknowledged, Opened, SizedStore } from './run.js';
 import {
@@ -63,8 +63,7 @@ export async function runSizeSuite(options: SizeSuiteOptions): Promise<SuiteResu
 async function measureOpens(store: SizedStore, progress: (line: string) => void) {
   const endBytes = diskBytes(store.folder);
   const writer = startProcess(store, progress);
-  // Above every version of a load, an overwrite or an earlier run.
-  const version = Date.now() * 1000;
+  const version = freshVersion();
   const { opened, last } = await writer
     .ask<{ opened: Opened; last: Acknowledged }>({ kind: 'keep writing', store, version })
     .finally(() => writer.kill());

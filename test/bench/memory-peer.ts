@@ -80,6 +80,10 @@ function peerOf(store: Map<string, Uint8Array>, fault: MemoryFault, log: MemoryP
       const found = sorted().filter(([key]) => key >= name(start));
       return found.slice(0, count).reduce((bytes, [key, v]) => bytes + key.length + v.length, 0);
     },
+    visit: async (start, count, visitor) => {
+      const found = sorted().filter(([key]) => key >= name(start));
+      for (const [key, value] of found.slice(0, count)) visitor(Buffer.from(key, 'latin1'), value);
+    },
     readAll: async (visit) => {
       await turn();
       const all = sorted();

@@ -12,7 +12,7 @@ test('every option is read', () => {
     ...['--keys', '5m', '--peers', 'lmdb,classic-level', '--sync', 'dsync', '--seed', '9'],
     ...['--in-process', '--compare', 'old.json'],
     ...['--gigabytes', '0.5', '--engines', 'themis,themis-node', '--overwrites', '2'],
-    ...['--sequential', '--incompressible', '--keep'],
+    ...['--sequential', '--incompressible', '--keep', '--minutes', '60', '--rate', '2k'],
   ]);
   assert.is(json, true);
   assert.equal(options, {
@@ -31,6 +31,8 @@ test('every option is read', () => {
     sequential: true,
     incompressible: true,
     keep: true,
+    minutes: 60,
+    rate: 2_000,
     sync: 'dsync',
     seed: 9,
     quick: true,
@@ -64,6 +66,8 @@ const senseless = [
   { gigabytes: 0 },
   { overwrites: 0.5 },
   { keep: true },
+  { minutes: 0 },
+  { rate: 0 },
   { writers: [] },
   { writers: [0] },
   { valueBytes: [2.5] },

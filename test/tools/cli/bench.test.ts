@@ -37,6 +37,8 @@ test('every flag of the command is one that the benchmarks understand', () => {
     sequential: true,
     incompressible: true,
     keep: true,
+    minutes: '60',
+    rate: '2k',
     sync: 'dsync',
     compare: 'old.json',
     quick: true,

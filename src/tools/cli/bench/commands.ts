@@ -24,12 +24,14 @@ const benchFlags: readonly Flag[] = [
     placeholder: 'names',
     description: 'other engines to measure: names, all, or none',
   },
-  benchFlag('gigabytes', 'n', 'data of size (default: 0.1)'),
+  benchFlag('gigabytes', 'n', 'data of size and soak (default: 0.1)'),
   benchFlag('engines', 'names', 'of size: themis, themis-replicas, themis-node, classic-level'),
   benchFlag('overwrites', 'n', 'how often size writes every record again'),
   { key: 'sequential', kind: 'switch', description: 'size loads in key order' },
   { key: 'incompressible', kind: 'switch', description: 'records of size are random throughout' },
-  { key: 'keep', kind: 'switch', description: 'keeps and reuses the stores of size in --dir' },
+  { key: 'keep', kind: 'switch', description: 'size and soak keep and reuse stores in --dir' },
+  benchFlag('minutes', 'n', 'length of soak (default: 10)'),
+  benchFlag('rate', 'n', 'puts a second in soak, and as many gets (default: 2000)'),
   benchFlag('sync', 'mode', 'how the peer in C syncs: direct, dsync or fdatasync'),
   benchFlag('compare', 'report.json', 'an earlier report to compare with'),
   { key: 'quick', kind: 'switch', description: 'one short round: shows that it works' },
@@ -44,26 +46,28 @@ export const benchCommand: Command = {
     'and --keys describe your case. A suite measures one part at length: wal is the log alone, ' +
     'kv the store with more workloads, blob large values, erasure their coding, consensus three ' +
     'replicas beside one voter, recovery a restart, cost a store that does little, size disk ' +
-    'and open of gigabytes, rpc calls ' +
-    'without a store, cluster three nodes beside etcd, txn transactions, micro the arithmetic, ' +
+    'and open of gigabytes, soak a long load, defaults strings and JSON, rpc calls without a ' +
+    'store, cluster three nodes beside etcd, txn transactions, micro the arithmetic, ' +
     'check a short verdict on this machine, manual all rows of docs/BENCHMARKS.md in a ' +
     'quarter of an hour. Nothing else should run meanwhile.',
   arguments: [
     {
       name: 'suite',
       description:
-        'wal, kv, blob, erasure, consensus, recovery, cost, size, rpc, cluster, txn, micro, check or manual',
+        'wal, kv, defaults, blob, erasure, consensus, recovery, cost, size, soak, rpc, cluster, txn, micro, check or manual',
       isOptional: true,
       choices: [
         'overview',
         'wal',
         'kv',
+        'defaults',
         'blob',
         'erasure',
         'consensus',
         'recovery',
         'cost',
         'size',
+        'soak',
         'rpc',
         'cluster',
         'txn',

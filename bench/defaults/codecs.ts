@@ -1,0 +1,56 @@
+/** Keys and values of 100 bytes in each encoding. A value names its key, and half of it is random. */
+import { randomText } from '../harness/index.js';
+import { type Encoding, keyBytes, keyOf, stampedKey, stringKey, ValueSource } from '../kv/index.js';
+
+export const valueBytes = 100;
+const randomBytes = valueBytes / 2;
+
+export interface Codec {
+  key(number: number): unknown;
+  value(number: number): unknown;
+  /** Whether a store returned the value of this key. */
+  belongs(value: unknown, number: number, key: unknown): boolean;
+}
+
+const balanceDigits = 8;
+const openingBalance = 5 * 10 ** (balanceDigits - 1);
+const filler = 'The order was packed, and left the warehouse on time.';
+const stringFiller = filler.slice(0, valueBytes - keyBytes - balanceDigits - randomBytes);
+const jsonRoom = valueBytes - '{"id":,"token":"","note":""}'.length - randomBytes;
+
+/** | key | balance | random | filler | */
+const strings: Codec = {
+  key: stringKey,
+  value: (number) =>
+    `${stringKey(number)}${openingBalance}${randomText(number, 0, randomBytes)}${stringFiller}`,
+  belongs: (value, _, key) => typeof value === 'string' && value.startsWith(key as string),
+};
+
+const json: Codec = {
+  key: stringKey,
+  value: (id) => {
+    const note = filler.slice(0, jsonRoom - `${id}`.length);
+    return { id, token: randomText(id, 0, randomBytes), note };
+  },
+  belongs: (value, number) => (value as { id: number } | undefined)?.id === number,
+};
+
+export function createCodec(encoding: Encoding): Codec {
+  if (encoding !== 'buffer') return encoding === 'json' ? json : strings;
+  const values = new ValueSource(1, valueBytes);
+  return {
+    key: keyOf,
+    value: (number) => values.next(number, 0),
+    belongs: (value, number) => stampedKey(value as Uint8Array | undefined) === number,
+  };
+}
+
+/** The balance in a value of the encoding `string`. */
+export function readBalance(value: string): number {
+  return Number(value.slice(keyBytes, keyBytes + balanceDigits));
+}
+
+export function addToBalance(value: string, amount: number): string {
+  const rest = value.slice(keyBytes + balanceDigits);
+  return `${value.slice(0, keyBytes)}${readBalance(value) + amount}${rest}`;
+}

@@ -1,0 +1,6 @@
+/**
+ * bench/defaults: reads and writes with default options, strings and JSON, within the cache and
+ * beyond it. May import: harness, kv, and base of src.
+ */
+export { createCodec } from './codecs.js';
+export { runDefaultsSuite } from './suite.js';
