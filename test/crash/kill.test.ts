@@ -1,6 +1,6 @@
 /**
- * Real processes that write to real folders and are killed with SIGKILL at random moments, thirty
- * times in all: everything acknowledged is there, what was in flight is there whole or not at all,
+ * Real processes that write to real folders and are killed with SIGKILL at random moments, dozens
+ * of times: everything acknowledged is there, what was in flight is there whole or not at all,
  * and nothing else is. Each child is opened by the next at once, which also reads the folder.
  */
 // real-time: some writes must be acknowledged in the moments before a kill
@@ -27,6 +27,8 @@ interface Scenario {
   readonly snapshots?: boolean;
   /** Writes of one lane in flight. */
   readonly inFlight?: number;
+  /** Lanes that are written. Default: all. */
+  readonly writingLanes?: number;
   /** Changes the folder before a round. */
   readonly before?: (folder: string, round: number) => void;
   /** Checks that the reports show the scenario that the name describes. */
@@ -64,6 +66,15 @@ const scenarios: readonly Scenario[] = [
     name: 'writing, durability buffered',
     rounds: 4,
     options: { ...small, durability: 'buffered' },
+    plan: whileWriting,
+  },
+  {
+    name: 'writing alone on the event loop, beside snapshots',
+    rounds: 4,
+    options: { ...small, inlineCommit: true },
+    inFlight: 1,
+    writingLanes: 1,
+    snapshots: true,
     plan: whileWriting,
   },
   {
@@ -149,8 +160,8 @@ async function runScenario(scenario: Scenario, folder: string, own: number): Pro
   for (let round = 1; round <= scenario.rounds + 1; round++) {
     const isLast = round > scenario.rounds;
     scenario.before?.(folder, round);
-    const { options, inFlight } = scenario;
-    const job = { folder, seed: own, round, options, snapshots: false };
+    const { options, inFlight, writingLanes = lanes } = scenario;
+    const job = { folder, seed: own, round, options, writingLanes, snapshots: false };
     // The last one only reads: it is killed as soon as it said what it found.
     const plan = isLast
       ? ({ after: 'ready', nth: 1, delayMs: 0 } as const)

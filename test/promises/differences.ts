@@ -65,6 +65,10 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     const fresh = access.kind === 'connect' ? access : { ...access, folder: temporaryFolder() };
     return worksOr(async () => own(await openBy(fresh, { durability: 'buffered' })));
   },
+  inlineCommit: ({ site: { access }, own }) => {
+    const fresh = access.kind === 'connect' ? access : { ...access, folder: temporaryFolder() };
+    return worksOr(async () => own(await openBy(fresh, { inlineCommit: true })));
+  },
   'redundancy, redundancyByPrefix': async ({ site: { access } }) => {
     const fresh = access.kind === 'connect' ? access : { ...access, folder: temporaryFolder() };
     const redundancyByPrefix = { k: 'MIRROR:2', 'kept/': 'MIRROR:3' } as const;

@@ -7,6 +7,7 @@ import {
   limits,
   type MetricsRegistry,
   nearestWord,
+  refuseInlineCommit,
   validateOptions,
 } from '../../runtime/config/index.js';
 
@@ -62,6 +63,7 @@ export function validateConnectOptions(
 ): string[] {
   const places = placesOf(endpoints);
   if (typeof options !== 'object' || options === null) throw invalid('The options are an object.');
+  refuseInlineCommit(options);
   for (const name of Object.keys(options)) {
     if (known.includes(name)) continue;
     const nearest = nearestWord(name, known);

@@ -11,7 +11,11 @@ import {
 } from '../../cluster/member/index.js';
 import { serveStore } from '../../network/session/index.js';
 import { codeOf, ThemisError } from '../../runtime/base/index.js';
-import { planMemory, type ValidatedOptions } from '../../runtime/config/index.js';
+import {
+  planMemory,
+  refuseInlineCommit,
+  type ValidatedOptions,
+} from '../../runtime/config/index.js';
 import {
   answerCalls,
   nodeClock,
@@ -74,6 +78,7 @@ async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<E
     // A socket in the folder would be a change.
     return options.readOnly ? unchangingStore(store) : shared(options, store);
   }
+  refuseInlineCommit(options);
   const createBackends = () => clusterBackendsFor(options, use);
   if (options.readOnly) return openScratchCluster(createBackends, options);
   if (existsIn(options.location, clusterName)) {

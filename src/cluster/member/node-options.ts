@@ -2,7 +2,7 @@
 
 import { etcdAddressOf } from '../../network/discovery/index.js';
 import { hostPortOf, isLoopback, isWildcard, ThemisError } from '../../runtime/base/index.js';
-import { limits, validateOptions } from '../../runtime/config/index.js';
+import { limits, refuseInlineCommit, validateOptions } from '../../runtime/config/index.js';
 import { checkFailoverOptions, failoverOptionNames } from './failover/failover-options.js';
 import type { NodeOptions, NodeStoreOptions } from './node.js';
 
@@ -109,6 +109,7 @@ function checkShape(options: NodeOptions): void {
 
 function checkNames(what: string, given: unknown, names: readonly string[]): void {
   if (typeof given !== 'object' || given === null) throw invalid(`${what} must be an object.`);
+  refuseInlineCommit(given);
   const unknown = Object.entries(given).find(([name, value]) => {
     return value !== undefined && !names.includes(name);
   });

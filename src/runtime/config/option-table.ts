@@ -101,6 +101,11 @@ const rows = {
     default: 'auto',
     help: 'how the log reaches the disk; auto takes the fastest that the file system knows',
   },
+  inlineCommit: {
+    range: { kind: 'boolean' },
+    default: false,
+    help: 'a lone writer commits on the event loop, which then waits for the disk',
+  },
   kernel: {
     range: {
       kind: 'choice',

@@ -72,6 +72,11 @@ export interface ThemisOptions {
   readonly durability?: 'sync' | 'buffered' | undefined;
   /** How the log reaches the disk. Default `auto`: the fastest that the file system supports. */
   readonly syncMode?: 'auto' | 'direct' | 'dsync' | 'fdatasync' | undefined;
+  /**
+   * A lone writer's commits are written and synced on the event loop, as in SQLite: they are faster
+   * and as durable, but the process waits for the disk. Not with `replicas`. Default false.
+   */
+  readonly inlineCommit?: boolean | undefined;
   /** Forces an implementation of the checksums, such as `portable` or `addon/sse42`. */
   readonly kernel?: string | undefined;
   /** Forces an implementation of the erasure coding, such as `wasm` or `addon/avx2`. */
@@ -351,6 +356,13 @@ function inRange({ range }: Option, value: OptionValue): boolean {
       return value >= range.min && value <= range.max && whole && power && odd;
     }
   }
+}
+
+/** Throws THEMIS_CONFIG_INVALID if the options of a cluster's store, node or client ask for it. */
+export function refuseInlineCommit(options: object): void {
+  if (Reflect.get(options, 'inlineCommit') !== true) return;
+  const why = 'a commit waits for a majority of replicas, which a blocked event loop would delay';
+  throw invalid(`inlineCommit is only for a store without replicas: in a cluster ${why}.`);
 }
 
 function invalid(message: string): ThemisError {

@@ -6,6 +6,7 @@
  */
 export type { Damage, LostRange, RecordName, StreamRange } from './damage.js';
 export { type Identity, identityBytes } from './identity.js';
+export { InlineCommit } from './inline-commit.js';
 export { Log, type LogListener } from './log.js';
 export type { LogDriver } from './log-driver.js';
 export { LogInlineDriver } from './log-inline-driver.js';
@@ -84,3 +85,4 @@ export {
   writeSuperblock,
 } from './superblock.js';
 export type { SyncMode } from './sync-mode.js';
+export { TailLoan } from './tail-loan.js';

@@ -16,9 +16,11 @@
 import { KiB, MiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { isTransient, type TransientFailure } from '../../runtime/io/index.js';
+import { outcomeOf } from '../../runtime/pool/index.js';
 import { AdaptiveSpin } from './adaptive-spin.js';
 import type { LogWriter } from './log-writer.js';
 import { logPhases, logRefusals, logWords, RingReader, unitBytes, unitsBetween } from './ring.js';
+import type { TailLoan } from './tail-loan.js';
 
 /** Receives the loop's measurements, which metrics read from shared memory. */
 export interface LogMeter {
@@ -31,6 +33,8 @@ export interface LogLoopDeps {
   readonly writer: LogWriter;
   readonly monotonicMs: () => number;
   readonly meter: LogMeter;
+  /** Present if the event loop may write lone records. */
+  readonly loan?: TailLoan | undefined;
 }
 
 /**
@@ -40,6 +44,7 @@ export type StepResult =
   | {
       readonly kind: 'worked';
       readonly records: number;
+      /** Includes the records that the event loop wrote since the previous step. */
       readonly bytes: number;
       /** Only deletes may be written now. */
       readonly isSpaceLow: boolean;
@@ -65,9 +70,11 @@ export class LogLoop {
   readonly #writer: LogWriter;
   readonly #monotonicMs: () => number;
   readonly #meter: LogMeter;
+  readonly #loan: TailLoan | undefined;
   readonly #unitsMax: number;
   readonly #spin = new AdaptiveSpin();
-  #consumed = 0;
+  /** Bytes of records that the event loop wrote, and that no step has reported. */
+  #inlineBytes = 0;
   /** End of the records that the writer holds after a failed write; null when there are none. */
   #unwrittenEnd: number | null = null;
   /** How long the last write took. */
@@ -75,6 +82,7 @@ export class LogLoop {
   /** When free space is measured again. */
   #spaceDueMs = Number.NEGATIVE_INFINITY;
   #placeDueMs = Number.NEGATIVE_INFINITY;
+  #placeChecks = 0;
 
   constructor(deps: LogLoopDeps) {
     this.#ring = new RingReader(deps.memory);
@@ -82,6 +90,7 @@ export class LogLoop {
     this.#writer = deps.writer;
     this.#monotonicMs = deps.monotonicMs;
     this.#meter = deps.meter;
+    this.#loan = deps.loan;
     this.#unitsMax = Math.min(limits.batchBytesMax, deps.writer.batchBytesMax) / unitBytes;
   }
 
@@ -92,16 +101,15 @@ export class LogLoop {
 
   /** Writes one batch. On a fatal error, marks the log as failed and rethrows. */
   step(): StepResult {
-    const published = this.#published;
-    if (published === this.#consumed) return idle;
-    const start = this.#ring.settle(this.#consumed);
-    if (start === published) {
+    if (!this.waiting) return idle;
+    try {
+      this.reclaim();
+      const published = this.#published;
+      if (published === this.#consumed) return idle;
+      const start = this.#ring.settle(this.#consumed);
+      if (start !== published) return this.#writeFrom(start, this.#monotonicMs());
       this.#publish(start);
       return idle;
-    }
-    const began = this.#monotonicMs();
-    try {
-      return this.#writeFrom(start, began);
     } catch (error) {
       if (isTransient(error)) return { kind: 'blocked', failure: error };
       this.fail();
@@ -109,10 +117,46 @@ export class LogLoop {
     }
   }
 
+  /** After a step that worked: lets the event loop write until the next periodic check is due. */
+  lend(): void {
+    const untilMs = Math.min(this.#placeDueMs, this.#spaceDueMs);
+    this.#loan?.offer(this.#writer.tail, untilMs, this.#placeChecks);
+  }
+
+  /**
+   * Ends `lend`; the writer must not write, sync or close before. Throws THEMIS_LOG_FAILED if a
+   * write of the event loop has failed for good.
+   */
+  reclaim(): void {
+    if (this.#loan?.reclaim() !== true) return;
+    const { tail } = this.#loan;
+    this.#writer.resume(tail);
+    this.#inlineBytes += tail.recordBytes;
+    const failure = this.#loan.takeFailure();
+    if (failure !== null) this.#takeOver(failure);
+  }
+
+  /** Seals the event loop's failed batch again, because a retry must write the same bytes. */
+  #takeOver(failure: Error): void {
+    const start = this.#ring.settle(this.#consumed);
+    const end = this.#ring.next(start);
+    const offset = this.#ring.offsetOf(start);
+    const bytes = unitsBetween(start, end) * unitBytes;
+    this.#writer.begin(bytes);
+    this.#writer.add(this.#ring.memory, offset, offset + bytes);
+    this.#unwrittenEnd = end;
+    try {
+      this.#writer.commit(failure);
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+    }
+  }
+
   #writeFrom(start: number, began: number): StepResult {
     const writer = this.#writer;
     if (began >= this.#placeDueMs) {
       writer.checkPlace();
+      this.#placeChecks++;
       this.#placeDueMs = began + placeMs;
     }
     let end = this.#unwrittenEnd;
@@ -131,7 +175,9 @@ export class LogLoop {
     const written = this.#monotonicMs();
     this.#writeMs = written - sealed;
     this.#meter.batch(records, bytes, written - began);
-    return { kind: 'worked', records, bytes, isSpaceLow: this.#isSpaceLow(written) };
+    const allBytes = bytes + this.#inlineBytes;
+    this.#inlineBytes = 0;
+    return { kind: 'worked', records, bytes: allBytes, isSpaceLow: this.#isSpaceLow(written) };
   }
 
   /** Sets which new records the producer must refuse. */
@@ -170,6 +216,8 @@ export class LogLoop {
 
   /** Publishes that the log has failed, and wakes the producer. */
   fail(): void {
+    // The first failure is the one that is reported.
+    void outcomeOf(() => this.reclaim());
     // The next write must report the failure, and not that there is no space.
     this.refuse('none');
     this.#end(logPhases.failed);
@@ -186,7 +234,6 @@ export class LogLoop {
   }
 
   #publish(position: number): void {
-    this.#consumed = position;
     Atomics.store(this.#control, logWords.durable, position | 0);
     this.#signal();
   }
@@ -245,6 +292,10 @@ export class LogLoop {
       this.#spin.ended(!isAppending);
       return seen;
     }
+  }
+
+  get #consumed(): number {
+    return Atomics.load(this.#control, logWords.durable) >>> 0;
   }
 
   get #published(): number {

@@ -56,17 +56,17 @@ export class LogThreadDriver implements LogDriver {
   }
 
   watch(seen: number, changed: () => void): void {
+    const control = this.#control;
+    const signal = Atomics.load(control, logWords.signal);
+    if (this.#hasNews(seen)) {
+      setImmediate(changed);
+      return;
+    }
     this.#thread.ref();
     const done = () => {
       this.#thread.unref();
       changed();
     };
-    const control = this.#control;
-    const signal = Atomics.load(control, logWords.signal);
-    if (this.#hasNews(seen)) {
-      setImmediate(done);
-      return;
-    }
     const waiting = Atomics.waitAsync(control, logWords.signal, signal);
     if (waiting.async) void waiting.value.then(done);
     else setImmediate(done);

@@ -137,6 +137,8 @@ export class LogThread implements LogInThread {
     this.#idleSinceMs = null;
     if (this.#deps.buffered) this.#syncIfDue();
     if (result.isSpaceLow && this.#shortage === null) this.#noteShortage(lowSpace());
+    // A buffered write of the event loop needs a sync that is still to come.
+    if (this.#shortage === null && this.#dirty === this.#deps.buffered) this.#deps.loop.lend();
     this.#keepSpares(result.bytes);
     if (this.#hasRequests()) this.#serveRequests();
     return true;
@@ -161,6 +163,7 @@ export class LogThread implements LogInThread {
   #serve(request: ThreadRequest): void {
     const { port } = this.#deps;
     try {
+      this.#deps.loop.reclaim();
       port.answer(request, this.#perform(request));
     } catch (error) {
       const next = afterError(request.task, error);
@@ -319,6 +322,7 @@ export class LogThread implements LogInThread {
 
   /** Proves the last batch synced. */
   fallIdle(): void {
+    this.#deps.loop.reclaim();
     if (this.#shortage !== null) return;
     if (this.#dirty) {
       this.#deps.writer.sync();
@@ -366,6 +370,7 @@ export class LogThread implements LogInThread {
       this.#dirtySinceMs = now;
     }
     if (now - this.#dirtySinceMs < limits.bufferedSyncMs) return false;
+    this.#deps.loop.reclaim();
     this.#deps.writer.sync();
     this.#dirty = false;
     return true;

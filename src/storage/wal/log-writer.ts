@@ -25,7 +25,8 @@ import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
 import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 import { StreamIndexes } from './stream-indexes.js';
 import { raiseBallotCeiling } from './superblock.js';
-import { openSynced, type SyncedFile, type SyncMode } from './sync-mode.js';
+import { openSynced, type SyncedFile, type SyncMode, syncModes } from './sync-mode.js';
+import type { LentTail, WriterTail } from './tail-loan.js';
 
 export interface LogWriterDeps extends SegmentStoreDeps {
   readonly identity: LogIdentity;
@@ -164,17 +165,45 @@ export class LogWriter {
     }
   }
 
-  /** Writes the batch; returns how many records are durable then, or written with `buffered`. */
-  commit(): number {
+  /**
+   * Writes the batch; returns how many records are durable then, or written with `buffered`. With
+   * the `failure` of the event loop's write of this batch, it fails as if that write were its own.
+   */
+  commit(failure?: Error): number {
     this.#requireOpen();
     try {
-      this.#commit();
+      this.#commit(failure);
     } catch (error) {
       throw this.#failed(error);
     }
     this.#marked = false;
     this.#recordsEnd = this.position;
     return this.#sealer.records;
+  }
+
+  /** Where the batch after a successful `commit` goes. */
+  get tail(): WriterTail {
+    return {
+      segmentTag: this.#tag,
+      chain: this.#chain,
+      number: this.#number,
+      syncedPosition: this.#syncedPosition,
+      sequence: this.#sequence,
+      offset: this.#offset,
+      fileBytes: this.#fileBytes,
+      mode: syncModes.indexOf(this.#mode),
+    };
+  }
+
+  /** Continues after the batches that the event loop appended to `tail`, one record each. */
+  resume({ chain, number, syncedPosition, offset, stream, index }: LentTail): void {
+    const records = number - this.#number;
+    this.#chain = chain;
+    this.#number = number;
+    this.#syncedPosition = syncedPosition;
+    this.#offset = offset;
+    this.#recordsEnd = this.position;
+    for (let left = records - 1; left >= 0; left--) this.#streams.note(stream, index - left);
   }
 
   /** Repeats a `commit` that failed transiently. */
@@ -379,8 +408,9 @@ export class LogWriter {
     });
   }
 
-  #commit(): void {
+  #commit(failure?: Error): void {
     this.#unwrittenBytes = batchBlockBytes(this.#sealer.finish());
+    if (failure !== undefined) throw failure;
     this.#writeSealed();
   }
 

@@ -10,6 +10,7 @@
 import { KiB, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
+import type { InlineCommit } from './inline-commit.js';
 import type { LogDriver } from './log-driver.js';
 import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
 import { logPhases, logRefusals, logWords, RingWriter, unitsBetween } from './ring.js';
@@ -23,6 +24,11 @@ export interface LogListener {
 
 /** A long tick publishes its appends after this many records. */
 const publishRecords = 32;
+/**
+ * A writer counts as alone from this many appends in a row that found nothing in flight. The first
+ * of many writers finds nothing either, and an inline write would keep the others out of its batch.
+ */
+const loneAppendsMin = 2;
 
 /** Records that are in flight, in order: a circular buffer of numbers. */
 class InFlight {
@@ -88,6 +94,7 @@ export class Log {
   readonly #view: DataView;
   readonly #control: Int32Array;
   readonly #driver: LogDriver;
+  readonly #inline: InlineCommit | undefined;
   readonly #inFlight = new InFlight();
   readonly #record = { length: 0, kind: recordKinds.command, stream: 0, index: 0, ballot: 0 };
   readonly #endOfTurn = () => this.#publish();
@@ -97,18 +104,20 @@ export class Log {
   #appendedBytes = 0;
   /** Records appended after the published position. */
   #unpublished = 0;
+  #loneAppends = 0;
   #durable = 0;
   #publishing = false;
   #watching = false;
   #ended = false;
   #failing: Promise<void> | null = null;
 
-  constructor(memory: Uint8Array, control: Int32Array, driver: LogDriver) {
+  constructor(memory: Uint8Array, control: Int32Array, driver: LogDriver, inline?: InlineCommit) {
     this.memory = memory;
     this.#ring = new RingWriter(memory, limits.ringWindowBytes);
     this.#view = new DataView(memory.buffer, memory.byteOffset, memory.length);
     this.#control = control;
     this.#driver = driver;
+    this.#inline = inline;
   }
 
   /** Called when records arrive while the disk has space for deletes only. */
@@ -237,6 +246,8 @@ export class Log {
     writeRecordHeader(this.#view, this.#reserved, record);
     this.#ring.advance(payloadBytes);
     this.#appendedBytes += payloadBytes + recordHeaderBytes;
+    this.#loneAppends =
+      this.#inFlight.size > 0 ? 0 : Math.min(this.#loneAppends + 1, loneAppendsMin);
     this.#inFlight.push(this.#ring.head, stream, index);
     if (++this.#unpublished === publishRecords) this.#publishPart();
     if (this.#publishing) return;
@@ -252,6 +263,7 @@ export class Log {
 
   /** Records of the stream up to `index` are no longer needed on disk. */
   truncate(stream: number, index: number): Promise<void> {
+    this.#inline?.release();
     return this.#driver.request('truncate', { stream, index });
   }
 
@@ -297,6 +309,7 @@ export class Log {
       if (!this.#ended) await this.#stop();
       else await this.#failing;
     } finally {
+      this.#inline?.release();
       await this.#driver.close();
     }
   }
@@ -319,8 +332,19 @@ export class Log {
 
   #publish(): void {
     this.#publishing = false;
-    this.#publishPart();
+    if (!this.#writeInline()) this.#publishPart();
+    // An inline write is reported in the next turn too, so that a loop of awaited writes yields.
     this.#watch();
+  }
+
+  #writeInline(): boolean {
+    // A running watch waits for the log thread's signal.
+    if (this.#loneAppends < loneAppendsMin || this.#watching) return false;
+    if (this.#inline === undefined || this.#hasFailed) return false;
+    if (!this.#inline.write(this.#ring.head)) return false;
+    this.#unpublished = 0;
+    Atomics.store(this.#control, logWords.appending, 0);
+    return true;
   }
 
   #publishPart(): void {

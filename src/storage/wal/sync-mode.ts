@@ -21,7 +21,8 @@ import {
   writeWhole,
 } from '../../runtime/io/index.js';
 
-export type SyncMode = 'direct' | 'dsync' | 'fdatasync' | 'buffered';
+export const syncModes = ['direct', 'dsync', 'fdatasync', 'buffered'] as const;
+export type SyncMode = (typeof syncModes)[number];
 
 export interface SyncedFile {
   readonly handle: FileHandle;
@@ -31,17 +32,26 @@ export interface SyncedFile {
 
 /** Opens an existing segment for writing in this mode, or in the one that takes its place. */
 export function openSynced(fileSystem: FileSystem, path: string, mode: SyncMode): SyncedFile {
-  if (mode === 'fdatasync' || mode === 'buffered') {
-    return { handle: fileSystem.open(path, { access: 'read-write' }), mode };
-  }
   try {
-    const handle = fileSystem.open(path, { access: 'read-write', sync: mode });
+    const handle = openInMode(fileSystem, path, mode);
     if (mode === 'direct') rewriteFirstBlock(handle);
     return { handle, mode };
   } catch (error) {
-    if (codeOf(error) !== 'EINVAL') throw error;
-    return { handle: fileSystem.open(path, { access: 'read-write' }), mode: 'fdatasync' };
+    if (codeOf(error) !== 'EINVAL' || !isSyncedByFlag(mode)) throw error;
+    return { handle: openInMode(fileSystem, path, 'fdatasync'), mode: 'fdatasync' };
   }
+}
+
+/** Opens an existing segment for writing in exactly this mode. */
+export function openInMode(fileSystem: FileSystem, path: string, mode: SyncMode): FileHandle {
+  return fileSystem.open(path, {
+    access: 'read-write',
+    ...(isSyncedByFlag(mode) && { sync: mode }),
+  });
+}
+
+function isSyncedByFlag(mode: SyncMode): mode is 'direct' | 'dsync' {
+  return mode === 'direct' || mode === 'dsync';
 }
 
 /** Rewrites the existing bytes; closes the file when that fails. */

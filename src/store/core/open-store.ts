@@ -253,6 +253,7 @@ async function startLog(
       directory: setting.directory,
       identity: setting.identity,
       syncMode: syncModeOf(options),
+      inlineCommit: options.inlineCommit,
       segmentBytes: options.segmentBytes,
       acceptLoss: options.recovery === 'accept-loss',
       ballotStep: 1 + backend.random.stream('ballot').below(limits.ballotStepMax),

@@ -28,6 +28,7 @@ import {
   type SyncMode,
   segmentBytesOf,
   superblockPath,
+  type TailLoan,
   writeSuperblock,
 } from '../../../storage/wal/index.js';
 import { type JournalFound, type JournalOptions, JournalRecovery } from './journal-recovery.js';
@@ -42,6 +43,8 @@ export interface LogStart {
   readonly directory: string;
   readonly identity: Identity;
   readonly syncMode: SyncMode;
+  /** The option of that name; only a log in a thread has a use for it. Default false. */
+  readonly inlineCommit?: boolean;
   /** Default: that of the log, `newSegmentBytes` for one without a file. */
   readonly segmentBytes?: number | undefined;
   /** Default limits.segmentBytes. */
@@ -114,6 +117,7 @@ export interface LogDeps extends LogFiles {
   readonly memory: Uint8Array;
   readonly control: Int32Array;
   readonly meter: LogMeter;
+  readonly loan?: TailLoan | undefined;
 }
 
 export interface StartedLog {
@@ -136,6 +140,7 @@ export function startLog(start: LogStart, deps: LogDeps): StartedLog {
     writer,
     monotonicMs: () => deps.clock.monotonicMs(),
     meter: deps.meter,
+    loan: deps.loan,
   });
   const { batchBytesMax } = writer;
   return {

@@ -4,16 +4,21 @@
  */
 import { availableParallelism } from 'node:os';
 import { MiB } from '../../../runtime/base/index.js';
-import { nodeFileSystem, nodeTimers } from '../../../runtime/io/index.js';
+import { nodeClock, nodeFileSystem, nodeTimers } from '../../../runtime/io/index.js';
+import { loadKernel } from '../../../runtime/kernel/index.js';
 import { SharedThread, type ThreadUser, workerUrls } from '../../../runtime/pool/index.js';
+import { attachLane } from '../../../runtime/telemetry/index.js';
 import {
+  InlineCommit,
   Log,
   LogThreadDriver,
   logControlWords,
   logWords,
   type PreparationPool,
+  TailLoan,
 } from '../../../storage/wal/index.js';
 import type { SharedDeps } from './backend.js';
+import { logMeter } from './log-meter.js';
 import type { LogReport, LogStart } from './log-service.js';
 import type { LogThreadArgument } from './log-thread-start.js';
 
@@ -65,10 +70,16 @@ export class LogStarter {
     const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
     const part = user.part();
     const driver = new LogThreadDriver(part, control, prepare, user.words);
-    const log = new Log(shared.ring, control, driver);
+    const argument: LogThreadArgument = {
+      start,
+      kernel,
+      memory: shared.ring,
+      control,
+      metrics: shared.metrics.layout('themis_log_'),
+      loan: start.inlineCommit === true ? new TailLoan().buffer : undefined,
+    };
+    const log = new Log(shared.ring, control, driver, inlineCommitFor(argument));
     user.isBusy = () => isLarge || log.appendedBytes > sharedLogBytesMax;
-    const metrics = shared.metrics.layout('themis_log_');
-    const argument: LogThreadArgument = { start, kernel, memory: shared.ring, control, metrics };
     const open = () => driver.request<LogReport>('open', argument);
     return { log, report: await user.open(part, open) };
   }
@@ -88,6 +99,21 @@ export class LogStarter {
     }
     return user;
   }
+}
+
+function inlineCommitFor(argument: LogThreadArgument): InlineCommit | undefined {
+  const { start, kernel, memory, control, metrics, loan } = argument;
+  if (loan === undefined) return undefined;
+  return new InlineCommit({
+    loan: new TailLoan(loan),
+    memory,
+    control,
+    fileSystem: nodeFileSystem(),
+    directory: start.directory,
+    kernel: loadKernel({ force: kernel }).kernel,
+    clock: nodeClock(),
+    meter: logMeter(attachLane(metrics, 'log')),
+  });
 }
 
 /** The thread for logs on the disk of this data folder. */

@@ -20,7 +20,7 @@ import {
   type ThreadRequest,
 } from '../../../runtime/pool/index.js';
 import { type ArenaLayout, attachLane } from '../../../runtime/telemetry/index.js';
-import { LogThread, type LogWriter, serveLogs } from '../../../storage/wal/index.js';
+import { LogThread, type LogWriter, serveLogs, TailLoan } from '../../../storage/wal/index.js';
 import { logMeter } from './log-meter.js';
 import { type LogReport, type LogStart, stagingBytes, startLog } from './log-service.js';
 
@@ -34,6 +34,8 @@ export interface LogThreadArgument {
   readonly memory: Uint8Array;
   readonly control: Int32Array;
   readonly metrics: ArenaLayout;
+  /** The memory of a TailLoan, with `inlineCommit`. */
+  readonly loan: SharedArrayBuffer | undefined;
 }
 
 export interface LogThreadMessage {
@@ -101,7 +103,8 @@ class ServedLogs {
     }
   }
 
-  #open(part: number, { start, kernel, control, memory, metrics }: LogThreadArgument): LogReport {
+  #open(part: number, argument: LogThreadArgument): LogReport {
+    const { start, kernel, control, memory, metrics, loan } = argument;
     this.#fileSystem ??= withDescriptors(loadFileSystem(kernel), descriptorsKept);
     const { report, loop, writer } = startLog(start, {
       fileSystem: this.#fileSystem,
@@ -111,6 +114,7 @@ class ServedLogs {
       memory,
       control,
       meter: logMeter(attachLane(metrics, 'log')),
+      loan: loan && new TailLoan(loan),
     });
     const log = new LogThread({
       loop,

@@ -22,6 +22,7 @@ const left: ReadonlySet<string> = new Set([
   'keyEncoding',
   'valueEncoding',
   'passive',
+  'inlineCommit',
   'registry',
   'onEvent',
   'tracing',

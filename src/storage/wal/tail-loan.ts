@@ -1,0 +1,114 @@
+/**
+ * Shared memory through which the log thread lends the end of the log to the event loop. One of the
+ * two may write at a time:
+ *
+ *   kept --offer--> offered --borrow--> borrowed --giveBack--> offered --reclaim--> kept
+ *                                       borrowed --reclaim--> wanted --giveBack--> kept
+ *
+ * The event loop never waits here. The log thread waits for one write at most.
+ */
+import { codeOf, isErrorCode, messageOf, ThemisError } from '../../runtime/base/index.js';
+
+const states = { kept: 0, offered: 1, borrowed: 2, wanted: 3 } as const;
+
+const fields = [
+  // The header of the next batch (BatchPlace).
+  'segmentTag',
+  'chain',
+  'number',
+  'syncedPosition',
+  // Its segment, its offset there, the size of that file, and the file's index in `syncModes`.
+  'sequence',
+  'offset',
+  'fileBytes',
+  'mode',
+  // The monotonic time at which the offer ends.
+  'untilMs',
+  // How often the log thread has checked that the folder is in its place.
+  'placeChecks',
+  // The last record that the event loop wrote since the offer, and the bytes of all its records.
+  'stream',
+  'index',
+  'recordBytes',
+] as const;
+
+export type LentTail = Readonly<Record<(typeof fields)[number], number>>;
+
+/** The fields that LogWriter keeps. */
+export type WriterTail = Omit<LentTail, 'untilMs' | 'placeChecks' | keyof typeof nothingWritten>;
+
+const nothingWritten = { stream: 0, index: 0, recordBytes: 0 } as const;
+
+const failureOffset = 8 * (1 + fields.length);
+const loanBytes = 512;
+
+export class TailLoan {
+  readonly buffer: SharedArrayBuffer;
+  readonly #state: Int32Array;
+  readonly #numbers: Float64Array;
+  /** Code and message of a failed write, as two lines; zeros without one. */
+  readonly #failure: Buffer;
+
+  constructor(buffer = new SharedArrayBuffer(loanBytes)) {
+    this.buffer = buffer;
+    this.#state = new Int32Array(buffer, 0, 1);
+    this.#numbers = new Float64Array(buffer, 8, fields.length);
+    this.#failure = Buffer.from(buffer, failureOffset);
+  }
+
+  /** Only for the side that has the tail. */
+  get tail(): LentTail {
+    const tail: Partial<Record<keyof LentTail, number>> = {};
+    for (const [at, name] of fields.entries()) tail[name] = this.#numbers[at] as number;
+    return tail as LentTail;
+  }
+
+  set tail(tail: LentTail) {
+    for (const [at, name] of fields.entries()) this.#numbers[at] = tail[name];
+  }
+
+  offer(tail: WriterTail, untilMs: number, placeChecks: number): void {
+    this.tail = { ...tail, untilMs, placeChecks, ...nothingWritten };
+    Atomics.store(this.#state, 0, states.offered);
+  }
+
+  /** True if the event loop has the tail now; `giveBack` must follow. */
+  borrow(): boolean {
+    return this.#change(states.offered, states.borrowed);
+  }
+
+  /** Reports the typed error of the borrower's write, and ends the offer. */
+  fail(error: unknown): void {
+    this.#failure.write(`${codeOf(error)}\n${messageOf(error)}`);
+    this.tail = { ...this.tail, untilMs: Number.NEGATIVE_INFINITY };
+  }
+
+  giveBack(): void {
+    if (this.#change(states.borrowed, states.offered)) return;
+    Atomics.store(this.#state, 0, states.kept);
+    Atomics.notify(this.#state, 0);
+  }
+
+  /** Ends the offer, after a write that is in progress. False if the log thread had the tail. */
+  reclaim(): boolean {
+    if (Atomics.load(this.#state, 0) === states.kept) return false;
+    while (!this.#change(states.offered, states.kept)) {
+      if (!this.#change(states.borrowed, states.wanted)) continue;
+      Atomics.wait(this.#state, 0, states.wanted);
+      break;
+    }
+    return true;
+  }
+
+  /** After `reclaim`: returns the reported error once, or null. */
+  takeFailure(): ThemisError | null {
+    if (this.#failure[0] === 0) return null;
+    const [code = '', message = ''] = this.#failure.toString().replaceAll('\0', '').split('\n');
+    this.#failure.fill(0);
+    return new ThemisError(isErrorCode(code) ? code : 'THEMIS_IO', message);
+  }
+
+  #change(from: number, to: number): boolean {
+    return Atomics.compareExchange(this.#state, 0, from, to) === from;
+  }
+}
