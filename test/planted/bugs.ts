@@ -124,6 +124,31 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'a recycled segment is zero again before it is used',
   },
   {
+    name: 'recovery skips a segment with a record that is not applied',
+    file: 'src/storage/wal/recovery-start.js',
+    find: `index > applied.index ||`,
+    replace: `index > applied.index + 2 ||`,
+    test: 'test/storage/wal/recovery-start.test.js',
+    expects: 'the scan begins at the segment of the applied record',
+  },
+  {
+    name: 'a segment that is reused during its check counts as damaged',
+    file: 'src/storage/wal/segment-check.js',
+    find: `return isGone() ? { kind: 'gone' } : check;`,
+    replace: `return check;`,
+    test: 'test/storage/wal/segment-check.test.js',
+    expects: 'a segment that is retired and reused at any call of the check is gone',
+  },
+  {
+    name: 'the history stays when the log is cut',
+    file: 'src/storage/wal/recovery.js',
+    find: `if (stop.end.kind === 'cut')
+        store.dropHistory();`,
+    replace: '',
+    test: 'test/storage/wal/segment-history.test.js',
+    expects: 'a log that is cut or begins anew has no history',
+  },
+  {
     name: 'room of the ring is used before the state has applied it',
     file: 'src/storage/wal/ring.js',
     find: `if (unitsBetween(this.#tail, this.#head) + skipped + needed > this.#units)`,

@@ -169,7 +169,7 @@ const rows = {
   segmentBytes: {
     range: { kind: 'bytes', min: 64 * KiB, max: 1 * GiB, multipleOf: 64 * KiB },
     default: null,
-    help: 'size of one file of the log (as the store was made, 64 MiB in a new one)',
+    help: 'most bytes of one file of the log (as the store was made, 64 MiB in a new one)',
   },
   ringBytes: {
     // The smallest power of two that holds the longest command wherever it wraps.

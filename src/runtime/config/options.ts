@@ -103,8 +103,8 @@ export interface ThemisOptions {
   /** Threads for snapshots and audits. Default 2. */
   readonly computeThreads?: number | undefined;
   /**
-   * Size of one file of the log, in bytes; a multiple of 64 KiB. Default: the size that the store
-   * was created with, 64 MiB for a new one.
+   * Most bytes of one file of the log; a multiple of 64 KiB. A file exceeds 16 MiB only for a write
+   * that needs it. Default: the size that the store was created with, 64 MiB for a new one.
    */
   readonly segmentBytes?: number | undefined;
   /** Memory for writes that are not applied yet, in bytes; a power of two. Default 64 MiB. */

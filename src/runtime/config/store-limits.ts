@@ -17,8 +17,10 @@ export const commandBytesMax = 17 * MiB;
 
 /** The shared ring between the main loop, the log thread and the state thread. Power of two. */
 export const ringBytes = 64 * MiB;
-/** The part of the ring that records of usual length use: all, except in small containers. */
+/** Bound of the part of a ring that records of usual length use; it matters in small containers. */
 export const ringWindowBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 1 * GiB });
+/** A plain store's window is this share of its ring. It bounds what an open replays after a crash. */
+export const plainWindowShare = 1 / 4;
 /** Memory of writes that wait for room in the ring; further writes are refused. */
 export const writersWaitingBytesMax = shareOfMemory(1 / 16, { least: 16 * MiB, most: 1 * GiB });
 /** Overhead of a waiting write on top of its command: objects and promises. */
@@ -51,8 +53,12 @@ export const transactionsWaitingMax = 1 << 20;
 export const sectorBytes = 512;
 /** Alignment of every batch in the log; O_DIRECT needs it too. */
 export const blockBytes = 4 * KiB;
-/** Size of one log segment. */
+/** The unit of log positions, and the bound of a segment and so of a batch. */
 export const segmentBytes = 64 * MiB;
+/** Size of a segment's file, unless one batch needs more. An open reads the last file whole. */
+export const segmentFileBytes = 16 * MiB;
+/** An open verifies a log whole while its sealed segments have no more than this. */
+export const verifiedLogBytesMax = 4 * MiB;
 /** The smallest segment that holds the longest command; smaller ones lower that limit. */
 export const fullSegmentBytes = commandBytesMax + 64 * KiB;
 /** Prepared segments that wait to be used. */

@@ -76,6 +76,12 @@ export class DamageLedger {
     range.lastIndex = index;
   }
 
+  /** Before all other calls: records that are in the log, and are not read. */
+  assume(stream: number, { firstIndex, lastIndex }: StreamRange): void {
+    this.#switchTo(stream, firstIndex);
+    this.#range.lastIndex = lastIndex;
+  }
+
   add(damage: Omit<Damage, 'lost'>): void {
     const lost = damage.known.map(({ stream, index }) => ({
       stream,

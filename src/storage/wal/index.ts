@@ -53,6 +53,7 @@ export {
   unitsBetween,
 } from './ring.js';
 export { type LogIdentity, segmentName, segmentSequence } from './segment.js';
+export { checkSegment, type SegmentCheck } from './segment-check.js';
 export { segmentBytesOf } from './segment-files.js';
 export { historySequence } from './segment-history.js';
 export { serveLogs } from './serve-logs.js';

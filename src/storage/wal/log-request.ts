@@ -17,6 +17,9 @@ export function answerRequest(writer: LogWriter, task: string, argument: unknown
       writer.truncate(stream, index);
       return null;
     }
+    case 'drop-history':
+      writer.dropHistory();
+      return null;
     case 'restart':
       writer.restartStream((argument as { stream: number }).stream);
       return null;

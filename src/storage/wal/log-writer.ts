@@ -263,6 +263,11 @@ export class LogWriter {
     });
   }
 
+  /** Deletes the retired segments that are kept for watches. */
+  dropHistory(): void {
+    this.#attempt(() => this.#store.dropHistory());
+  }
+
   /** Lets `stream` continue at any index, for instance after an installed snapshot. */
   restartStream(stream: number): void {
     this.#requireOpen();
@@ -318,7 +323,7 @@ export class LogWriter {
    * Whether the next segment will be needed soon. While segments still grow, none is made early.
    */
   get isSpareDue(): boolean {
-    return this.#fileBytes === this.#store.segmentBytes || 2 * this.#offset > this.#fileBytes;
+    return this.#fileBytes >= this.#store.fullBytes || 2 * this.#offset > this.#fileBytes;
   }
 
   /** Work of `prepareSpare` for another thread, or null; see SegmentStore.lend. */
@@ -445,6 +450,7 @@ export class LogWriter {
       this.#store.begin(header, bytes);
       this.#isRotating = true;
     }
+    this.#store.trimHistory();
     this.#store.syncNames();
     const file = this.#openNext(sequence);
     const previous = this.#handle;

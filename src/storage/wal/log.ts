@@ -261,10 +261,15 @@ export class Log {
     this.#ring.release(position);
   }
 
-  /** Records of the stream up to `index` are no longer needed on disk. */
+  /** Recovery no longer needs the stream's records up to `index`; the history keeps the newest. */
   truncate(stream: number, index: number): Promise<void> {
     this.#inline?.release();
     return this.#driver.request('truncate', { stream, index });
+  }
+
+  /** Deletes the truncated records that are kept for watches. */
+  dropHistory(): Promise<void> {
+    return this.#driver.request('drop-history', null);
   }
 
   /**

@@ -1,5 +1,5 @@
 /**
- * Prepares the log's future files in a separate thread: zeroing a 64 MiB spare segment would block
+ * Prepares the log's future files in a separate thread: zeroing a 16 MiB spare segment would block
  * the log's writes.
  *
  * The log thread lends a file by number and does not touch it until the work has succeeded or

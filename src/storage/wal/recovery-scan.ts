@@ -1,12 +1,12 @@
 /**
- * Reads a log from its oldest segment to its end without changing it, delivers every intact record,
+ * Reads a log from a segment to its end without changing it, delivers every intact record,
  * and decides at each bad place by the table of recovery-table.ts.
  *
  * Damage does not stop the scan: it continues after the damaged batch, or at the segment's next
  * batch when the batch header is bad too. Records after damage are delivered; the damages list the
  * gaps. Only where loss is accepted does a damage or a gap end the log.
  */
-import { alignUp, ThemisError } from '../../runtime/base/index.js';
+import { alignUp, KiB, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type FileHandle, parentOf } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -27,6 +27,7 @@ import { fillRecord, LogRecord } from './log-record.js';
 import type { SegmentExtent } from './log-tail.js';
 import { missingText } from './missing-segments.js';
 import { readRecordHeader, recordKinds, recordOffsets } from './record.js';
+import type { SkippedSegment } from './recovery-start.js';
 import { decideRecovery, type RecoveryInputs } from './recovery-table.js';
 import { segmentDataOffset } from './segment.js';
 import type { FoundSegment } from './segment-files.js';
@@ -85,6 +86,9 @@ interface ScanPlace {
 /** `next` is null when the segment has no more batches. */
 type ScanVerdict = { readonly next: number | null } | { readonly stop: ScanEnd };
 
+/** Short, because the survey reads again what was read past the last batch. */
+const readAheadBytes = 64 * KiB;
+
 const headerless = 'both copies of the segment header are damaged';
 const leftBehind = 'the log has gone on without this part';
 
@@ -113,10 +117,21 @@ export class RecoveryScan {
 
   constructor(deps: RecoveryScanDeps) {
     this.#deps = deps;
-    this.#window = new SegmentWindow(deps.memory);
+    this.#window = new SegmentWindow(deps.memory, readAheadBytes);
     this.#checker = new BatchChecker(deps.kernel, this.#window.bytes.length);
     this.#marks = new MarkMaker(deps.kernel);
     this.#record = new LogRecord(this.#window.bytes);
+  }
+
+  /** Before the scan: takes the place of scanning the log's first segments. */
+  skip(stream: number, skipped: readonly SkippedSegment[]): void {
+    for (const { sequence, firstIndex, lastIndex } of skipped) {
+      const lastIndexes = new Map(lastIndex < firstIndex ? [] : [[stream, lastIndex]]);
+      this.extents.push({ sequence, lastIndexes });
+    }
+    const [first, last] = [skipped[0], skipped.at(-1)];
+    if (first === undefined || last === undefined) return;
+    this.ledger.assume(stream, { firstIndex: first.firstIndex, lastIndex: last.lastIndex });
   }
 
   /** Scans one segment; null when the log continues in the next one. */

@@ -2,7 +2,8 @@
  * Recovery: reads the log, repairs it where possible, and returns where it continues.
  *
  * 1. Segment headers are read and checked (segment-files.ts); superseded files go aside.
- * 2. Everything is scanned without a change (recovery-scan.ts, recovery-table.ts).
+ * 2. The log is scanned without a change (recovery-scan.ts, recovery-table.ts), except for segments
+ *    whose records are all applied (recovery-start.ts).
  * 3. Known blocks are rewritten, a torn tail goes aside, the unproved tail is written again
  *    (recovery-repair.ts). Nothing else is ever changed: damage stays where it is, as evidence
  *    and as data, until the segment is truncated or `acceptLoss` cuts the log before it.
@@ -31,6 +32,7 @@ import {
   zeroRegion,
 } from './recovery-repair.js';
 import { RecoveryScan, type ScanStop } from './recovery-scan.js';
+import { type AppliedRecord, type SkippedSegment, skippedSegments } from './recovery-start.js';
 import { logDirectory } from './reserve.js';
 import {
   encodeSegmentHeader,
@@ -55,7 +57,9 @@ export interface RecoverLogDeps extends SegmentStoreDeps, FindSegmentsDeps {
   readonly adviceWithoutFiles?: string;
   /** From the superblock: a log that ends before this position lost its end. Default 0. */
   readonly reachedPosition?: number;
-  /** Every intact record in order, marks excepted; the record is valid during the call. */
+  /** The scan may begin at the segment of this record. Default: it reads the whole log. */
+  readonly applied?: AppliedRecord | undefined;
+  /** Every intact record of the scan in order, marks excepted; valid during the call. */
   readonly onRecord: (record: LogRecord) => void;
 }
 
@@ -81,8 +85,11 @@ export interface RecoveredLog {
   readonly cut: RemovedTail | null;
   /** Blocks that were rewritten because their content was known. */
   readonly repaired: readonly { readonly file: string; readonly offset: number }[];
+  /** Segments before the scan. */
+  readonly skipped: readonly SkippedSegment[];
+  /** Intact records of the scan. */
   readonly records: number;
-  /** Bytes of intact batches. */
+  /** Bytes of its intact batches. */
   readonly bytes: number;
 }
 
@@ -138,8 +145,24 @@ function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   if (deps.isOfNode === true && start !== undefined && start.last < (segments[0]?.sequence ?? 0)) {
     scan.ledger.add(lostPart(logDirectory(deps.directory), 0, missingText([start])));
   }
-  const stop = scanAll(scan, segments, deps);
-  return { ...repairAll(scan, stop, segments, store, deps), missing: withoutRanges(gaps, givenUp) };
+  const skipped = skipApplied(scan, segments, store, deps);
+  const stop = scanAll(scan, segments.slice(skipped.length), deps);
+  // The records after a cut may get indexes that the history has, too.
+  if (stop.end.kind === 'cut') store.dropHistory();
+  const missing = withoutRanges(gaps, givenUp);
+  return { ...repairAll(scan, stop, segments, store, deps), missing, skipped };
+}
+
+function skipApplied(
+  scan: RecoveryScan,
+  segments: readonly FoundSegment[],
+  { segmentBytes }: SegmentStore,
+  { applied, dropsAll, fileSystem, kernel }: RecoverLogDeps,
+): readonly SkippedSegment[] {
+  if (applied === undefined || dropsAll === true) return [];
+  const skipped = skippedSegments(segments, applied, { fileSystem, kernel, segmentBytes });
+  scan.skip(applied.stream, skipped);
+  return skipped;
 }
 
 /** The segments that the superblock or their neighbours prove, and that are not there. */
@@ -159,13 +182,15 @@ function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   const isLost = isShort(0, deps);
   const sequence = 1;
   const place = { chain: 0, batchNumber: 1 };
+  // A new log uses the sequences of the history again.
+  store.dropHistory();
   store.take({ identity, sequence, syncedPosition: 0, segmentBytes, ...place });
   const tail = { ...startOf(sequence, segmentBytes, identity), ...place, sealed: [] };
   const ledger = new DamageLedger();
   if (isLost) ledger.add(lostPart(logDirectory(deps.directory), 0, endMissing));
   const damages = ledger.finish();
   const nothing = { streams: new Map(), damages, torn: null, cut: null, repaired: [], missing: [] };
-  return { tail, ...nothing, isEndLost: isLost, records: 0, bytes: 0 };
+  return { tail, ...nothing, isEndLost: isLost, skipped: [], records: 0, bytes: 0 };
 }
 
 /** The tail of a log that continues at the start of a segment. */
@@ -222,7 +247,7 @@ function repairAll(
   segments: readonly FoundSegment[],
   store: SegmentStore,
   deps: RecoverLogDeps,
-): Omit<RecoveredLog, 'missing'> {
+): Omit<RecoveredLog, 'missing' | 'skipped'> {
   const { fileSystem } = deps;
   const { segment } = stop;
   const repairs = [...scan.repairs];

@@ -90,6 +90,21 @@ function withoutFormer<T extends Pick<FoundSegment, 'header'>>(
   return all.filter((one) => isOwn(one) || !isOfCluster(one));
 }
 
+/** One segment as its own header describes it, whichever log it belongs to. */
+export function inspectSegment(
+  { fileSystem, kernel }: Pick<FindSegmentsDeps, 'fileSystem' | 'kernel'>,
+  path: string,
+  sequence: number,
+): FoundSegment {
+  const options = { fileSystem, kernel, identity: null };
+  const { header, repair: headerRepair, actualBytes } = readHeader(path, sequence, options);
+  const found = { sequence, path, header, headerRepair };
+  if (header === null) return { ...found, fileBytes: actualBytes, tag: 0 };
+  const { clusterId, incarnation } = header.identity;
+  const tag = segmentTag(clusterId, incarnation, sequence);
+  return { ...found, fileBytes: header.fileBytes, tag };
+}
+
 /** Segment size of the log in this folder; `otherwise` without a readable header. */
 export function segmentBytesOf(
   fileSystem: FileSystem,
@@ -102,8 +117,7 @@ export function segmentBytesOf(
   for (const name of names) {
     const sequence = segmentSequence(name);
     if (sequence === null) continue;
-    const options = { fileSystem, kernel, identity: null };
-    const { header } = readHeader(`${folder}/${name}`, sequence, options);
+    const { header } = inspectSegment({ fileSystem, kernel }, `${folder}/${name}`, sequence);
     if (header !== null) return header.segmentBytes;
   }
   return otherwise;

@@ -14,57 +14,91 @@ export function historySequence(name: string): number | null {
   return name.endsWith('.old') ? segmentSequence(name.replace(/old$/, 'wal')) : null;
 }
 
+export interface SegmentHistoryDeps {
+  readonly fileSystem: FileSystem;
+  readonly folder: string;
+  /** The history and the sealed segments keep this many bytes together. */
+  readonly bytesMin: number;
+  /** Removes a file from the history. */
+  readonly recycle: (path: string, bytes: number) => void;
+}
+
 interface KeptSegment {
   readonly path: string;
   readonly bytes: number;
 }
 
+/** A call that threw can be repeated. */
 export class SegmentHistory {
-  readonly #fileSystem: FileSystem;
-  readonly #folder: string;
-  readonly #bytesMin: number;
+  readonly #deps: SegmentHistoryDeps;
   /** The oldest first. */
   readonly #kept: KeptSegment[] = [];
+  /** Bytes of the history and of all segments of the log. */
+  #bytes = 0;
+  /** Size of the segment that is written, which may be empty. */
+  #currentBytes = 0;
 
-  /** Keeps the newest segments that have `bytesMin` together. */
-  constructor(fileSystem: FileSystem, folder: string, bytesMin: number) {
-    this.#fileSystem = fileSystem;
-    this.#folder = folder;
-    this.#bytesMin = bytesMin;
-    for (const name of bytesMin === 0 ? [] : fileSystem.list(folder).toSorted()) {
+  constructor(deps: SegmentHistoryDeps) {
+    this.#deps = deps;
+    const { fileSystem, folder } = deps;
+    for (const name of fileSystem.list(folder)) {
+      const isRetired = historySequence(name) !== null;
+      if (!isRetired && segmentSequence(name) === null) continue;
       const path = `${folder}/${name}`;
-      if (historySequence(name) === null) continue;
-      this.#kept.push({ path, bytes: fileSystem.stat(path)?.bytes ?? 0 });
+      const bytes = fileSystem.stat(path)?.bytes ?? 0;
+      this.#bytes += bytes;
+      if (isRetired) this.#kept.push({ path, bytes });
+      else this.#currentBytes = bytes;
     }
   }
 
-  /**
-   * Takes a retired segment, and passes the files that are no longer kept to `recycle`. A call that
-   * threw can be repeated.
-   */
-  add(sequence: number, recycle: (path: string, bytes: number) => void): void {
-    const retired = `${this.#folder}/${segmentName(sequence)}`;
-    const bytes = this.#fileSystem.stat(retired)?.bytes;
-    if (bytes !== undefined && this.#bytesMin === 0) recycle(retired, bytes);
-    else if (bytes !== undefined) {
-      const path = `${this.#folder}/${historyName(sequence)}`;
-      this.#fileSystem.rename(retired, path);
+  /** Counts a new segment of the log. */
+  began(bytes: number): void {
+    this.#bytes += bytes;
+    this.#currentBytes = bytes;
+  }
+
+  /** Takes the oldest segment of the log. */
+  add(sequence: number): void {
+    const { fileSystem, folder } = this.#deps;
+    const retired = `${folder}/${segmentName(sequence)}`;
+    const bytes = fileSystem.stat(retired)?.bytes;
+    if (bytes !== undefined) {
+      const path = `${folder}/${historyName(sequence)}`;
+      fileSystem.rename(retired, path);
       this.#kept.push({ path, bytes });
     }
-    const newerBytes = () => this.#kept.slice(1).reduce((sum, one) => sum + one.bytes, 0);
-    while (this.#kept.length > 0 && newerBytes() >= this.#bytesMin) this.#dropOldest(recycle);
+    this.trim();
+  }
+
+  /** Drops the oldest segments while the newer ones have `bytesMin`. */
+  trim(): void {
+    const { bytesMin, recycle } = this.#deps;
+    for (let [oldest] = this.#kept; oldest !== undefined; [oldest] = this.#kept) {
+      const newerBytes = Math.max(0, this.#bytes - this.#currentBytes - oldest.bytes);
+      if (newerBytes < bytesMin) return;
+      this.#dropOldest(recycle);
+    }
+  }
+
+  /** Drops all segments; false when there is none. */
+  clear(): boolean {
+    const hasAny = this.#kept.length > 0;
+    while (this.#dropOldest(this.#deps.recycle));
+    return hasAny;
   }
 
   /** Deletes the oldest segment for its space; false when there is none. */
   shorten(): boolean {
-    return this.#dropOldest((path) => this.#fileSystem.unlink(path));
+    return this.#dropOldest((path) => this.#deps.fileSystem.unlink(path));
   }
 
-  #dropOldest(remove: (path: string, bytes: number) => void): boolean {
+  #dropOldest(remove: SegmentHistoryDeps['recycle']): boolean {
     const [oldest] = this.#kept;
     if (oldest === undefined) return false;
-    if (this.#fileSystem.stat(oldest.path) !== null) remove(oldest.path, oldest.bytes);
+    if (this.#deps.fileSystem.stat(oldest.path) !== null) remove(oldest.path, oldest.bytes);
     this.#kept.shift();
+    this.#bytes -= oldest.bytes;
     return true;
   }
 }

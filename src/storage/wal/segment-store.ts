@@ -4,9 +4,9 @@
  * Invariants:
  * - Every `.wal` file has the size that its header names, and a synced header under a synced name
  *   before the first batch goes into it.
- * - A segment is four times as long as the one before, up to segmentBytes: a log takes space as it
- *   grows. Short ones are filled when they are needed, spares are kept of long ones. Where space is
- *   short, sizes start again from the first.
+ * - A segment is four times as long as the one before, up to `fullBytes`: a log takes space as it
+ *   grows. Short ones are filled when they are needed, spares are kept of full ones. Where space is
+ *   short, sizes start again from the first. Only a batch that needs it gets a longer segment.
  * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
  *   the next one goes.
  * - The ballast is reserved space. It is released when the disk is full, so that work which frees
@@ -52,7 +52,7 @@ export interface SegmentStoreDeps {
   readonly reserveBytes?: number;
   /** The part of the reserve that no segment gets. Default: half. */
   readonly keptShare?: number | undefined;
-  /** Bytes of retired segments that are kept while there is space. Default 0. */
+  /** Retired segments are kept, while there is space, for this much of the newest log. Default 0. */
   readonly historyBytes?: number | undefined;
 }
 
@@ -71,6 +71,8 @@ const checksBetweenMax = 64;
 type NewSegment = Omit<SegmentHeader, 'fileBytes'>;
 
 export class SegmentStore {
+  /** Size at which segments stop growing. */
+  readonly fullBytes: number;
   readonly #fileSystem: FileSystem;
   readonly #kernel: Kernel;
   readonly #folder: string;
@@ -112,6 +114,7 @@ export class SegmentStore {
     this.#kernel = kernel;
     this.#folder = logDirectory(directory);
     this.#segmentBytes = deps.segmentBytes ?? limits.segmentBytes;
+    this.fullBytes = Math.min(limits.segmentFileBytes, this.#segmentBytes);
     this.#sparesWanted = deps.spareSegments ?? limits.spareSegments;
     this.#ballastBytes = deps.ballastBytes ?? limits.ballastBytes;
     this.#reserveBytes = deps.reserveBytes;
@@ -121,12 +124,17 @@ export class SegmentStore {
       fileSystem.makeDirectory(this.#folder);
       fileSystem.syncDirectory(directory);
     }
-    this.#history = new SegmentHistory(fileSystem, this.#folder, deps.historyBytes ?? 0);
+    this.#history = new SegmentHistory({
+      fileSystem,
+      folder: this.#folder,
+      bytesMin: deps.historyBytes ?? 0,
+      recycle: (path, bytes) => this.#recycle(path, bytes),
+    });
     this.#newest = this.sequences().at(-1) ?? 0;
     this.#nextBytes =
       this.#newest === 0
-        ? Math.min(firstBytes, this.#segmentBytes)
-        : this.#sizeAfter(fileSystem.stat(this.path(this.#newest))?.bytes ?? this.#segmentBytes);
+        ? Math.min(firstBytes, this.fullBytes)
+        : this.#sizeAfter(fileSystem.stat(this.path(this.#newest))?.bytes ?? this.fullBytes);
     this.#spares = new SpareMaker({
       fileSystem,
       directory: this.#folder,
@@ -225,6 +233,7 @@ export class SegmentStore {
     this.#fileSystem.rename(spare, this.path(header.sequence));
     this.#nextBytes = this.#sizeAfter(fileBytes);
     this.#newest = header.sequence;
+    this.#history.began(fileBytes);
     if (this.#isSpaceLow) this.#borrowedBytes += fileBytes;
     else this.#reserve.fill(this.#reserveWanted);
   }
@@ -238,7 +247,7 @@ export class SegmentStore {
   /** Sequence of the last of the short segments with which every log begins. */
   get lastShort(): number {
     let sequence = 0;
-    for (let bytes = firstBytes; bytes < this.#segmentBytes; bytes *= growth) sequence++;
+    for (let bytes = firstBytes; bytes < this.fullBytes; bytes *= growth) sequence++;
     return sequence;
   }
 
@@ -247,20 +256,22 @@ export class SegmentStore {
     this.#fileSystem.syncDirectory(this.#folder);
   }
 
-  /**
-   * Moves the oldest segment to the history. A segment that leaves the history becomes a spare, or
-   * is deleted when it is short or there are enough spares. A call that threw can be repeated.
-   */
+  /** Moves the oldest segment to the history. A call that threw can be repeated. */
   retire(sequence: number): void {
-    this.#history.add(sequence, (path, bytes) => {
-      this.#borrowedBytes = Math.max(0, this.#borrowedBytes - bytes);
-      const waiting = this.spares() + this.#spares.numbers('raw').length;
-      const isLong = bytes === this.#segmentBytes;
-      const isWanted = waiting < this.#sparesWanted && isLong && !this.#isSpaceLow;
-      if (isWanted) this.#fileSystem.rename(path, this.#spares.nextRawPath());
-      else this.#fileSystem.unlink(path);
-    });
+    this.#history.add(sequence);
+    // A full disk needs the space at once.
+    if (this.#isSpaceLow) this.#history.clear();
     this.syncNames();
+  }
+
+  /** Drops the history that the log has outgrown; durable after `syncNames`. */
+  trimHistory(): void {
+    this.#history.trim();
+  }
+
+  /** Drops the whole history; durable when it returns. */
+  dropHistory(): void {
+    if (this.#history.clear()) this.syncNames();
   }
 
   /**
@@ -301,7 +312,7 @@ export class SegmentStore {
   lend(): Preparation | null {
     this.#requireSpace();
     const segmentBytes = this.#nextBytes;
-    if (segmentBytes <= quickBytes && segmentBytes < this.#segmentBytes) return null;
+    if (segmentBytes <= quickBytes && segmentBytes < this.fullBytes) return null;
     if (this.#missingSpares > 0 && this.#hasRoomFor(segmentBytes)) {
       this.#spares.resize(segmentBytes);
       const number = this.#spares.lend();
@@ -356,22 +367,37 @@ export class SegmentStore {
     this.#spares.close();
   }
 
+  /** A segment that leaves the history becomes a spare, if it has full size and one is wanted. */
+  #recycle(path: string, bytes: number): void {
+    this.#borrowedBytes = Math.max(0, this.#borrowedBytes - bytes);
+    const waiting = this.spares() + this.#spares.numbers('raw').length;
+    const isWanted = waiting < this.#sparesWanted && bytes === this.fullBytes && !this.#isSpaceLow;
+    if (isWanted) this.#fileSystem.rename(path, this.#spares.nextRawPath());
+    else this.#fileSystem.unlink(path);
+  }
+
   /** Several spares are kept only at full segment size. */
   get #missingSpares(): number {
-    const wanted = this.#nextBytes === this.#segmentBytes ? this.#sparesWanted : 1;
+    const wanted = this.#nextBytes === this.fullBytes ? this.#sparesWanted : 1;
     return Math.min(wanted, this.#sparesWanted) - this.spares();
   }
 
   /** Size of the segment after one of this size. */
   #sizeAfter(bytes: number): number {
-    return Math.min(growth * Math.max(bytes, firstBytes), this.#segmentBytes);
+    return Math.min(growth * Math.max(bytes, firstBytes), this.fullBytes);
   }
 
   /** A segment size from `bytes` on that holds a batch of `roomBytes`. */
   #fitting(bytes: number, roomBytes: number): number {
+    const shortest = this.#shortestFor(roomBytes);
+    if (shortest > this.fullBytes) return shortest;
     let fitting = bytes;
     while (fitting - segmentDataOffset < roomBytes) fitting = this.#sizeAfter(fitting);
     return fitting;
+  }
+
+  #shortestFor(roomBytes: number): number {
+    return Math.min(alignUp(segmentDataOffset + roomBytes, firstBytes), this.#segmentBytes);
   }
 
   /** Fills a spare on the spot: a short one, if one of the next size would take the last space. */
@@ -394,10 +420,7 @@ export class SegmentStore {
 
   /** Starts again from the least size for the batch; false when the next one was that short. */
   #shorten(roomBytes: number): boolean {
-    const shortest = Math.min(
-      alignUp(segmentDataOffset + roomBytes, firstBytes),
-      this.#segmentBytes,
-    );
+    const shortest = this.#shortestFor(roomBytes);
     if (shortest >= this.#nextBytes) return false;
     this.#nextBytes = shortest;
     this.#spares.resize(shortest);
@@ -447,8 +470,8 @@ export class SegmentStore {
     const most = space === null ? this.#ballastBytes : Math.ceil(stateSpaceOf(space) / 4);
     const bytes = Math.min(this.#ballastBytes, this.#writtenBytesMax, most);
     // On a copy-on-write file system spares are sparse and reserve no space.
-    const areSparesHoles = space?.copiesOnWrite === true && this.#nextBytes === this.#segmentBytes;
-    return areSparesHoles ? bytes + this.#sparesWanted * this.#segmentBytes : bytes;
+    const areSparesHoles = space?.copiesOnWrite === true && this.#nextBytes === this.fullBytes;
+    return areSparesHoles ? bytes + this.#sparesWanted * this.fullBytes : bytes;
   }
 
   /** An open writes LevelDB's logs into tables before it deletes them. */

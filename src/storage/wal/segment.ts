@@ -1,6 +1,7 @@
 /**
  * A log segment: one file, filled with zeros before it is used. The first of a log is small, and
- * each is larger than the one before until they have segmentBytes.
+ * each is larger than the one before until they have 16 MiB (segmentFileBytes). A batch that needs
+ * more gets a longer file, up to segmentBytes.
  *
  *   block 0   header            4 KiB
  *   block 1   the same header   4 KiB
@@ -25,8 +26,8 @@
  *       96     4  CRC32C of bytes [0, 96); in version 2 alone
  *
  * Name: 16 hexadecimal digits of the sequence and `.wal`, `000000000000002a.wal` for 42. A log
- * position is sequence * segmentBytes + offset: with 64 MiB, the first batch of segment 42 is at
- * 42 * 67108864 + 8192 = 2818580480.
+ * position is sequence * segmentBytes + offset, however long the files are: with 64 MiB, the first
+ * batch of segment 42 is at 42 * 67108864 + 8192 = 2818580480.
  *
  * The header is synced before the file gets its name, so a crash never leaves a `.wal` file with
  * a torn header. Damage of one copy is repaired from the other.

@@ -14,6 +14,7 @@
  * another: two halves would keep a full disk full.
  */
 import { isThemisError, MiB } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import {
   alignedBytes,
   type FileHandle,
@@ -58,13 +59,18 @@ export class SpareMaker {
     this.#segmentBytes = deps.segmentBytes;
   }
 
-  /** Spares have at least this size from now on, also one that is being filled. */
+  /**
+   * Spares have at least this size from now on, also one that is being filled. A spare is longer
+   * only up to segmentFileBytes.
+   */
   resize(segmentBytes: number): void {
     this.#segmentBytes = segmentBytes;
     for (const number of this.numbers('zero')) {
       const path = this.path(number, 'zero');
-      const isShort = (this.#deps.fileSystem.stat(path)?.bytes ?? 0) < segmentBytes;
-      if (isShort) this.#deps.fileSystem.rename(path, this.path(number, 'raw'));
+      const bytes = this.#deps.fileSystem.stat(path)?.bytes ?? 0;
+      const fits =
+        bytes >= segmentBytes && bytes <= Math.max(segmentBytes, limits.segmentFileBytes);
+      if (!fits) this.#deps.fileSystem.rename(path, this.path(number, 'raw'));
     }
   }
 

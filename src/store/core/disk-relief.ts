@@ -22,8 +22,11 @@ export function relieveDisk(
     if (!log.isOverdrawn) return;
     // One record stays: an empty log would not show the next open that it lacks any.
     const index = replicated.committedIndex - 1;
-    checkpoint.shed(index, () => {
-      return !marker.isMarked && log.truncate(commandStream, index).then(() => true);
+    checkpoint.shed(index, async () => {
+      if (marker.isMarked) return false;
+      await log.truncate(commandStream, index);
+      await log.dropHistory();
+      return true;
     });
   };
   opening.undo.add(() => relief.close());

@@ -255,6 +255,7 @@ async function startLog(
       syncMode: syncModeOf(options),
       inlineCommit: options.inlineCommit,
       segmentBytes: options.segmentBytes,
+      historyBytes: options.snapshotLogBytes,
       acceptLoss: options.recovery === 'accept-loss',
       ballotStep: 1 + backend.random.stream('ballot').below(limits.ballotStepMax),
       ...indexes,
@@ -262,6 +263,8 @@ async function startLog(
     shared,
   );
   undo.add(() => started.log.close());
+  const windowBytes = Math.min(limits.ringWindowBytes, limits.plainWindowShare * options.ringBytes);
+  started.log.limitMemory(windowBytes, backend.discard);
   return started;
 }
 
@@ -326,6 +329,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
     observation,
     measured: observation.metrics,
     metrics,
+    dropHistory: () => log.dropHistory(),
     endLog,
     shutDown,
   });

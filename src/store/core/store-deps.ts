@@ -37,6 +37,8 @@ export interface StoreDeps {
   readonly confirm: () => Promise<unknown>;
   readonly readChanges: ReadChanges;
   readonly blobs: BlobSource;
+  /** Deletes the truncated part of the log that is kept for watches. */
+  readonly dropHistory: () => Promise<void>;
   /** Writes the proposed records, as far as there is space, and closes the log. */
   readonly endLog: () => Promise<void>;
   /** Ends threads and releases files and locks, in order. */

@@ -391,8 +391,8 @@ export class Store {
   }
 
   async takeSnapshot(): Promise<void> {
-    const { state, checkpoint } = this.#deps;
-    await state.unlessStalled(checkpoint.take()).catch((error: unknown) => {
+    const { state, checkpoint, dropHistory } = this.#deps;
+    await state.unlessStalled(checkpoint.take().then(dropHistory)).catch((error: unknown) => {
       // It is no call of the objectives.
       this.#deps.metrics.countError(codeOf(error) ?? 'other');
       throw error;

@@ -13,6 +13,7 @@ import {
   recoverLog,
   writeRecordHeader,
 } from '../../../src/storage/wal/index.js';
+import type { AppliedRecord } from '../../../src/storage/wal/recovery-start.js';
 import { StreamIndexes } from '../../../src/storage/wal/stream-indexes.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 
@@ -91,6 +92,7 @@ export function recover(
   overrides: Partial<LogWriterDeps> & {
     readonly acceptLoss?: boolean;
     readonly reachedPosition?: number;
+    readonly applied?: AppliedRecord;
   } = {},
 ): OpenedLog {
   const found: NamedRecord[] = [];
@@ -98,6 +100,7 @@ export function recover(
     ...optionsOf(fileSystem, overrides),
     acceptLoss: overrides.acceptLoss ?? false,
     reachedPosition: overrides.reachedPosition ?? 0,
+    applied: overrides.applied,
     onRecord: ({ stream, index, payload }) => {
       found.push({ stream, index, payload: payload.slice() });
     },

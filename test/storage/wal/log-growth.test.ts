@@ -47,6 +47,15 @@ test('a batch that no segment of the next size holds gets one that does', () => 
   assert.equal(namesOf(recover(fs, options).found), ['1/1']);
 });
 
+test('files stop growing at 16 MiB; only a batch that needs more gets a longer one', () => {
+  const fs = folder();
+  const { writer } = openLog(fs, { segmentBytes: 64 * MiB, staging: new Uint8Array(20 * MiB) });
+  const lengths = [9 * MiB, 9 * MiB, 17 * MiB, MiB];
+  for (const [at, bytes] of lengths.entries()) append(writer, run(1, 5 + at, [bytes]));
+  assert.equal(sizesOf(fs), [256 * KiB, 16 * MiB, 16 * MiB, 17 * MiB + 256 * KiB, 16 * MiB]);
+  assert.is(Math.floor(writer.position / (64 * MiB)), 5);
+});
+
 test('a log that is opened again goes on in its segment, and then in the next size', () => {
   const fs = folder();
   openLog(fs, options).writer.close();

@@ -95,6 +95,7 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
     measured: null,
     metrics,
     blobs: values,
+    dropHistory: async () => undefined,
     endLog: async () => undefined,
     shutDown: () => state.close(),
   });

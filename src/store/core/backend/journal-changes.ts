@@ -13,15 +13,9 @@ import {
   type JournalRecord,
   readRecord,
 } from '../../../protocols/consensus/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
-import {
-  historySequence,
-  LogReader,
-  type LogRecord,
-  segmentSequence,
-} from '../../../storage/wal/index.js';
+import type { LogRecord } from '../../../storage/wal/index.js';
 import { type ChangePage, ChangePageBuilder, changesGone } from '../../contract/index.js';
-import { type ChangeQuery, readAheadBytes, scannedBytesMax, startOf } from './log-changes.js';
+import { type ChangeQuery, readerAt, readHistory, scannedBytesMax } from './log-changes.js';
 import type { LogFiles } from './log-service.js';
 
 /** Plain data. */
@@ -32,50 +26,17 @@ export interface JournalQuery extends Omit<ChangeQuery, 'upTo'> {
 
 /** The page ends after `query.after`. Throws THEMIS_REVISION_COMPACTED. */
 export function readJournalChanges(query: JournalQuery, deps: LogFiles): ChangePage {
-  const namesNow = () => deps.fileSystem.list(`${query.log.directory}/log`).toSorted();
-  for (let names = namesNow(); ; ) {
-    const sequences = unbrokenSequences(names);
-    const { position, log, after } = query;
-    const isKept = position !== null && position >= (sequences[0] ?? 0) * log.segmentBytes;
-    try {
-      const firstIn = (sequence: number) => firstAcceptedIn(sequence, query, deps);
-      return readPage(query, deps, isKept ? position : startOf(query, sequences, firstIn));
-    } catch (error) {
-      // Truncation renames segments and reuses their files, which may look like damage.
-      const before = names.filter(isSegment).join();
-      names = namesNow();
-      if (names.filter(isSegment).join() !== before) continue;
-      // Other replicas have their own copies.
-      throw isThemisError(error, 'THEMIS_LOG_CORRUPT')
-        ? changesGone(after, query.last.index)
-        : error;
-    }
-  }
-}
-
-function sequenceOf(name: string): number | null {
-  return segmentSequence(name) ?? historySequence(name);
-}
-
-function isSegment(name: string): boolean {
-  return sequenceOf(name) !== null;
-}
-
-/** The segments after the last one that is missing, ascending. */
-function unbrokenSequences(sortedNames: readonly string[]): number[] {
-  const all = sortedNames.flatMap((name) => sequenceOf(name) ?? []);
-  return all.slice(all.findLastIndex((sequence, at) => all[at - 1] !== sequence - 1));
-}
-
-function readerAt(position: number, { log }: JournalQuery, deps: LogFiles): LogReader {
-  return new LogReader({ ...deps, ...log, readAheadBytes, readsHistory: true }, position);
+  return readHistory({ ...query, upTo: query.last.index }, deps, {
+    firstIn: (sequence) => firstAcceptedIn(sequence, query, deps),
+    pageAt: (position) => readPage(query, deps, position),
+  });
 }
 
 /** A block replaces all entries from its first on, so the journal has every later one after it. */
 function firstAcceptedIn(sequence: number, query: JournalQuery, deps: LogFiles): number | null {
   const { log, stream } = query;
   const end = Math.min(log.limit, (sequence + 1) * log.segmentBytes);
-  const reader = readerAt(sequence * log.segmentBytes, query, deps);
+  const reader = readerAt(sequence * log.segmentBytes, log, deps);
   let first: number | null = null;
   const look = ({ stream: own, payload }: LogRecord): void => {
     const record = first === null && own === stream ? readRecord(payload, deps.kernel) : null;
@@ -93,7 +54,7 @@ function readPage(query: JournalQuery, deps: LogFiles, position: number): Change
   const { log, stream, after, last } = query;
   const fold = new JournalFold(query);
   const { page } = fold;
-  const reader = readerAt(position, query, deps);
+  const reader = readerAt(position, log, deps);
   const add = (record: LogRecord): void => {
     if (record.stream !== stream) return;
     // Blocks are views, and the reader reuses its memory.

@@ -3,8 +3,9 @@
  * opens the files for each call, so an idle watch holds no file and pins no segment.
  */
 
+import { isThemisError } from '../../../runtime/base/index.js';
 import type { KeyRange } from '../../../storage/state/index.js';
-import { LogReader, segmentSequence } from '../../../storage/wal/index.js';
+import { historySequence, LogReader, segmentSequence } from '../../../storage/wal/index.js';
 import { type ChangePage, ChangePageBuilder, changesGone } from '../../contract/index.js';
 import type { LogFiles } from './log-service.js';
 import type { LogPlace } from './state-reader.js';
@@ -25,29 +26,69 @@ export interface ChangeQuery {
 /** Most bytes of log that one call scans while few changes are in the range. */
 export const scannedBytesMax = 16 << 20;
 /** A fraction of a page: what is read past its end is read again for the next one. */
-export const readAheadBytes = 256 << 10;
+const readAheadBytes = 256 << 10;
 
 /** Throws THEMIS_REVISION_COMPACTED when the log no longer has all of the changes. */
 export function readChanges(query: ChangeQuery, deps: LogFiles): ChangePage {
-  let position = query.position;
-  for (;;) {
-    const sequences = sequencesOf(query, deps);
-    const [oldest = 0] = sequences;
-    if (position !== null && position < oldest * query.log.segmentBytes) position = null;
+  return readHistory(query, deps, {
+    firstIn: (sequence) => firstIndexIn(sequence, query, deps),
+    pageAt: (position) => readPage(query, deps, position),
+  });
+}
+
+/** Reads the records of one kind of log. */
+interface PageSource {
+  /** Index of the first change in a segment; null without one. */
+  readonly firstIn: (sequence: number) => number | null;
+  readonly pageAt: (position: number) => ChangePage;
+}
+
+/** Reads a page from the segments, retired ones included. Damaged changes count as gone. */
+export function readHistory(
+  query: Pick<ChangeQuery, 'log' | 'after' | 'upTo' | 'position'>,
+  { fileSystem }: LogFiles,
+  { firstIn, pageAt }: PageSource,
+): ChangePage {
+  const { position, log, after, upTo } = query;
+  const namesNow = () => fileSystem.list(`${log.directory}/log`).filter(isSegment);
+  for (let names = namesNow(); ; ) {
+    const sequences = unbrokenSequences(names);
+    const isKept = position !== null && position >= (sequences[0] ?? 0) * log.segmentBytes;
     try {
-      const firstIn = (sequence: number) => firstIndexIn(sequence, query, deps);
-      return readPage(query, deps, position ?? startOf(query, sequences, firstIn));
+      return pageAt(isKept ? position : startOf(after, sequences, firstIn) * log.segmentBytes);
     } catch (error) {
-      // Truncation removes segments and reuses their files, which may look like damage.
-      if (sequencesOf(query, deps)[0] === oldest) throw error;
+      // Truncation renames segments and reuses their files, which may look like damage.
+      const before = names.join();
+      names = namesNow();
+      if (names.join() !== before) continue;
+      throw isThemisError(error, 'THEMIS_LOG_CORRUPT') ? changesGone(after, upTo) : error;
     }
   }
+}
+
+function sequenceOf(name: string): number | null {
+  return segmentSequence(name) ?? historySequence(name);
+}
+
+function isSegment(name: string): boolean {
+  return sequenceOf(name) !== null;
+}
+
+/** The segments after the last one that is missing, ascending. */
+function unbrokenSequences(sortedNames: readonly string[]): number[] {
+  const all = sortedNames.flatMap((name) => sequenceOf(name) ?? []);
+  return all.slice(all.findLastIndex((sequence, at) => all[at - 1] !== sequence - 1));
+}
+
+/** A reader that also finds retired segments. */
+export function readerAt(position: number, log: LogPlace, deps: LogFiles): LogReader {
+  return new LogReader({ ...deps, ...log, readAheadBytes, readsHistory: true }, position);
 }
 
 function readPage(query: ChangeQuery, deps: LogFiles, position: number): ChangePage {
   const { log, stream, range, after, upTo } = query;
   const page = new ChangePageBuilder(range, after);
-  const reader = new LogReader({ ...deps, ...log, readAheadBytes }, position);
+  const reader = readerAt(position, log, deps);
   /** The batch with the first command that is not committed: the next page begins there. */
   let uncommitted: number | null = null;
   try {
@@ -68,20 +109,28 @@ function readPage(query: ChangeQuery, deps: LogFiles, position: number): ChangeP
   }
 }
 
-/** Start of the newest segment that begins at or before the first change after `after`. */
-export function startOf(
-  query: Pick<ChangeQuery, 'log' | 'after'>,
+/** The newest segment that begins at or before the first change after `after`. */
+function startOf(
+  after: number,
   sequences: readonly number[],
-  firstIn: (sequence: number) => number | null,
+  firstIn: PageSource['firstIn'],
 ): number {
+  const isEarly = (sequence: number): boolean => {
+    try {
+      return (firstIn(sequence) ?? Number.POSITIVE_INFINITY) <= after + 1;
+    } catch (error) {
+      // No watch gets past a damaged segment, so only a later start can succeed.
+      if (isThemisError(error, 'THEMIS_LOG_CORRUPT')) return true;
+      throw error;
+    }
+  };
   let [from, to] = [0, sequences.length];
   while (to - from > 1) {
     const middle = (from + to) >>> 1;
-    const first = firstIn(sequences[middle] as number);
-    if (first !== null && first <= query.after + 1) from = middle;
+    if (isEarly(sequences[middle] as number)) from = middle;
     else to = middle;
   }
-  return (sequences[from] ?? 0) * query.log.segmentBytes;
+  return sequences[from] ?? 0;
 }
 
 /** Index of the stream's first record in a segment; null without one. */
@@ -91,7 +140,7 @@ export function firstIndexIn(
   deps: LogFiles,
 ): number | null {
   const end = Math.min(log.limit, (sequence + 1) * log.segmentBytes);
-  const reader = new LogReader({ ...deps, ...log, readAheadBytes }, sequence * log.segmentBytes);
+  const reader = readerAt(sequence * log.segmentBytes, log, deps);
   let first: number | null = null;
   try {
     while (first === null && reader.position < end) {

@@ -95,7 +95,7 @@ export interface LogReport {
   readonly batchBytesMax: number;
   readonly records: number;
   readonly bytes: number;
-  /** Bytes of the records after the newest snapshot. */
+  /** Bytes of the records after the newest snapshot; estimated where recovery skipped them. */
   readonly grownBytes: number;
   /** The records that the state lacks, or null. */
   readonly backlog: BacklogData | null;
@@ -203,12 +203,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     syncMode: start.syncMode,
     segmentBytes,
     staging: deps.staging,
-    ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
-    // Any record may need a whole segment, and votes wait behind it.
-    reserveBytes: Math.min(start.reserveBytes ?? 0, limits.nodeReserveParts * segmentBytes),
-    // Leaders refuse deletes early, and a node without a log takes part in no election.
-    keptShare: start.journals === undefined ? undefined : 1 / limits.nodeReserveParts,
-    historyBytes: start.historyBytes,
+    ...spaceKeeping(start, segmentBytes),
     ...positionKeeping(start, deps),
     acceptLoss: start.acceptLoss,
     ...cut,
@@ -216,6 +211,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     reachedPosition: before.logPosition,
     firstSequence: before.firstSequence,
     isOfNode: start.journals !== undefined,
+    applied: appliedRecordOf(start),
     onRecord: (record: LogRecord) => {
       if (reading.kind === 'commands') {
         requireOwnState(start, record);
@@ -247,7 +243,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     repairedBlocks: recovered.repaired.length,
     records: recovered.records,
     bytes: recovered.bytes,
-    grownBytes,
+    grownBytes: grownBytes + skippedBytesAfter(recovered, start.checkpointIndex ?? 0),
     backlog: reading.kind === 'commands' ? reading.builder.finish() : null,
     replayFrom,
     journals,
@@ -256,6 +252,36 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const isNewBesideState = recovered.tail.batchNumber === 1 && start.appliedIndex > 0;
   const isWanting = isNewBesideState || lacksStart(start, stream?.firstIndex ?? 0, journals);
   return { before, options, recovered, reportOf, replayFrom, isWanting };
+}
+
+/** The files that the log keeps beside its segments. */
+function spaceKeeping(
+  { reserveBytes = 0, journals, historyBytes }: LogStart,
+  segmentBytes: number,
+) {
+  return {
+    ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
+    // Any record may need a whole segment, and votes wait behind it.
+    reserveBytes: Math.min(reserveBytes, limits.nodeReserveParts * segmentBytes),
+    // Leaders refuse deletes early, and a node without a log takes part in no election.
+    keptShare: journals === undefined ? undefined : 1 / limits.nodeReserveParts,
+    historyBytes,
+  };
+}
+
+/** A node folds its journals from their beginning. */
+function appliedRecordOf({ journals, appliedIndex }: LogStart) {
+  return journals === undefined ? { stream: commandStream, index: appliedIndex } : undefined;
+}
+
+/** Assumes that the records of a segment are equally long. */
+function skippedBytesAfter({ skipped }: RecoveredLog, index: number): number {
+  let sum = 0;
+  for (const { firstIndex, lastIndex, bytes } of skipped) {
+    const later = lastIndex - Math.max(index, firstIndex - 1);
+    if (later > 0) sum += Math.round((bytes * later) / (lastIndex - firstIndex + 1));
+  }
+  return sum;
 }
 
 /** Whether the log begins later than its state or a journal needs. */

@@ -1,0 +1,87 @@
+/** Verifies one sealed segment of a log that is being written, and changes nothing. */
+import { must } from '../../runtime/base/index.js';
+import { systemFailure } from '../../runtime/io/index.js';
+import type { Damage } from './damage.js';
+import type { LogReaderDeps } from './log-reader.js';
+import { RecoveryScan } from './recovery-scan.js';
+import { logDirectory } from './reserve.js';
+import { segmentName, segmentSequence } from './segment.js';
+import { inspectSegment } from './segment-files.js';
+
+export type SegmentCheckDeps = Required<
+  Pick<LogReaderDeps, 'fileSystem' | 'kernel' | 'directory' | 'segmentBytes' | 'staging'>
+>;
+
+/** `bytes`: of the verified batches. `gone`: retired before or during the check. */
+export type SegmentCheck =
+  | { readonly kind: 'sound'; readonly bytes: number }
+  | { readonly kind: 'gone' }
+  | { readonly kind: 'damaged'; readonly damage: Damage };
+
+/**
+ * One damaged copy of the header counts as sound: readers use the other, and the next open repairs
+ * it. Throws THEMIS_ASSERTION for the segment that is written, and the failures of systemFailure.
+ */
+export function checkSegment(deps: SegmentCheckDeps, sequence: number): SegmentCheck {
+  const path = pathOf(deps, sequence);
+  // A file loses its name before it is reused, so a file that still has it was read unchanged.
+  const isGone = () => deps.fileSystem.stat(path) === null;
+  try {
+    const check = scanSealed(deps, sequence);
+    return isGone() ? { kind: 'gone' } : check;
+  } catch (error) {
+    if (isGone()) return { kind: 'gone' };
+    throw systemFailure(`Checking ${path}`, error);
+  }
+}
+
+function scanSealed(deps: SegmentCheckDeps, sequence: number): SegmentCheck {
+  const { fileSystem, kernel, directory, segmentBytes, staging: memory } = deps;
+  const inspect = (one: number) => inspectSegment(deps, pathOf(deps, one), one);
+  const sequences = fileSystem
+    .list(logDirectory(directory))
+    .flatMap((name) => segmentSequence(name) ?? []);
+  const next = inspect(
+    must(
+      sequences.find((one) => one > sequence),
+      'the segment is sealed',
+    ),
+  );
+  const segment = inspect(sequence);
+  const scan = new RecoveryScan({
+    kernel,
+    segmentBytes,
+    memory,
+    keptDamages: Number.POSITIVE_INFINITY,
+    dropsAll: false,
+    onRecord: () => undefined,
+  });
+  const handle = fileSystem.open(segment.path, { access: 'read' });
+  try {
+    // After a gap, no header states where the segment's batches end.
+    scan.scanSegment(
+      segment,
+      handle,
+      next.sequence === sequence + 1 ? next : { ...next, header: null },
+    );
+  } finally {
+    handle.close();
+  }
+  // Only recovery rewrites a damaged mark; a reader stops at it.
+  for (const { path: file, offset, bytes } of scan.repairs) {
+    const place = { file, offset, bytes: bytes.length };
+    scan.ledger.add({
+      kind: 'corrupt',
+      ...place,
+      what: 'a mark is damaged',
+      known: [],
+      blind: false,
+    });
+  }
+  const [damage] = scan.ledger.finish();
+  return damage === undefined ? { kind: 'sound', bytes: scan.bytes } : { kind: 'damaged', damage };
+}
+
+function pathOf({ directory }: SegmentCheckDeps, sequence: number): string {
+  return `${logDirectory(directory)}/${segmentName(sequence)}`;
+}
