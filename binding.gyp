@@ -8,6 +8,7 @@
         # It takes the longest.
         "native/leveldb/database.cc",
         "native/addon.cc",
+        "native/binding/allocation.cc",
         "native/binding/coding.cc",
         "native/binding/crc32c.cc",
         "native/binding/file_lock.cc",

@@ -55,6 +55,7 @@ if(CMAKE_JS_VERSION)
     # It takes the longest.
     leveldb/database.cc
     addon.cc
+    binding/allocation.cc
     binding/coding.cc
     binding/crc32c.cc
     binding/file_lock.cc

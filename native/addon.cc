@@ -2,6 +2,7 @@
 // environment, so any number of threads may load it.
 #include <napi.h>
 
+#include "binding/allocation.h"
 #include "binding/file_lock.h"
 #include "binding/fragment_reads.h"
 #include "binding/level.h"
@@ -27,6 +28,7 @@ Napi::Object initialize(Napi::Env env, Napi::Object exports) {
   themis::binding::add_fragment_reads(env, exports);
   themis::binding::add_file_lock(env, exports);
   themis::binding::add_pages(env, exports);
+  themis::binding::add_allocation(env, exports);
   themis::binding::add_quotas(env, exports);
   themis::binding::add_level(env, exports);
   return exports;
