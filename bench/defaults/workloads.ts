@@ -1,6 +1,6 @@
 /** The workloads of the suite `defaults`: a store, and the measurements that share it. */
 import { chosenOf } from '../harness/index.js';
-import { type Encoding, themisName } from '../kv/index.js';
+import { type Encoding, inlineName, themisName } from '../kv/index.js';
 import type { OperationName } from './operations.js';
 
 export interface Measurement {
@@ -47,7 +47,7 @@ const workloads: readonly DefaultsWorkload[] = [
     encoding: 'string',
     size: 'empty',
     measurements: [
-      { operation: 'put', inFlight: 1, contestants: [...readers, 'lmdb-blocking'] },
+      { operation: 'put', inFlight: 1, contestants: [...readers, 'lmdb-blocking', inlineName] },
       { operation: 'put', inFlight: 64, contestants: [...transactors, 'classic-level-group'] },
     ],
   },

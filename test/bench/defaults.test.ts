@@ -26,7 +26,7 @@ test('values have 100 bytes in each encoding, and belong to one key', () => {
 
 test('Themis runs every operation, and classic-level those that it has', async () => {
   const workload = ['strings', 'json/scan-100', 'transfers', 'writes'];
-  const { rows } = await runBench({ ...tiny, workload, peers: ['classic-level'] });
+  const { rows } = await runBench({ ...tiny, workload, peers: ['classic-level', 'themis-inline'] });
   const measured = (name: string): string[] => {
     return rows.flatMap((row) => (row.contestant === name ? row.workload : []));
   };
@@ -37,6 +37,7 @@ test('Themis runs every operation, and classic-level those that it has', async (
   const transfers = ['transfers/transfer', 'transfers/transfer'];
   assert.equal(measured('themis'), [...reads, ...transfers, 'writes/put', 'writes/put']);
   assert.equal(measured('classic-level'), [...reads, 'writes/put']);
+  assert.equal(measured('themis-inline'), ['writes/put']);
   assert.equal(fs.readdirSync(dir), []);
 });
 
