@@ -398,15 +398,15 @@ napi_value next(napi_env env, napi_callback_info info) {
 
 napi_value peek_next(napi_env env, napi_callback_info info) {
   const Call call(env, info);
-  uint64_t number = 0, count = 0, bytes = 0;
+  uint64_t number = 0, count = 0;
+  View<const char> memory;
   if (call.level == nullptr || !call.integer(1, number) || !call.integer(2, count) ||
-      !call.integer(3, bytes)) {
-    return call.refuse("peekNext takes (level, scan, count, bytes)");
+      !call.bytes(3, memory)) {
+    return call.refuse("peekNext takes (level, scan, count, memory)");
   }
   const std::shared_ptr<OpenScan>* found = call.level->scans.find(number);
-  if (found == nullptr || (*found)->is_read) return nullptr;
-  std::string answer;
-  return (*found)->scan.peek(count, bytes, answer) ? buffer_of(env, answer) : nullptr;
+  if (found == nullptr || (*found)->is_read) return number_of(env, 0);
+  return number_of(env, (*found)->scan.peek(count, const_cast<char*>(memory.data), memory.length));
 }
 
 napi_value end(napi_env env, napi_callback_info info) {

@@ -21,6 +21,16 @@ namespace {
 // cache of ranges keeps what a thread then reads, so the head of a queue is not searched each time.
 size_t steps_for(size_t count) { return std::min<size_t>(4096, 128 + 4 * count); }
 
+// Caching a block costs a quarter of reading it, and the cache of values answers the next get of
+// the same key. So one of several gets adds its block: blocks that are read often still get there.
+leveldb::ReadOptions options_of_get() {
+  constexpr unsigned kGetsPerCachedBlock = 16;
+  static thread_local unsigned gets = 0;
+  leveldb::ReadOptions options = Store::options();
+  options.fill_cache = ++gets % kGetsPerCachedBlock == 0;
+  return options;
+}
+
 pthread_mutex_t* lock_of(DBImpl& db) { return &(db.*lock_member().*system_lock_member()); }
 
 // The memtables and tables of one moment. All methods but the first need LevelDB's lock.
@@ -102,6 +112,40 @@ std::unique_ptr<leveldb::Iterator> iterator_of(const Parts& parts,
       leveldb::NewMergingIterator(&order, all.data(), static_cast<int>(all.size())));
 }
 
+// Entries in the caller's memory, with room kept for the end of the range.
+class Page {
+ public:
+  Page(char* memory, size_t capacity) : memory_(memory), capacity_(capacity) {}
+
+  bool fits(Slice key, Slice value) const {
+    return length_ + 2 * kHeaderBytes + key.size() + value.size() <= capacity_;
+  }
+  // Returns the copy of the key.
+  Slice add(Slice key, Slice value) {
+    add_header(static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size()));
+    const Slice copy(memory_ + length_, key.size());
+    add_bytes(key.data(), key.size());
+    add_bytes(value.data(), value.size());
+    return copy;
+  }
+  void end() { add_header(kNone, kNone); }
+  size_t length() const { return length_; }
+
+ private:
+  void add_header(uint32_t key_bytes, uint32_t value_bytes) {
+    const uint32_t header[] = {key_bytes, value_bytes};
+    add_bytes(header, sizeof header);
+  }
+  void add_bytes(const void* bytes, size_t length) {
+    std::memcpy(memory_ + length_, bytes, length);
+    length_ += length;
+  }
+
+  char* const memory_;
+  const size_t capacity_;
+  size_t length_ = 0;
+};
+
 struct StoppingIndex : leveldb::Iterator {
   explicit StoppingIndex(leveldb::Iterator* whole) : index(whole) {}
   bool Valid() const override { return !WithoutWaiting::has_given_up() && index->Valid(); }
@@ -142,7 +186,7 @@ Peeked peek_value(const Store& store, char* memory, size_t capacity, size_t& len
   if (!memtable->Get(key, &value, &status) &&
       (full_memtable == nullptr || !full_memtable->Get(key, &value, &status))) {
     leveldb::Version::GetStats unused;
-    status = tables->Get(Store::options(), key, &value, &unused);
+    status = tables->Get(options_of_get(), key, &value, &unused);
   }
   if (status.IsNotFound()) return Peeked::kAbsent;
   // Damage, too, is left to the thread, which reports it.
@@ -151,37 +195,41 @@ Peeked peek_value(const Store& store, char* memory, size_t capacity, size_t& len
   return Peeked::kFound;
 }
 
-bool peek_entries(const Snapshot& snapshot, Range& range, size_t count, size_t bytes,
-                  std::string& answer) {
+size_t peek_entries(const Snapshot& snapshot, Range& range, size_t count, char* memory,
+                    size_t capacity) {
   const Held held(snapshot.store());
-  if (!held.is_held()) return false;
+  if (!held.is_held() || capacity < kHeaderBytes) return 0;
   const auto sequence = static_cast<const leveldb::SnapshotImpl*>(snapshot.at())->number_;
   const leveldb::InternalKeyComparator order(leveldb::BytewiseComparator());
   const std::unique_ptr<leveldb::Iterator> all = iterator_of(held.parts, order);
   all->Seek(leveldb::LookupKey(range.from, sequence).internal_key());
   const auto is_whole = [&all] { return !WithoutWaiting::has_given_up() && all->status().ok(); };
+  Page page(memory, capacity);
   // The versions of a key follow each other, the newest first.
-  std::string last;
+  Slice last;
+  std::string deleted;
   bool has_last = false;
   for (size_t steps = steps_for(count); all->Valid(); all->Next()) {
     leveldb::ParsedInternalKey key;
-    if (steps-- == 0 || !leveldb::ParseInternalKey(all->key(), &key)) return false;
+    if (steps-- == 0 || !leveldb::ParseInternalKey(all->key(), &key)) return 0;
     if (range.has_end && key.user_key.compare(range.to) >= 0) break;
-    if (key.sequence > sequence || (has_last && key.user_key == Slice(last))) continue;
-    if (count == 0 || answer.size() > bytes) {
-      if (!is_whole()) return false;
-      range.from = key.user_key.ToString();
-      return true;
+    if (key.sequence > sequence || (has_last && key.user_key == last)) continue;
+    const Slice value = all->value();
+    if (count == 0 || !page.fits(key.user_key, value)) {
+      if (page.length() == 0 || !is_whole()) return 0;
+      range.from.assign(key.user_key.data(), key.user_key.size());
+      return page.length();
     }
-    last.assign(key.user_key.data(), key.user_key.size());
     has_last = true;
-    if (key.type == leveldb::kTypeDeletion) continue;
-    if (all->value().size() > kPeekedBytesMax) return false;
-    append_entry(answer, key.user_key, all->value());
-    count -= 1;
+    if (key.type == leveldb::kTypeDeletion) {
+      last = deleted.assign(key.user_key.data(), key.user_key.size());
+    } else {
+      last = page.add(key.user_key, value);
+      count -= 1;
+    }
   }
-  append_end(answer);
-  return is_whole();
+  page.end();
+  return is_whole() ? page.length() : 0;
 }
 
 }  // namespace themis::store

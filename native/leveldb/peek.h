@@ -15,10 +15,11 @@ enum class Peeked { kFound, kAbsent, kFar };
 // the key before the call, and that of the value after it.
 Peeked peek_value(const Store& store, char* memory, size_t capacity, size_t& length);
 
-// Appends entries of a forward range as Scan::next does, and moves the range's start behind them.
-// False if a thread must read them; the range is unchanged then.
-bool peek_entries(const Snapshot& snapshot, Range& range, size_t count, size_t bytes,
-                  std::string& answer);
+// Writes entries of a forward range to `memory`, as many as fit, in the form of Scan::next, and
+// moves the range's start behind them. Returns their bytes; 0 if a thread must read them, and the
+// range is unchanged then.
+size_t peek_entries(const Snapshot& snapshot, Range& range, size_t count, char* memory,
+                    size_t capacity);
 
 // LevelDB's scans skip a block that they cannot read and try the next one, to the end of the store.
 // During a peek, the index that this returns in place of `index` ends at the first such block.

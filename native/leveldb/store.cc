@@ -16,7 +16,6 @@ namespace themis::store {
 
 namespace {
 
-constexpr size_t kHeaderBytes = 8;
 constexpr int kBloomBitsPerKey = 10;
 // LevelDB compacts level 0 when it has as many tables (db/dbformat.h).
 constexpr uint64_t kMergedTables = 4;
@@ -72,8 +71,6 @@ class Entries {
   size_t left_;
 };
 
-}  // namespace
-
 void append_entry(std::string& bytes, leveldb::Slice key, leveldb::Slice value) {
   append_header(bytes, static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size()));
   bytes.append(key.data(), key.size());
@@ -81,6 +78,8 @@ void append_entry(std::string& bytes, leveldb::Slice key, leveldb::Slice value) 
 }
 
 void append_end(std::string& bytes) { append_header(bytes, kNone, kNone); }
+
+}  // namespace
 
 // The state of the database after a write.
 struct View {
@@ -348,9 +347,9 @@ leveldb::Status Scan::next(size_t count, size_t bytes, bool has_values, std::str
   return leveldb::Status::OK();
 }
 
-bool Scan::peek(size_t count, size_t bytes, std::string& answer) {
-  if (range_.is_reverse || has_ended_ || iterator_ != nullptr) return false;
-  return peek_entries(*snapshot_, range_, count, bytes, answer);
+size_t Scan::peek(size_t count, char* memory, size_t capacity) {
+  if (range_.is_reverse || has_ended_ || iterator_ != nullptr) return 0;
+  return peek_entries(*snapshot_, range_, count, memory, capacity);
 }
 
 void Scan::seek(bool fills_cache) {

@@ -2,6 +2,8 @@
 // Plain C++: binding/level.cc is the glue. Entries are contiguous, integers little-endian:
 //
 //   bytes of the key (u32) | of the value (u32, kNone for none) | key | value
+//
+// The last entry of a range is followed by kNone twice.
 #pragma once
 
 #include "leveldb.h"
@@ -14,10 +16,7 @@
 namespace themis::store {
 
 inline constexpr uint32_t kNone = UINT32_MAX;
-
-void append_entry(std::string& bytes, leveldb::Slice key, leveldb::Slice value);
-// After the last entry of a range: kNone twice.
-void append_end(std::string& bytes);
+inline constexpr size_t kHeaderBytes = 8;
 
 // Those of the first user of a folder apply.
 struct Settings {
@@ -106,8 +105,8 @@ class Scan {
   // Appends entries until there are `count` or `bytes` are exceeded, and the end of the range. A
   // call that failed may be repeated.
   leveldb::Status next(size_t count, size_t bytes, bool has_values, std::string& answer);
-  // The same on the event loop; false if `next` must read them.
-  bool peek(size_t count, size_t bytes, std::string& answer);
+  // The same on the event loop; returns the bytes in `memory`, or 0 if `next` must read them.
+  size_t peek(size_t count, char* memory, size_t capacity);
 
  private:
   void seek(bool fills_cache);

@@ -10,6 +10,7 @@ import { checkTtl, type ValueStat } from '../../store/contract/index.js';
 import {
   type AnyLevel,
   chainedBatch,
+  entryFormOf,
   forParent,
   guardCalls,
   type KeyOptions,
@@ -163,6 +164,18 @@ export class ThemisSublevel<Parent, K, V>
     return (this.parent as AnyLevel).batch(operations, forParent(options));
   }
 
+  _iterator(options: object): object {
+    return this.#scan('_iterator', options);
+  }
+
+  _keys(options: object): object {
+    return this.#scan('_keys', options);
+  }
+
+  _values(options: object): object {
+    return this.#scan('_values', options);
+  }
+
   _chainedBatch(): object {
     return chainedBatch(this);
   }
@@ -172,6 +185,12 @@ export class ThemisSublevel<Parent, K, V>
     options: AbstractSublevelOptions<SubK, SubV>,
   ): ThemisSublevel<this, SubK, SubV> {
     return new ThemisSublevel<this, SubK, SubV>(this, name, options, this.#root, this.#running);
+  }
+
+  /** abstract-level reads through an iterator of the database, which lacks these encodings. */
+  #scan(method: '_iterator' | '_keys' | '_values', options: object): object {
+    const own = Object.assign(options, { entryForm: entryFormOf(options) });
+    return Reflect.get(Reflect.get(AbstractSublevel, 'prototype'), method).call(this, own);
   }
 
   /** Options for a method of the database. */

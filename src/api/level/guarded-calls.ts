@@ -9,6 +9,7 @@ import { coded, throwCoded } from './coded-errors.js';
 import { refuseConditions, type WriteConditions } from './conditional-writes.js';
 import { type AnyLevel, levelIn } from './levels.js';
 import { type OptionNames, optionNames, warnOnce } from './near-misses.js';
+import type { StringGets } from './string-gets.js';
 
 interface GivenOptions extends WriteConditions {
   readonly sublevel?: unknown;
@@ -36,6 +37,11 @@ const base: Record<ReadName | 'put' | 'del' | 'batch' | 'clear', LevelMethod<Pro
  * TypeErrors, so the hot path needs no promise for catching them.
  */
 export const passedCalls = { count: 0 };
+
+/** Key of a database's StringGets; sublevels have none. */
+export const stringGets = Symbol('stringGets');
+
+type GettingLevel = AnyLevel & { readonly [stringGets]?: StringGets | null };
 
 function codedUnlessPassed(before: number, call: Promise<unknown>): Promise<unknown> {
   return passedCalls.count === before ? call.catch(throwCoded) : call;
@@ -105,14 +111,20 @@ function checkClear(options: Given): void {
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
+const get = read('get');
+
 const guarded = {
-  get: read('get'),
   getMany: read('getMany'),
   has: read('has'),
   hasMany: read('hasMany'),
   iterator: scan('iterator'),
   keys: scan('keys'),
   values: scan('values'),
+
+  get(this: GettingLevel, key: unknown, options: Given): Promise<unknown> {
+    if (options !== undefined || typeof key !== 'string') return get.call(this, key, options);
+    return this[stringGets]?.get(key) ?? get.call(this, key, options);
+  },
 
   getSync(this: AnyLevel, key: unknown, options: Given): unknown {
     if (isDelegated(options, optionNames.read)) return delegate(this, 'getSync', [key], options);

@@ -17,6 +17,7 @@ export {
   type WriteConditions,
   writeUnder,
 } from './conditional-writes.js';
+export { entryFormOf } from './entry-form.js';
 export { guardCalls } from './guarded-calls.js';
 export { hookedOperations, type WriteEvents } from './hooked-operations.js';
 export { levelManifest } from './level-manifest.js';

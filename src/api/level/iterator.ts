@@ -8,15 +8,21 @@ import { valueOfKey } from '../../storage/blob/index.js';
 import {
   BlobReference,
   bytesOfEntry,
+  type EntryForm,
   type StoreCursor,
   userTargets,
 } from '../../storage/state/index.js';
 import { LeasedCursor, type PublicStore } from '../../store/contract/index.js';
+import { type Decoder, entryFormOf, keyDecoderIn, valueDecoderIn } from './entry-form.js';
 import type { IteratorOptions } from './level-options.js';
+import { ReadyEntries } from './ready-entries.js';
 import { onAbort } from './signals.js';
 
-type IteratorEntry = [Uint8Array | undefined, Uint8Array | undefined, number?];
-type StoredEntry = [Uint8Array | undefined, Uint8Array | BlobReference | undefined, number?];
+type EncodedPart = Uint8Array | string | undefined;
+type IteratorEntry = [EncodedPart, EncodedPart, number?];
+type StoredEntry = [EncodedPart, EncodedPart | BlobReference, number?];
+/** abstract-level's type for decoded entries, whatever the encodings. */
+type DecodedEntry = [Uint8Array, Uint8Array];
 
 /** Entries fetched ahead by `next`. */
 const prefetch = 1000;
@@ -34,11 +40,17 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
   readonly #largeValues: boolean;
   readonly #expiries: boolean;
   readonly #signal: AbortSignal | undefined;
+  readonly #snapshot: IteratorOptions['snapshot'];
+  readonly #form: EntryForm;
+  readonly #keyDecoder: Decoder;
+  readonly #valueDecoder: Decoder;
   readonly #store: IteratedStore;
   /** Copies, since a cursor may seek later, when the caller has reused its buffer. */
   readonly #targetOf: (target: Uint8Array) => Uint8Array;
   #cache: StoredEntry[] = [];
   #at = 0;
+  /** Entries that `for await` took past abstract-level, which did not count them. */
+  #taken = 0;
   #first = true;
   #hasFetched = false;
   /** The last page ended because of its bytes. `nextv` continues, since its caller set the size. */
@@ -57,13 +69,28 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     this.#largeValues = options.largeValues !== false;
     this.#expiries = options.expiries === true;
     this.#signal = options.signal;
+    this.#snapshot = snapshot;
+    const { keys, values } = entryFormOf(options);
+    this.#form = { keys: this.#keys ? keys : 'unused', values: this.#values ? values : 'unused' };
+    this.#keyDecoder = keyDecoderIn(options);
+    this.#valueDecoder = valueDecoderIn(options);
     this.#targetOf = userTargets(options);
   }
 
+  override get count(): number {
+    return super.count + this.#taken;
+  }
+
+  override [Symbol.asyncIterator](): AsyncGenerator<DecodedEntry, void, unknown> {
+    const entries = new ReadyEntries(super[Symbol.asyncIterator](), () => this.#takeReady());
+    return entries as AsyncIterableIterator<DecodedEntry> as AsyncGenerator<DecodedEntry, void>;
+  }
+
   async _next(): Promise<IteratorEntry | undefined> {
+    const wanted = this.limit - this.count;
+    if (wanted === 0) return undefined;
     if (this.#hasCached) return this.#entryAt(this.#at++);
     // Without a limit often only one entry is wanted.
-    const wanted = this.limit - this.count;
     const size =
       this.#first && wanted === Number.POSITIVE_INFINITY ? 1 : Math.min(wanted, prefetch);
     this.#first = false;
@@ -72,19 +99,20 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     return this.#entryAt(this.#at++);
   }
 
-  async _nextv(size: number): Promise<IteratorEntry[]> {
-    this.#first = false;
-    if (this.#hasCached) {
-      const taken = this.#cache.slice(this.#at, this.#at + size);
-      this.#at += taken.length;
-      return this.#wholeEntries(taken);
+  _nextv(size: number): Promise<IteratorEntry[]> {
+    return this.#page(Math.min(size, this.limit - this.count));
+  }
+
+  async _all(): Promise<IteratorEntry[]> {
+    let all: IteratorEntry[] = [];
+    for (let left = this.limit - this.count; left > 0; ) {
+      const entries = await this.#page(Math.min(left, prefetch));
+      if (entries.length === 0) break;
+      left -= entries.length;
+      if (all.length === 0) all = entries;
+      else all.push(...entries);
     }
-    const count = Math.min(size, pageEntriesMax);
-    const entries = await this.#fetch(count);
-    while (this.#isPageFull) {
-      for (const entry of await this.#fetch(count - entries.length)) entries.push(entry);
-    }
-    return this.#wholeEntries(entries);
+    return all;
   }
 
   _seek(target: Uint8Array): void {
@@ -111,6 +139,42 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     return this.#at < this.#cache.length && !this.#cursor.hasExpired;
   }
 
+  /** Decodes the next prefetched entry. Undefined leaves it to `next`, which reports any error. */
+  #takeReady(): DecodedEntry | undefined {
+    if (!this.#hasCached || this.count >= this.limit || this.#signal?.aborted) return undefined;
+    const entry = this.#cache[this.#at] as StoredEntry;
+    if (!isWhole(entry)) return undefined;
+    try {
+      this.#snapshot?.ref();
+      this.#snapshot?.unref();
+      const key = decoded(this.#keyDecoder, entry[0]);
+      entry[1] = decoded(this.#valueDecoder, entry[1]);
+      entry[0] = key;
+    } catch {
+      return undefined;
+    }
+    this.#at++;
+    this.#taken++;
+    return entry as DecodedEntry;
+  }
+
+  async #page(size: number): Promise<IteratorEntry[]> {
+    this.#first = false;
+    if (size === 0) return [];
+    let entries: StoredEntry[];
+    if (this.#hasCached) {
+      entries = this.#cache.slice(this.#at, this.#at + size);
+      this.#at += entries.length;
+    } else {
+      const count = Math.min(size, pageEntriesMax);
+      entries = await this.#fetch(count);
+      while (this.#isPageFull) {
+        for (const entry of await this.#fetch(count - entries.length)) entries.push(entry);
+      }
+    }
+    return entries.every(isWhole) ? entries : this.#wholeEntries(entries);
+  }
+
   /** Returns an inline value without a promise. */
   #entryAt(at: number): IteratorEntry | undefined | Promise<IteratorEntry> {
     const entry = this.#cache[at];
@@ -121,14 +185,15 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     if (!(value instanceof BlobReference)) return [key, value, ...expiry];
     return [
       key,
-      await this.#untilAborted(this.#cursor.use(() => valueOfKey(key, this.#store.whole(value)))),
+      await this.#untilAborted(
+        this.#cursor.use(() => valueOfKey(key as Uint8Array | undefined, this.#store.whole(value))),
+      ),
       ...expiry,
     ];
   }
 
   /** Reads large values sequentially; the caller's count bounds the memory. */
   async #wholeEntries(entries: StoredEntry[]): Promise<IteratorEntry[]> {
-    if (entries.every(isWhole)) return entries;
     const whole: IteratorEntry[] = [];
     for (const entry of entries) whole.push(await this.#wholeEntry(entry));
     return whole;
@@ -138,7 +203,11 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     this.#checkAborted();
     this.#hasFetched = true;
     const calls = this.#store.calls ?? unmeasured;
-    const page = calls.end(kinds.scan, calls.begin(kinds.scan), this.#cursor.nextv(size));
+    const page = calls.end(
+      kinds.scan,
+      calls.begin(kinds.scan),
+      this.#cursor.nextIn(this.#form, size),
+    );
     const read = await this.#untilAborted(page);
     this.#checkAborted();
     this.#isPageFull =
@@ -178,6 +247,10 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     error.name = 'AbortError';
     return error;
   }
+}
+
+function decoded(decoder: Decoder, part: EncodedPart): EncodedPart {
+  return part === undefined ? undefined : (decoder.decode(part as never) as EncodedPart);
 }
 
 function isWhole(entry: StoredEntry): entry is IteratorEntry {

@@ -5,6 +5,7 @@ import { ThemisError } from '../../runtime/base/index.js';
 import type { ByteRange } from '../../storage/blob/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
 import type { Lifetime, SourceOptions } from '../../store/contract/index.js';
+import type { FormOptions } from './entry-form.js';
 import { type AnyLevel, type KeyOptions, optionsOf } from './levels.js';
 import type { SignalOptions } from './signals.js';
 import { ThemisSnapshot } from './snapshot.js';
@@ -28,7 +29,7 @@ export interface ClearOptions extends KeyRange, ReadOptions {
   readonly limit?: number;
 }
 
-export interface IteratorOptions extends KeyRange, ReadOptions {
+export interface IteratorOptions extends KeyRange, ReadOptions, FormOptions {
   readonly keys: boolean;
   readonly values: boolean;
   /** False: large values are not read, and are returned as undefined. Default true. */

@@ -25,7 +25,8 @@ import {
 } from '../../store/contract/index.js';
 import { chainedBatch } from './chained-batch.js';
 import { checkedWrite, type EncodedOperation } from './checked-write.js';
-import { guardCalls, passedCalls } from './guarded-calls.js';
+import { entryFormOf, takesStrings } from './entry-form.js';
+import { guardCalls, passedCalls, stringGets } from './guarded-calls.js';
 import { ThemisIterator } from './iterator.js';
 import type { levelManifest } from './level-manifest.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.js';
@@ -36,6 +37,7 @@ import { KeyIterator, ValueIterator } from './part-iterators.js';
 import { RunningCalls } from './running-calls.js';
 import { abortable, checkIteratorSignal, checkSignal, type SignalOptions } from './signals.js';
 import { ThemisSnapshot } from './snapshot.js';
+import { StringGets } from './string-gets.js';
 
 /** Keys of protected members. Symbols cannot collide with the names of an application's subclass. */
 export const currentStore = Symbol('currentStore');
@@ -64,6 +66,7 @@ interface OpenedLevel {
   readonly writes: OrderedWrites;
   readonly leases: HeldLeases;
   readonly calls: CallTimer;
+  readonly strings: StringGets | null;
 }
 
 type SingleOptions = Omit<EncodedOperation, 'type' | 'key'>;
@@ -94,6 +97,11 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   /** Null unless the database is open. */
   protected get [currentStore](): PublicStore | null {
     return this.#level?.store ?? null;
+  }
+
+  /** Null unless the database is open, with encodings that decode strings. */
+  protected get [stringGets](): StringGets | null {
+    return this.status === 'open' ? (this.#level?.strings ?? null) : null;
   }
 
   /** Throws THEMIS_CLOSED unless the database is open. */
@@ -137,6 +145,9 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       writes: new OrderedWrites(store, timers),
       leases,
       calls: store.calls ?? unmeasured,
+      strings: hasStringGets(this, this.#options)
+        ? new StringGets(store, this.valueEncoding())
+        : null,
     };
   }
 
@@ -239,7 +250,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   }
 
   async _clear(options: ClearOptions): Promise<void> {
-    const { snapshot, limit, signal, ...range } = ownRange(options);
+    const { snapshot, limit, signal } = options;
+    const range = ownRange(options);
     const most = limit === undefined || limit < 0 ? Number.POSITIVE_INFINITY : limit;
     const { store, writes, calls } = this.#opened();
     const cleared = abortable(signal, (sending) =>
@@ -259,7 +271,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
 
   _iterator(options: IteratorOptions): ThemisIterator<this> {
     checkIteratorSignal(options.signal);
-    const { snapshot, transaction, limit: _limit, ...range } = ownRange(options);
+    const { snapshot, transaction } = options;
+    const range = ownRange(options);
     const { store } = this.#opened();
     const cursor = transaction?.iterate(range) ?? store.iterate(range, snapshot?.versionIn(store));
     return new ThemisIterator(this, options, cursor, store);
@@ -270,6 +283,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       ...options,
       values: false,
       keys: true,
+      ...{ entryForm: entryFormOf(options) },
     });
     return new KeyIterator(this, options, entries);
   }
@@ -279,6 +293,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       ...options,
       keys: false,
       values: true,
+      ...{ entryForm: entryFormOf(options) },
     });
     return new ValueIterator(this, options, entries);
   }
@@ -332,6 +347,12 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     const message = `The database at ${this.#deps.location} is not open; open it first.`;
     throw new ThemisError('THEMIS_CLOSED', message);
   }
+}
+
+/** A subclass that overrides `_get` must see every get. */
+function hasStringGets<K, V>(level: StoreLevel<K, V>, { keyEncoding }: ThemisOptions): boolean {
+  const isOverridden = level._get !== StoreLevel.prototype._get;
+  return (keyEncoding ?? 'utf8') === 'utf8' && takesStrings(level.valueEncoding()) && !isOverridden;
 }
 
 function unchanged(operations: readonly TransactionOperation[]): readonly TransactionOperation[] {

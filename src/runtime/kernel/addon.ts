@@ -97,8 +97,8 @@ export interface LevelCalls {
     bytes: number,
     hasValues: boolean,
   ): Promise<Buffer>;
-  /** Like `next` with values, without waiting; undefined if `next` is needed. */
-  peekNext(level: number, scan: number, count: number, bytes: number): Buffer | undefined;
+  /** Like `next` with values, without waiting. Returns the bytes in `memory`; 0 to use `next`. */
+  peekNext(level: number, scan: number, count: number, memory: Uint8Array): number;
   end(level: number, scan: number): void;
   /** A u64. */
   size(level: number, from: Uint8Array, to: Uint8Array): Promise<Buffer>;

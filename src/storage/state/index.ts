@@ -88,6 +88,7 @@ export {
   userTargets,
   versionFloorKey,
 } from './reserved-keys.js';
+export { ScratchBytes } from './scratch-bytes.js';
 export { type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
 export { gatedStores } from './space-gate.js';
 export { StateControl } from './state-control.js';
@@ -104,7 +105,11 @@ export type { BlobEntry, StateMeta } from './state-record.js';
 export { StateLoop } from './state-thread.js';
 export {
   bytesOfEntry,
+  type EntryForm,
+  type FormedEntry,
   filtered,
+  nextIn,
+  type PartForm,
   pagesOf,
   readBy,
   type StoreCursor,
@@ -116,11 +121,11 @@ export {
   blobOffset,
   expiresMsMax,
   expiryBytes,
+  type HasExpired,
   type StoredValue,
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';
 export { type TableFiles, tableFiles } from './table-files.js';
 export { eraOf, floorAbove, floorOf, logIndexesMax } from './version-floor.js';
 export { far, type ValueOrPromise, VersionedReader } from './versioned-reader.js';
-export type { HasExpired } from './versioned-records.js';
 export { writePace } from './write-pace.js';

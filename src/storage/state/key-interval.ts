@@ -9,11 +9,18 @@ export interface KeyInterval {
 
 const firstKey = new Uint8Array(0);
 
-/** Null when the range can hold no key. */
-export function intervalOf({ gte, gt, lt, lte }: KeyRange): KeyInterval | null {
+/** Null when the range can hold no key. The interval has copies of the bounds. */
+export function intervalOf(range: KeyRange): KeyInterval | null {
+  const bounds = boundsOf(range);
+  if (bounds === null) return null;
+  const { from, to } = bounds;
+  return { from: new Uint8Array(from), to: to === null ? null : new Uint8Array(to) };
+}
+
+/** `intervalOf` without the copies. */
+export function boundsOf({ gte, gt, lt, lte }: KeyRange): KeyInterval | null {
   const from = gte ?? (gt === undefined ? firstKey : keyAfter(gt));
-  const to = lte === undefined ? (lt ?? null) : keyAfter(lte);
-  return intervalBetween(Uint8Array.from(from), to === null ? null : Uint8Array.from(to));
+  return intervalBetween(from, lte === undefined ? (lt ?? null) : keyAfter(lte));
 }
 
 export function intervalBetween(from: Uint8Array, to: Uint8Array | null): KeyInterval | null {

@@ -5,7 +5,7 @@
 import { copiedPart, copyBytes, readU64, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { LevelCalls } from '../../runtime/kernel/index.js';
-import { intervalOf } from './key-interval.js';
+import { boundsOf } from './key-interval.js';
 import type {
   KeyCount,
   KeyRange,
@@ -16,12 +16,12 @@ import type {
   KeyValueStore,
   StoreTables,
 } from './key-value-store.js';
-import { PackedEntries, readEntries, readValues } from './packed-entries.js';
+import { entriesBytesOf, PackedEntries, readEntries, readValues } from './packed-entries.js';
 import type { WritePace } from './write-pace.js';
 
 /** Keys that are fetched in one call when they are counted or removed. */
 const keysAtOnce = 1_000;
-/** Carries a key to `peek` and its record back; longer records are read by a thread. */
+/** Carries keys to peeks and their records back; longer records are read by a thread. */
 const peeked = Buffer.allocUnsafeSlow(limits.stateFetchBytes);
 
 export class AddonStore implements KeyValueStore {
@@ -150,31 +150,47 @@ export class AddonStore implements KeyValueStore {
   }
 
   #iterate(range: KeyRange, snapshot: number | undefined, hasValues: boolean): KeyValueIterator {
-    const interval = intervalOf(range);
+    const interval = boundsOf(range);
     if (interval === null) return emptyIterator;
     const { from, to } = interval;
     const [calls, level] = [this.#calls, this.#level];
-    const scan = calls.scan(level, snapshot, from, to ?? undefined, range.reverse === true);
+    const scan = calls.scan(
+      level,
+      snapshot,
+      pooled(from),
+      to === null ? undefined : pooled(to),
+      range.reverse === true,
+    );
     let isEnd = false;
-    const entriesOf = (bytes: Buffer): KeyValueEntry[] => {
-      const read = readEntries(bytes);
-      isEnd = read.isEnd;
-      return read.entries;
+    const entriesIn = (answer: Buffer, length: number): Buffer => {
+      const bytes = entriesBytesOf(answer, length);
+      isEnd = bytes < length;
+      return answer.subarray(0, bytes);
+    };
+    const nextPacked = async (count: number): Promise<Buffer> => {
+      if (isEnd) return noEntries;
+      const answer = await calls.next(level, scan, count, limits.stateFetchBytes, hasValues);
+      return entriesIn(answer, answer.length);
     };
     return {
-      nextv: async (count) => {
-        if (isEnd) return [];
-        return entriesOf(await calls.next(level, scan, count, limits.stateFetchBytes, hasValues));
-      },
+      nextv: (count) => nextPacked(count).then(readEntries),
+      nextPacked,
       peek: (count) => {
-        if (isEnd) return [];
-        const bytes = calls.peekNext(level, scan, count, limits.stateFetchBytes);
-        return bytes === undefined ? null : entriesOf(bytes);
+        if (isEnd) return noEntries;
+        const length = calls.peekNext(level, scan, count, peeked);
+        return length === 0 ? null : entriesIn(peeked, length);
       },
       close: async () => calls.end(level, scan),
     };
   }
 }
+
+/** V8 keeps a short array on its heap, and would allocate memory for the addon to read it. */
+function pooled(key: Uint8Array): Buffer {
+  return copiedPart(key, 0, key.length);
+}
+
+const noEntries = Buffer.alloc(0);
 
 const emptyIterator: KeyValueIterator = {
   nextv: async () => [],

@@ -22,6 +22,7 @@ import type {
 import { AddonStore } from './key-value-store-addon.js';
 import { type LevelSettings, openClassic } from './key-value-store-classic.js';
 import { closedError, openError, storeError } from './leveldb-errors.js';
+import { nextPacked } from './packed-entries.js';
 import type { WritePace } from './write-pace.js';
 
 /** `kernel` is the forced one, if any: some do not use the addon. */
@@ -230,6 +231,7 @@ class LevelStore implements KeyValueStore {
       const iterator = from.iterate(range);
       return {
         nextv: (count) => this.#ask(() => iterator.nextv(count)),
+        nextPacked: (count) => this.#ask(() => nextPacked(iterator, count)),
         peek: (count) => (this.#isOpen ? (iterator.peek?.(count) ?? null) : null),
         close: () => iterator.close(),
       };

@@ -78,8 +78,13 @@ export type KeyValueEntry = [key: Buffer, value: Buffer];
 export interface KeyValueIterator {
   /** Up to `count` further entries, perhaps fewer; none only at the end. One call at a time. */
   nextv(count: number): Promise<KeyValueEntry[]>;
-  /** Like `nextv` if that needs no disk and no lock; otherwise null, also instead of an error. */
-  peek?(count: number): KeyValueEntry[] | null;
+  /** The same entries in one buffer (packed-entries.ts). */
+  nextPacked?(count: number): Promise<Buffer>;
+  /**
+   * Like `nextPacked` if that needs no disk and no lock; otherwise null, also instead of an error.
+   * The next peek of this thread overwrites the bytes.
+   */
+  peek?(count: number): Buffer | null;
   close(): Promise<void>;
 }
 

@@ -7,11 +7,21 @@
 const budget = 10_000;
 
 /** Rough times, in units of 0.2 us. */
-export const costs = { cachedValue: 10, peekedValue: 15, scan: 100, entry: 3 } as const;
+export const costs = {
+  cachedString: 3,
+  cachedValue: 10,
+  peekedValue: 20,
+  scan: 50,
+  entry: 2,
+} as const;
 
 /** For copying and decoding a value: a unit for 128 bytes. JSON takes several times as long. */
 export function costOfValue(value: unknown): number {
-  return value instanceof Uint8Array ? value.length >>> 7 : 0;
+  return value instanceof Uint8Array || typeof value === 'string' ? value.length >>> 7 : 0;
+}
+
+export function costOfPacked(entries: number, bytes: number): number {
+  return costs.scan + costs.entry * entries + (bytes >>> 7);
 }
 
 export function costOfEntries(entries: readonly (readonly unknown[])[]): number {
@@ -31,7 +41,21 @@ export class LoopBudget {
     this.#wait = wait;
   }
 
-  spend(cost: number): void {
+  /**
+   * A reader that waits for the turn has made its read first, so that it sees no later write. Many
+   * readers at once can spend the budget a second time in that way; further reads go to threads.
+   */
+  get isOverdrawn(): boolean {
+    return this.#spent >= 2 * budget;
+  }
+
+  /** Returns the result of a read, after the turn if the budget is spent. */
+  spend<T>(cost: number, result: T): T | Promise<T> {
+    this.charge(cost);
+    return this.turn === null ? result : this.turn.then(() => result);
+  }
+
+  charge(cost: number): void {
     this.#spent += cost;
     if (this.#spent >= budget) this.turn ??= this.#wait().then(this.#renew, this.#renew);
   }

@@ -3,11 +3,12 @@
  * (native/leveldb/store.h): the bytes of the key and of the value, each a little-endian u32, then
  * both. `none` stands for the length of a missing value.
  */
-import { copiedPart, copyBytes, viewOf } from '../../runtime/base/index.js';
+import { bufferOf, copiedPart, copyBytes, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { KeyValueBatch, KeyValueEntry } from './key-value-store.js';
+import type { KeyValueBatch, KeyValueEntry, KeyValueIterator } from './key-value-store.js';
+import { u32 } from './state-record.js';
 
-const headerBytes = 8;
+export const packedHeaderBytes = 8;
 const none = 0xffff_ffff;
 const firstBytes = 4_096;
 /** Larger memory that was cleared last. The states of a thread share it, so an idle one has none. */
@@ -45,7 +46,7 @@ export class PackedEntries implements KeyValueBatch {
 
   #append(key: Uint8Array, value: Uint8Array, valueBytes: number): void {
     const at = this.#length;
-    const keyAt = at + headerBytes;
+    const keyAt = at + packedHeaderBytes;
     const valueAt = keyAt + key.length;
     const end = valueAt + value.length;
     if (end > this.#memory.length) this.#grow(end);
@@ -75,50 +76,76 @@ export function readValues(bytes: Buffer): (Buffer | undefined)[] {
   const values: (Buffer | undefined)[] = [];
   for (let at = 0; at < bytes.length; ) {
     const length = view.getUint32(at + 4, true);
-    at += headerBytes;
+    at += packedHeaderBytes;
     if (length === none) {
       values.push(undefined);
       continue;
     }
-    const isAlone = at === headerBytes && at + length === bytes.length;
+    const isAlone = at === packedHeaderBytes && at + length === bytes.length;
     values.push(isAlone ? bytes.subarray(at) : copiedPart(bytes, at, length));
     at += length;
   }
   return values;
 }
 
-export interface PackedRead {
-  readonly entries: KeyValueEntry[];
-  readonly isEnd: boolean;
+/** Bytes of the entries of a scan's answer; a marker follows them at the end of the range. */
+export function entriesBytesOf(answer: Uint8Array, length: number): number {
+  let at = 0;
+  while (at < length && u32(answer, at) !== none) {
+    at += packedHeaderBytes + u32(answer, at) + u32(answer, at + 4);
+  }
+  return at;
+}
+
+/** `nextPacked` of any iterator. */
+export function nextPacked(iterator: KeyValueIterator, count: number): Promise<Buffer> {
+  return iterator.nextPacked?.(count) ?? iterator.nextv(count).then(pack);
+}
+
+function pack(entries: readonly KeyValueEntry[]): Buffer {
+  const packed = new PackedEntries();
+  for (const [key, value] of entries) packed.put(key, value);
+  return bufferOf(packed.bytes);
+}
+
+export function readEntries(packed: Buffer): KeyValueEntry[] {
+  const parts = new PackedParts(packed);
+  const entries: KeyValueEntry[] = [];
+  for (let at = 0; at < packed.length; ) {
+    const keyAt = at + packedHeaderBytes;
+    const valueAt = keyAt + u32(packed, at);
+    at = valueAt + u32(packed, at + 4);
+    entries.push([parts.copy(keyAt, valueAt), parts.copy(valueAt, at)]);
+  }
+  return entries;
 }
 
 /**
- * The entries of a scan, and whether they are its last. An entry retains the memory of its
- * neighbours, so they are copied to parts of `rangePageBytes`, or of one entry.
+ * Copies keys and values out of packed entries. Neighbours share one allocation of up to
+ * `rangePageBytes`, which bounds the memory that an entry retains.
  */
-export function readEntries(bytes: Buffer): PackedRead {
-  const view = viewOf(bytes);
-  const entries: KeyValueEntry[] = [];
-  const isOnePart = bytes.length <= limits.rangePageBytes;
-  // `subarray` would ask V8's runtime for the memory each time, at twice the cost.
-  let { buffer: part, byteOffset: shift } = bytes;
-  let partEnd = isOnePart ? bytes.length : 0;
-  for (let at = 0; at < bytes.length; ) {
-    const keyBytes = view.getUint32(at, true);
-    if (keyBytes === none) return { entries, isEnd: true };
-    const valueBytes = view.getUint32(at + 4, true);
-    const keyAt = at + headerBytes;
-    at = keyAt + keyBytes + valueBytes;
-    if (at > partEnd) {
-      partEnd = Math.max(at, Math.min(keyAt + limits.rangePageBytes, bytes.length));
-      const copy = copiedPart(bytes, keyAt, partEnd - keyAt);
-      part = copy.buffer;
-      shift = copy.byteOffset - keyAt;
-    }
-    entries.push([
-      Buffer.from(part, shift + keyAt, keyBytes),
-      Buffer.from(part, shift + keyAt + keyBytes, valueBytes),
-    ]);
+export class PackedParts {
+  readonly #packed: Buffer;
+  #part: ArrayBufferLike | null = null;
+  /** From an offset in the entries to the same byte in the part. */
+  #shift = 0;
+  #partAt = 0;
+  #partEnd = 0;
+
+  constructor(packed: Buffer) {
+    this.#packed = packed;
   }
-  return { entries, isEnd: false };
+
+  copy(from: number, to: number): Buffer {
+    if (this.#part === null || from < this.#partAt || to > this.#partEnd) {
+      const usualEnd = Math.min(from + limits.rangePageBytes, this.#packed.length);
+      this.#partAt = from;
+      this.#partEnd = Math.max(to, usualEnd);
+      const part = copiedPart(this.#packed, from, this.#partEnd - from);
+      this.#part = part.buffer;
+      this.#shift = part.byteOffset - from;
+    }
+    // `subarray` would ask V8's runtime for the memory each time, at twice the cost.
+    return Buffer.from(this.#part, this.#shift + from, to - from);
+  }
 }

@@ -14,8 +14,7 @@ import {
 import { compareKeys, intervalFrom, intervalOf, type KeyInterval } from './key-interval.js';
 import type { KeyRange } from './key-value-store.js';
 import type { StoreCursor, StoreEntry } from './store-cursor.js';
-import { BlobReference } from './stored-value.js';
-import type { HasExpired } from './versioned-records.js';
+import { BlobReference, type HasExpired } from './stored-value.js';
 
 /** The newest pending operation on a key; a delete has no entry. */
 interface PendingWrite {

@@ -34,17 +34,12 @@ const measuredKeysMin = 8;
 const diskMs = 0.02;
 /** Keys of one call while they are read from a disk. */
 const diskKeysMax = 8;
-/** From so many waiting gets on, they share thread hops that cost less than their reads. */
-const crowdKeysMin = 12;
 
 export class ReadBatch {
-  /** Whether so many gets waited at the last call of the store that threads serve them best. */
-  isCrowded = false;
   readonly #store: KeyValueStore;
   readonly #endOfTurn: (task: () => void) => void;
   readonly #clock: Clock;
   readonly #answered: () => void;
-  #unanswered = 0;
   #keys: Uint8Array[] = [];
   #waiting: PendingGet[] = [];
   #keysMax: number = limits.readBatchKeysMax;
@@ -80,8 +75,6 @@ export class ReadBatch {
     const waiting = this.#waiting;
     this.#keys = [];
     this.#waiting = [];
-    this.#unanswered += keys.length;
-    this.isCrowded = this.#unanswered >= crowdKeysMin;
     const most = this.#keysMax;
     for (let from = 0; from < keys.length; from += most) {
       this.#answer(keys.slice(from, from + most), waiting.slice(from, from + most));
@@ -91,12 +84,10 @@ export class ReadBatch {
   #answer(keys: Uint8Array[], waiting: readonly PendingGet[]): void {
     this.#read(keys).then(
       (records) => {
-        this.#unanswered -= keys.length;
         this.#answered();
         for (let i = 0; i < waiting.length; i++) waiting[i]?.resolve(records[i]);
       },
       (error: unknown) => {
-        this.#unanswered -= keys.length;
         for (const { reject } of waiting) reject(error);
       },
     );

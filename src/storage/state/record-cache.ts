@@ -108,10 +108,7 @@ export class RecordCache {
   find(key: Uint8Array, hash: number): number {
     const at = this.#find(key, 0, key.length, hash);
     if (at === none) this.#meter?.misses.inc();
-    else {
-      (this.#words[(at >> 2) + fields.key] as number) |= flags.isUsed;
-      this.#meter?.hits.inc();
-    }
+    else this.#hit(at);
     return at;
   }
 
@@ -128,6 +125,20 @@ export class RecordCache {
   valueAt(at: number): StoredValue {
     const length = this.#words[(at >> 2) + fields.value] as number;
     return storedValue(this.#kindAt(at), copiedPart(this.#memory, this.#valueStart(at), length));
+  }
+
+  /**
+   * The value as a string, if it is cached, not newer than the version, inline and without an
+   * expiry. Counts no miss: the caller continues with `find`.
+   */
+  stringOf(key: Uint8Array, hash: number, version: number): string | undefined {
+    const at = this.#find(key, 0, key.length, hash);
+    if (at === none || this.#kindAt(at) !== valueKinds.inline) return undefined;
+    if (this.versionAt(at) > version) return undefined;
+    this.#hit(at);
+    const start = this.#valueStart(at);
+    const end = start + (this.#words[(at >> 2) + fields.value] as number);
+    return this.#memory.toString(undefined, start, end);
   }
 
   /** To be called when a read of the state begins whose record is to be added. */
@@ -178,6 +189,11 @@ export class RecordCache {
   resume(): void {
     this.#isPaused = false;
     this.#emptied = ++this.#mark;
+  }
+
+  #hit(at: number): void {
+    (this.#words[(at >> 2) + fields.key] as number) |= flags.isUsed;
+    this.#meter?.hits.inc();
   }
 
   /** Replaces the memory by an empty one. */

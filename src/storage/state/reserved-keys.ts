@@ -102,13 +102,14 @@ export function ownKey(key: Uint8Array): Uint8Array {
 }
 
 /** `userRange` with copies of the bounds, since a read may begin after its call has returned. */
-export function ownRange<Range extends KeyRange>(range: Range): Range {
-  const own: { -readonly [Name in keyof KeyRange]: KeyRange[Name] } = { ...range };
-  if (range.gt !== undefined) own.gt = Buffer.from(range.gt);
-  if (range.gte !== undefined) own.gte = Buffer.from(range.gte);
-  if (range.lt !== undefined) own.lt = Buffer.from(range.lt);
-  if (range.lte !== undefined) own.lte = Buffer.from(range.lte);
-  return userRange(own as Range);
+export function ownRange({ gt, gte, lt, lte, reverse }: KeyRange): KeyRange {
+  const own: { -readonly [Name in keyof KeyRange]: KeyRange[Name] } = { reverse };
+  if (gt !== undefined) own.gt = copyOf(gt);
+  if (gte !== undefined) own.gte = copyOf(gte);
+  const high = lte ?? lt;
+  if (high === undefined || isReserved(high)) own.lt = reservedKeysStart;
+  else own[lte === undefined ? 'lt' : 'lte'] = copyOf(high);
+  return own;
 }
 
 /** The same range without reserved keys. */

@@ -110,8 +110,12 @@ export function toStoredKey(key: Uint8Array): Uint8Array {
 
 /** The user key of a stored key, without a copy. */
 export function toUserKey(stored: Buffer): Buffer {
-  if (stored.length === 0 || (stored[0] as number) < escapeByte) return stored;
-  return stored.subarray(1);
+  return stored.length === 0 || escapeBytesAt(stored, 0) === 0 ? stored : stored.subarray(1);
+}
+
+/** Bytes in front of the user key, for a stored key that begins at the offset and is not empty. */
+export function escapeBytesAt(bytes: Uint8Array, offset: number): number {
+  return (bytes[offset] as number) < escapeByte ? 0 : 1;
 }
 
 /** The key of the list of versions that the history holds of a user key. */

@@ -49,7 +49,7 @@ export const stateFormat = 2;
 /** Of a state that has had values that expire. */
 export const expiringStateFormat = 3;
 export const clusterIdBytes = 16;
-const crcBytes = 4;
+export const crcBytes = 4;
 const blobEntryHeaderBytes = 8;
 const pairBytes = 16;
 const kindOffset = 7;
@@ -92,8 +92,8 @@ export function writeVersion(
 }
 
 /** The version of a current or history record that was checked; exact below 2^53. */
-export function recordVersion(record: Uint8Array): number {
-  return versionIn(record, 4);
+export function recordVersion(bytes: Uint8Array, recordAt = 0): number {
+  return versionIn(bytes, recordAt + crcBytes);
 }
 
 /** Throws THEMIS_STATE_CORRUPT unless the current record belongs to the key and is undamaged. */
@@ -135,8 +135,8 @@ export function valueBytes(record: Buffer): Buffer {
 }
 
 /** The kind of the value of a current or history record. */
-export function kindOfRecord(record: Uint8Array): number {
-  return record[4 + kindOffset] as number;
+export function kindOfRecord(bytes: Uint8Array, recordAt = 0): number {
+  return bytes[recordAt + crcBytes + kindOffset] as number;
 }
 
 /** A complete current record, where speed does not matter. */
@@ -345,7 +345,7 @@ function corruptMeta(): ThemisError {
   );
 }
 
-function u32(bytes: Uint8Array, offset: number): number {
+export function u32(bytes: Uint8Array, offset: number): number {
   return (
     ((bytes[offset] as number) |
       ((bytes[offset + 1] as number) << 8) |

@@ -1,22 +1,47 @@
 /** Cursors over entries in the order of their keys. */
-import type { StoredValue } from './stored-value.js';
+import { BlobReference, type StoredValue } from './stored-value.js';
 
 /** `expiresMs` is there only for a value that expires: milliseconds since 1970. */
 export type StoreEntry = [key: Uint8Array, value: StoredValue, expiresMs?: number];
 
+/** How a reader takes keys or values: as bytes, also as the string that they encode, or not at all. */
+export type PartForm = 'bytes' | 'string' | 'unused';
+
+export interface EntryForm {
+  readonly keys: PartForm;
+  readonly values: PartForm;
+}
+
+/** A cursor may return bytes in any form. The key of a large value is always bytes. */
+export type FormedEntry = [
+  key: Uint8Array | string,
+  value: StoredValue | string,
+  expiresMs?: number,
+];
+
 export interface StoreCursor {
   /** Up to `count` further entries; none only at the end. */
   nextv(count: number): Promise<StoreEntry[]>;
+  /** The same without the Buffers that the form makes needless. */
+  nextIn?(form: EntryForm, count: number): Promise<FormedEntry[]>;
   seek(target: Uint8Array): void;
   close(): Promise<void>;
   /** Where present, called whenever the cursor is closed. */
   onClose?: () => void;
 }
 
+export function nextIn(
+  cursor: StoreCursor,
+  form: EntryForm,
+  count: number,
+): Promise<FormedEntry[]> {
+  return cursor.nextIn?.(form, count) ?? cursor.nextv(count);
+}
+
 /** A large value does not count: it is read later. */
-export function bytesOfEntry(entry: StoreEntry): number {
+export function bytesOfEntry(entry: FormedEntry): number {
   const value = entry[1];
-  return entry[0].length + (value instanceof Uint8Array ? value.length : 0);
+  return entry[0].length + (value instanceof BlobReference ? 0 : value.length);
 }
 
 /** The same cursor, read in another way. */

@@ -40,6 +40,9 @@ export type StoredValue = Buffer | BlobReference;
 /** `expiresMs` is there only for a value that expires: milliseconds since 1970. */
 export type VersionedEntry = [key: Buffer, value: StoredValue, expiresMs?: number];
 
+/** Whether a value with this expiry is read as none; it is 0 for one that does not expire. */
+export type HasExpired = (expiresMs: number, key: Uint8Array) => boolean;
+
 /** The number of the blob that a manifest names. */
 export function blobOf(manifest: Uint8Array): number {
   return readU64(viewOf(manifest), blobOffset);

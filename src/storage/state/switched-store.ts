@@ -15,6 +15,7 @@ import type {
   KeyValueSnapshot,
   KeyValueStore,
 } from './key-value-store.js';
+import { nextPacked } from './packed-entries.js';
 
 /** A store, the count of its iterators and snapshots, and a callback for when that reaches 0. */
 interface CountedStore {
@@ -87,7 +88,7 @@ export class SwitchedStore implements KeyValueStore {
   iterate(range: KeyRange): KeyValueIterator {
     const at = this.#current;
     const inner = at.store.iterate(range);
-    return { ...this.#reading(at, inner), close: closing(at, inner) };
+    return this.#reading(at, inner, closing(at, inner));
   }
 
   snapshot(): KeyValueSnapshot {
@@ -95,7 +96,7 @@ export class SwitchedStore implements KeyValueStore {
     const inner = at.store.snapshot();
     const iterate = (range: KeyRange): KeyValueIterator => {
       const iterator = inner.iterate(range);
-      return { ...this.#reading(at, iterator), close: () => iterator.close() };
+      return this.#reading(at, iterator, () => iterator.close());
     };
     return { iterate, close: closing(at, inner) };
   }
@@ -135,16 +136,25 @@ export class SwitchedStore implements KeyValueStore {
     }
   }
 
-  #reading(at: CountedStore, iterator: KeyValueIterator): Omit<KeyValueIterator, 'close'> {
-    const nextv = async (count: number) => {
+  #reading(
+    at: CountedStore,
+    iterator: KeyValueIterator,
+    close: () => Promise<void>,
+  ): KeyValueIterator {
+    const read = async <T>(next: () => Promise<T>): Promise<T> => {
       try {
-        return await iterator.nextv(count);
+        return await next();
       } catch (error) {
         if (at === this.#current || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
         const message = `${error.message} It was rebuilt meanwhile; start the scan again.`;
         throw new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message, error);
       }
     };
-    return { nextv, peek: (count) => iterator.peek?.(count) ?? null };
+    return {
+      nextv: (count) => read(() => iterator.nextv(count)),
+      nextPacked: (count) => read(() => nextPacked(iterator, count)),
+      peek: (count) => iterator.peek?.(count) ?? null,
+      close,
+    };
   }
 }

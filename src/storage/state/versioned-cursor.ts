@@ -11,17 +11,14 @@ import {
   type KeyInterval,
   keyAfter,
 } from './key-interval.js';
-import type {
-  KeyRange,
-  KeyValueEntry,
-  KeyValueSnapshot,
-  KeyValueStore,
-} from './key-value-store.js';
+import type { KeyRange, KeyValueSnapshot, KeyValueStore } from './key-value-store.js';
 import type { LiveSnapshots } from './live-snapshots.js';
 import { costOfEntries, type LoopBudget } from './loop-budget.js';
 import type { RangeCache } from './range-cache.js';
-import type { VersionedEntry } from './stored-value.js';
-import { type HasExpired, VersionedRecords } from './versioned-records.js';
+import type { RecordPage } from './record-page.js';
+import type { EntryForm, FormedEntry } from './store-cursor.js';
+import type { HasExpired, VersionedEntry } from './stored-value.js';
+import { asBytes, VersionedRecords } from './versioned-records.js';
 
 /** Entries of a cursor that come from the cache or go there; the rest of a long scan does not. */
 const cachedEntriesMax = 1_000;
@@ -72,9 +69,13 @@ export class VersionedCursor {
   }
 
   /** Up to `count` further entries, perhaps fewer; none only at the end. One call at a time. */
-  async nextv(count: number): Promise<VersionedEntry[]> {
+  nextv(count: number): Promise<VersionedEntry[]> {
+    return this.nextIn(asBytes, count) as Promise<VersionedEntry[]>;
+  }
+
+  async nextIn(form: EntryForm, count: number): Promise<FormedEntry[]> {
     try {
-      return await this.#next(count);
+      return await this.#next(form, count);
     } catch (error) {
       this.#deps.failed(error);
       throw error;
@@ -90,11 +91,11 @@ export class VersionedCursor {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    await this.#records?.close();
+    if (this.#records !== null) await this.#records.close();
     await this.#snapshot.close();
   }
 
-  async #next(count: number): Promise<VersionedEntry[]> {
+  async #next(form: EntryForm, count: number): Promise<FormedEntry[]> {
     if (this.#closed) {
       throw new ThemisError('THEMIS_CLOSED', 'The iterator is closed; create a new one.');
     }
@@ -108,17 +109,16 @@ export class VersionedCursor {
       if (this.#rest === null) return [];
       const entries = this.#cached(this.#rest, count);
       if (entries === null) this.#records = this.#open(this.#rest);
-      else if (entries.length > 0) return entries;
+      else if (entries.length > 0) return this.#deps.budget.spend(costOfEntries(entries), entries);
     }
-    return this.#records.nextv(count);
+    return await this.#records.next(form, count);
   }
 
   #cached(interval: KeyInterval, count: number): VersionedEntry[] | null {
     const { cache, version, hasExpired, budget } = this.#deps;
-    if (cache === null || this.#cacheable <= 0 || budget.turn !== null) return null;
+    if (cache === null || this.#cacheable <= 0 || budget.isOverdrawn) return null;
     const read = cache.read(interval, this.#isReverse, version, count);
     if (read === null) return null;
-    budget.spend(costOfEntries(read.entries));
     this.#rest = read.rest;
     this.#cacheable -= Math.max(1, read.entries.length);
     return read.entries.filter(([key, , expiresMs = 0]) => !hasExpired(expiresMs, key));
@@ -135,15 +135,16 @@ export class VersionedCursor {
       version,
       hasHistory: this.#hasHistory,
       hasExpired,
-      verified: (records, wasPeeked) => this.#verified(records, wasPeeked),
+      verified: (page, wasPeeked) => this.#verified(page, wasPeeked),
     });
   }
 
   /** Records follow each other without a gap; none means that there are no more. */
-  #verified(records: readonly KeyValueEntry[], wasPeeked: boolean): void {
+  #verified(page: RecordPage, wasPeeked: boolean): void {
     const { cache, newest } = this.#deps;
     if (wasPeeked) this.#cacheable = 0;
     if (cache === null || this.#cacheable <= 0 || this.#rest === null) return;
+    const records = page.records();
     this.#cacheable -= Math.max(1, records.length);
     const { from, to } = this.#rest;
     const last = records.at(-1)?.[0];

@@ -42,9 +42,8 @@ import {
   recordVersion,
 } from './state-record.js';
 import type { StoreCursor } from './store-cursor.js';
-import { BlobReference, type StoredValue } from './stored-value.js';
+import { BlobReference, type HasExpired, type StoredValue } from './stored-value.js';
 import { VersionedCursor } from './versioned-cursor.js';
-import type { HasExpired } from './versioned-records.js';
 
 export interface VersionedReaderDeps {
   readonly store: KeyValueStore;
@@ -116,19 +115,25 @@ export class VersionedReader {
   ): StoredValue | undefined | typeof far {
     if (this.#budget.turn !== null) return far;
     const near = this.#nearOrPeeked(key, hashBytes(key, 0, key.length), version, hasExpired);
-    this.#budget.spend(costs.cachedValue + costOfValue(near));
+    this.#budget.charge(costs.cachedValue + costOfValue(near));
     return near;
   }
 
-  /** No promise where the value is in memory. */
+  /** No promise where the value is in memory. The caller may reuse the key's bytes at once. */
   get(key: Uint8Array, version: number, hasExpired?: HasExpired): ValueOrPromise {
     const hash = hashBytes(key, 0, key.length);
-    const near = this.#batch.isCrowded
-      ? this.#near(key, hash, version, hasExpired)
-      : this.#nearOrPeeked(key, hash, version, hasExpired);
-    if (near === far) return this.#getFar(key, hash, version, hasExpired);
-    this.#budget.spend(costs.cachedValue + costOfValue(near));
-    return this.#budget.turn === null ? near : after(this.#budget.turn, near);
+    const near = this.#nearOrPeeked(key, hash, version, hasExpired);
+    if (near === far) return this.#getFar(new Uint8Array(key), hash, version, hasExpired);
+    return this.#budget.spend(costs.cachedValue + costOfValue(near), near);
+  }
+
+  /** The same, with a cached value as a string. */
+  getString(key: Uint8Array, version: number): ValueOrPromise | string | Promise<string> {
+    const hash = hashBytes(key, 0, key.length);
+    const isPending = this.#pending.find(key, version, hash) >= 0;
+    const value = isPending ? undefined : this.#cache?.stringOf(key, hash, version);
+    if (value === undefined) return this.get(key, version);
+    return this.#budget.spend(costs.cachedString + costOfValue(value), value);
   }
 
   async getMany(
@@ -250,10 +255,10 @@ export class VersionedReader {
     hasExpired?: HasExpired,
   ): StoredValue | undefined | typeof far {
     const near = this.#near(key, hash, version, hasExpired);
-    if (near !== far || this.#budget.turn !== null) return near;
+    if (near !== far || this.#budget.isOverdrawn) return near;
     const record = this.#peek(key);
     if (record === null) return far;
-    this.#budget.spend(costs.peekedValue);
+    this.#budget.charge(costs.peekedValue);
     if (record === undefined) return this.#live.holds(version) ? far : undefined;
     // The read by a thread reports the damage.
     if (!isCurrent(this.#kernel, key, record)) return far;
@@ -327,7 +332,7 @@ export class VersionedReader {
       }
     }
     if (places.length === 0) {
-      for (const value of values) this.#budget.spend(costs.cachedValue + costOfValue(value));
+      for (const value of values) this.#budget.charge(costs.cachedValue + costOfValue(value));
       if (this.#budget.turn !== null) await this.#budget.turn;
       return values;
     }
@@ -427,9 +432,4 @@ export class VersionedReader {
     value.set(bytes);
     return kind === operationKinds.blob ? new BlobReference(value) : value;
   }
-}
-
-async function after<T>(turn: Promise<void>, value: T): Promise<T> {
-  await turn;
-  return value;
 }

@@ -7,31 +7,25 @@
 import { compareBytes } from '../../runtime/base/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { KeyInterval } from './key-interval.js';
-import type { KeyValueEntry, KeyValueIterator, KeyValueSnapshot } from './key-value-store.js';
-import { costOfEntries, type LoopBudget } from './loop-budget.js';
+import type { KeyValueIterator, KeyValueSnapshot } from './key-value-store.js';
+import { costOfPacked, type LoopBudget } from './loop-budget.js';
+import { nextPacked, readEntries } from './packed-entries.js';
+import { RecordPage } from './record-page.js';
 import {
   historyBound,
   historyRange,
   toStoredKey,
-  toUserKey,
   userKeyOfReserved,
   userKeysEnd,
 } from './state-key.js';
-import {
-  checkCurrent,
-  corrupt,
-  currentExpiry,
-  currentValue,
-  decodeHistory,
-  recordVersion,
-} from './state-record.js';
-import type { VersionedEntry } from './stored-value.js';
+import { corrupt, decodeHistory } from './state-record.js';
+import type { EntryForm, FormedEntry } from './store-cursor.js';
+import type { HasExpired, VersionedEntry } from './stored-value.js';
 
 /** History entries fetched at a time. */
 const historyChunk = 256;
 
-/** Whether a value with this expiry is read as none; it is 0 for one that does not expire. */
-export type HasExpired = (expiresMs: number, key: Uint8Array) => boolean;
+export const asBytes: EntryForm = { keys: 'bytes', values: 'bytes' };
 
 export interface VersionedRecordsDeps {
   readonly snapshot: KeyValueSnapshot;
@@ -43,8 +37,8 @@ export interface VersionedRecordsDeps {
   /** Whether the snapshot may have history that the version needs. */
   readonly hasHistory: boolean;
   readonly hasExpired: HasExpired;
-  /** Gets the current records of each read by user key, verified; none at the end. */
-  readonly verified: (records: readonly KeyValueEntry[], wasPeeked: boolean) => void;
+  /** Receives the current records of each read; none at the end. */
+  readonly verified: (page: RecordPage, wasPeeked: boolean) => void;
 }
 
 export class VersionedRecords {
@@ -78,29 +72,34 @@ export class VersionedRecords {
   }
 
   /** Up to `count` further entries, perhaps fewer; none only at the end. One call at a time. */
-  async nextv(count: number): Promise<VersionedEntry[]> {
+  async next(form: EntryForm, count: number): Promise<FormedEntry[]> {
     if (this.#history !== null) return this.#merge(this.#history, count);
     for (;;) {
-      const read = await this.#read(this.#current, count);
-      const isEnd = read.length === 0;
-      const entries = this.#decodeCurrent(read);
-      if (isEnd || entries.length > 0) return entries;
+      const read = this.#read(this.#current, count, (packed) => this.#decodeCurrent(packed, form));
+      const entries = read instanceof Promise ? await read : read;
+      if (this.#currentDone || entries.length > 0) return entries;
     }
   }
 
-  async close(): Promise<void> {
-    await this.#current.close();
-    await this.#history?.close();
+  close(): Promise<void> {
+    const history = this.#history;
+    const closed = this.#current.close();
+    return history === null ? closed : closed.then(() => history.close());
   }
 
-  #read(iterator: KeyValueIterator, count: number): KeyValueEntry[] | Promise<KeyValueEntry[]> {
+  /** Decodes peeked bytes before it returns, since the next peek overwrites them. */
+  #read<Entry>(
+    iterator: KeyValueIterator,
+    count: number,
+    decode: (packed: Buffer) => Entry[],
+  ): Entry[] | Promise<Entry[]> {
     const { budget } = this.#deps;
-    const entries = budget.turn === null ? (iterator.peek?.(count) ?? null) : null;
-    // A read that only waits for the event loop's turn could have been peeked.
-    this.#wasPeeked = entries !== null || (budget.turn !== null && iterator.peek !== undefined);
-    if (entries === null) return iterator.nextv(count);
-    budget.spend(costOfEntries(entries));
-    return entries;
+    const packed = budget.isOverdrawn ? null : (iterator.peek?.(count) ?? null);
+    // A read that only leaves the event loop for its budget could have been peeked.
+    this.#wasPeeked = packed !== null || (budget.isOverdrawn && iterator.peek !== undefined);
+    if (packed === null) return nextPacked(iterator, count).then(decode);
+    const entries = decode(packed);
+    return budget.spend(costOfPacked(entries.length, packed.length), entries);
   }
 
   async #merge(history: KeyValueIterator, count: number): Promise<VersionedEntry[]> {
@@ -116,14 +115,14 @@ export class VersionedRecords {
   /** Reads until each side has something ahead or is at its end. */
   async #fill(history: KeyValueIterator, count: number): Promise<void> {
     while (this.#currentAhead.length === 0 && !this.#currentDone) {
-      const read = await this.#read(this.#current, count);
-      this.#currentDone = read.length === 0;
-      this.#currentAhead = this.#decodeCurrent(read);
+      this.#currentAhead = await this.#read(this.#current, count, (packed) => {
+        return this.#decodeCurrent(packed, asBytes) as VersionedEntry[];
+      });
     }
     while (this.#historyAhead.length === 0 && !this.#historyDone) {
-      const read = await this.#read(history, historyChunk);
-      this.#historyDone = read.length === 0;
-      this.#historyAhead = this.#decodeHistory(read);
+      this.#historyAhead = await this.#read(history, historyChunk, (packed) => {
+        return this.#decodeHistory(packed);
+      });
     }
   }
 
@@ -152,34 +151,18 @@ export class VersionedRecords {
     return this.#deps.isReverse ? compareBytes(b, a) < 0 : compareBytes(a, b) < 0;
   }
 
-  /** In place: the store's entries become the cursor's, without an array for each. */
-  #decodeCurrent(read: KeyValueEntry[]): VersionedEntry[] {
+  #decodeCurrent(packed: Buffer, form: EntryForm): FormedEntry[] {
     const { kernel, version, hasExpired, verified } = this.#deps;
-    for (const entry of read) {
-      entry[0] = toUserKey(entry[0]);
-      checkCurrent(kernel, entry[0], entry[1]);
-    }
-    verified(read, this.#wasPeeked);
-    const decoded: VersionedEntry[] = read;
-    let kept = 0;
-    for (let i = 0; i < read.length; i++) {
-      const entry = read[i] as KeyValueEntry;
-      const record = entry[1];
-      if (recordVersion(record) > version) continue;
-      const expiresMs = currentExpiry(record);
-      if (hasExpired(expiresMs, entry[0])) continue;
-      const keep: VersionedEntry = entry;
-      if (expiresMs !== 0) keep[2] = expiresMs;
-      keep[1] = currentValue(record);
-      decoded[kept++] = keep;
-    }
-    decoded.length = kept;
-    return decoded;
+    const page = new RecordPage(kernel, packed);
+    this.#currentDone = packed.length === 0;
+    verified(page, this.#wasPeeked);
+    return page.entries(version, hasExpired, form);
   }
 
-  #decodeHistory(read: readonly KeyValueEntry[]): VersionedEntry[] {
+  #decodeHistory(packed: Buffer): VersionedEntry[] {
+    this.#historyDone = packed.length === 0;
     const entries: VersionedEntry[] = [];
-    for (const [stored, record] of read) {
+    for (const [stored, record] of readEntries(packed)) {
       const key = userKeyOfReserved(stored);
       if (key === null) throw corrupt('the key of a history record', stored);
       const found = decodeHistory(this.#deps.kernel, key, record);

@@ -64,6 +64,7 @@ export { notLeader } from './not-leader.js';
 export { orInline } from './or-inline.js';
 export { PageCommands } from './page-commands.js';
 export {
+  type EncodedValue,
   type OpenStore,
   type PublicStore,
   type RemoteClock,

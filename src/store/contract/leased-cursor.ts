@@ -1,5 +1,11 @@
 /** A cursor with a lease: if its user leaves it open, it closes when the lease expires. */
-import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import {
+  type EntryForm,
+  type FormedEntry,
+  nextIn,
+  type StoreCursor,
+  type StoreEntry,
+} from '../../storage/state/index.js';
 import type { LeaseHolder, SnapshotLease, SnapshotLeases } from './snapshot-leases.js';
 
 const done = Promise.resolve();
@@ -25,9 +31,12 @@ export class LeasedCursor implements StoreCursor {
   /** One call at a time. */
   nextv(count: number): Promise<StoreEntry[]> {
     this.#lease.check();
-    const entries = this.#cursor.nextv(count);
-    this.#reading = entries;
-    return entries;
+    return this.#remember(this.#cursor.nextv(count));
+  }
+
+  nextIn(form: EntryForm, count: number): Promise<FormedEntry[]> {
+    this.#lease.check();
+    return this.#remember(nextIn(this.#cursor, form, count));
   }
 
   /** Reads an entry's large value while the cursor keeps it from being deleted. */
@@ -43,5 +52,10 @@ export class LeasedCursor implements StoreCursor {
     // The collector would otherwise move the last page to its old generation.
     this.#reading = done;
     if (this.#lease.close()) await this.#cursor.close();
+  }
+
+  #remember<T>(read: Promise<T>): Promise<T> {
+    this.#reading = read;
+    return read;
   }
 }

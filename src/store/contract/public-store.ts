@@ -26,6 +26,8 @@ import type { StreamSource } from './stream-source.js';
 import type { StoreWatches } from './watches.js';
 import type { WriteOperation } from './write-operation.js';
 
+export type EncodedValue = string | Buffer | undefined;
+
 /** `snapshot` is a number from `acquireSnapshot`; without one, a read sees every acknowledged write. */
 export interface PublicStore extends Observable {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
@@ -42,6 +44,11 @@ export interface PublicStore extends Observable {
   clear(range: KeyRange, limit: number, snapshot?: number): Promise<void>;
   getSync(key: Uint8Array, snapshot?: number): Buffer | undefined;
   get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined>;
+  /**
+   * `get` of the newest value, without a promise if it is in memory, and perhaps as a string. The
+   * caller may reuse the key's bytes at once. Absent where a leader must confirm each read.
+   */
+  getString?(key: Uint8Array): EncodedValue | Promise<EncodedValue>;
   getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]>;
   /** Throws THEMIS_KEY_NOT_FOUND. */
   getStream(

@@ -2,7 +2,14 @@
 
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
 import { compareBytes, isThemisError } from '../../runtime/base/index.js';
-import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import {
+  type EntryForm,
+  type FormedEntry,
+  type KeyRange,
+  nextIn,
+  type StoreCursor,
+  type StoreEntry,
+} from '../../storage/state/index.js';
 
 /** A cursor whose version is held until it is closed. */
 export class HoldingCursor implements StoreCursor {
@@ -16,6 +23,10 @@ export class HoldingCursor implements StoreCursor {
 
   nextv(count: number): Promise<StoreEntry[]> {
     return this.#cursor.nextv(count);
+  }
+
+  nextIn(form: EntryForm, count: number): Promise<FormedEntry[]> {
+    return nextIn(this.#cursor, form, count);
   }
 
   seek(target: Uint8Array): void {
@@ -45,13 +56,11 @@ export class WaitingCursor implements StoreCursor {
   }
 
   async nextv(count: number): Promise<StoreEntry[]> {
-    const cursor = await this.#opened.catch((error: unknown) => {
-      this.#failed(error);
-      throw error;
-    });
-    if (this.#target !== null) cursor.seek(this.#target);
-    this.#target = null;
-    return cursor.nextv(count);
+    return (await this.#positioned()).nextv(count);
+  }
+
+  async nextIn(form: EntryForm, count: number): Promise<FormedEntry[]> {
+    return nextIn(await this.#positioned(), form, count);
   }
 
   seek(target: Uint8Array): void {
@@ -61,6 +70,16 @@ export class WaitingCursor implements StoreCursor {
   async close(): Promise<void> {
     const cursor = await this.#opened.catch(ignoreClosed);
     await cursor?.close();
+  }
+
+  async #positioned(): Promise<StoreCursor> {
+    const cursor = await this.#opened.catch((error: unknown) => {
+      this.#failed(error);
+      throw error;
+    });
+    if (this.#target !== null) cursor.seek(this.#target);
+    this.#target = null;
+    return cursor;
   }
 }
 

@@ -32,6 +32,7 @@ import {
   type ArchiveSlot,
   type BlobSource,
   type ChangeFeed,
+  type EncodedValue,
   type Health,
   logsOfOne,
   type SnapshotLeases,
@@ -260,6 +261,25 @@ export class Store {
     this.#count.get.inc();
     const found = this.#deps.reader.get(key, version, hasExpired);
     const value = found instanceof Promise ? await found : found;
+    return value instanceof BlobReference ? this.#versions.readLarge(key, version, value) : value;
+  }
+
+  getString(key: Uint8Array): EncodedValue | Promise<EncodedValue> {
+    if (this.#mayWait(undefined)) return this.get(new Uint8Array(key));
+    const version = this.committedIndex;
+    this.#count.get.inc();
+    const found = this.#deps.reader.getString(key, version);
+    if (typeof found === 'string') return found;
+    const isThere = !(found instanceof Promise || found instanceof BlobReference);
+    return isThere ? found : this.#wholeValue(new Uint8Array(key), version, found);
+  }
+
+  async #wholeValue(
+    key: Uint8Array,
+    version: number,
+    found: BlobReference | Promise<StoredValue | EncodedValue>,
+  ): Promise<EncodedValue> {
+    const value = await found;
     return value instanceof BlobReference ? this.#versions.readLarge(key, version, value) : value;
   }
 

@@ -12,6 +12,7 @@ import type {
   KeyValueStore,
 } from '../../../src/storage/state/key-value-store.js';
 import { openLevelStore } from '../../../src/storage/state/key-value-store-leveldb.js';
+import { readEntries } from '../../../src/storage/state/packed-entries.js';
 import { wreckTable } from '../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
@@ -41,7 +42,7 @@ async function drain(iterator: KeyValueIterator, count: number, peeks: number) {
   for (;;) {
     const near = peeked < peeks ? (iterator.peek?.(count) ?? null) : null;
     if (near !== null) peeked++;
-    const entries = near ?? (await iterator.nextv(count));
+    const entries = near === null ? await iterator.nextv(count) : readEntries(near);
     if (entries.length === 0) break;
     all.push(...entries.map(String));
   }

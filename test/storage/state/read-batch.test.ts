@@ -55,17 +55,6 @@ test('callers that go on together stay together', async () => {
   assert.equal(calls, ['getMany 64', 'getMany 64', 'getMany 64']);
 });
 
-test('gets are a crowd while many wait, and no longer once one waits alone', async () => {
-  const { batch } = await counted();
-  const isCrowdedAfter = async (gets: number): Promise<boolean> => {
-    await Promise.all(Array.from({ length: gets }, () => batch.get(key)));
-    return batch.isCrowded;
-  };
-  assert.not(await isCrowdedAfter(2));
-  assert.ok(await isCrowdedAfter(64));
-  assert.not(await isCrowdedAfter(1));
-});
-
 test('a get joins the others of its turn, however many promises come before it', async () => {
   const { batch, calls } = await counted();
   const later = async (promises: number): Promise<void> => {

@@ -148,6 +148,11 @@ export class StateReader {
     return this.#backlog === null ? this.#reader.getNear(key, version, hasExpired) : far;
   }
 
+  /** See VersionedReader. */
+  getString(key: Uint8Array, version: number): ValueOrPromise | string | Promise<string> {
+    return this.#backlog === null ? this.#reader.getString(key, version) : this.get(key, version);
+  }
+
   get(key: Uint8Array, version: number, hasExpired?: HasExpired): ValueOrPromise {
     const backlog = this.#backlogFor(key, version);
     if (backlog?.mayHold(key) !== true) return this.#reader.get(key, version, hasExpired);

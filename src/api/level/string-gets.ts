@@ -1,0 +1,59 @@
+/**
+ * Gets of string keys without options, for the encodings `utf8` and `json`. They bypass
+ * abstract-level, whose Buffers and promises would take longer than a read from the cache.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
+import { ScratchBytes } from '../../storage/state/index.js';
+import type { EncodedValue, PublicStore } from '../../store/contract/index.js';
+import type { Decoder } from './entry-form.js';
+
+const keyBytes = new ScratchBytes();
+
+export class StringGets {
+  readonly #store: PublicStore;
+  readonly #calls: CallTimer;
+  readonly #decoder: Decoder;
+
+  /** `decoder` takes strings. */
+  constructor(store: PublicStore, decoder: Decoder) {
+    this.#store = store;
+    this.#calls = store.calls ?? unmeasured;
+    this.#decoder = decoder;
+  }
+
+  get(key: string): Promise<unknown> {
+    const store = this.#store;
+    const calls = this.#calls;
+    try {
+      const beganMs = calls.begin(kinds.read);
+      // UTF-8 has no byte FF, so the key is not reserved.
+      const found: EncodedValue | Promise<EncodedValue> =
+        store.getString === undefined ? store.get(Buffer.from(key)) : store.getString(utf8Of(key));
+      if (found instanceof Promise) return calls.end(kinds.read, beganMs, found).then(this.#decode);
+      calls.ended(kinds.read, beganMs);
+      return Promise.resolve(this.#decode(found));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  readonly #decode = (value: EncodedValue): unknown => {
+    try {
+      return value === undefined ? undefined : this.#decoder.decode(value as never);
+    } catch (error) {
+      throw new ThemisError('LEVEL_DECODE_ERROR', 'Could not decode value', error);
+    }
+  };
+}
+
+/** The next call may overwrite the bytes. */
+function utf8Of(key: string): Uint8Array {
+  const bytes = keyBytes.take(key.length);
+  for (let at = 0; at < key.length; at++) {
+    const code = key.charCodeAt(at);
+    if (code > 0x7f) return Buffer.from(key);
+    bytes[at] = code;
+  }
+  return bytes;
+}
