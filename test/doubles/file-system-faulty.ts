@@ -292,6 +292,11 @@ class FaultyFileHandle implements FileHandle {
     this.#gate({ operation: 'truncate', path: this.#path }, () => this.#inner.truncate(length));
   }
 
+  allocate(length: number): boolean {
+    const call = { operation: 'truncate', path: this.#path } as const;
+    return this.#gate(call, () => this.#inner.allocate(length));
+  }
+
   size(): number {
     return this.#gate({ operation: 'stat', path: this.#path }, () => this.#inner.size());
   }

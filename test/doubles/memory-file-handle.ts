@@ -93,6 +93,13 @@ export class MemoryFileHandle implements FileHandle {
     this.#account.resized(lengthBefore, length);
   }
 
+  allocate(length: number): boolean {
+    this.#checkOpen('fallocate');
+    const fits = this.#account.fit(this.#file, length) >= length;
+    if (fits && length > this.#file.length) this.truncate(length);
+    return fits;
+  }
+
   size(): number {
     this.#checkOpen('fstat');
     return this.#file.length;

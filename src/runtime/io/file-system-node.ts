@@ -18,10 +18,16 @@ const directoryMode = 0o700;
 /** Types of file systems (statfs): btrfs, ZFS, bcachefs. */
 const copyingTypes: ReadonlySet<number> = new Set([0x9123683e, 0x2fc12fc1, 0xca451a4e]);
 
+/** See FileHandle.allocate; only the addon has that call. */
+type AllocateCall = (descriptor: number, length: number) => boolean;
+
 /** With `quotas`, the reported space is limited by the quotas that apply. */
-export function nodeFileSystem(quotas: QuotaCalls | null = null): FileSystem {
+export function nodeFileSystem(
+  quotas: QuotaCalls | null = null,
+  allocate: AllocateCall = () => false,
+): FileSystem {
   return {
-    open,
+    open: (path, options) => open(path, options, allocate),
     list: (path) => fs.readdirSync(path).sort(),
     stat,
     makeDirectory: (path) => {
@@ -35,8 +41,8 @@ export function nodeFileSystem(quotas: QuotaCalls | null = null): FileSystem {
   };
 }
 
-function open(path: string, options: OpenOptions): FileHandle {
-  return new NodeFileHandle(fs.openSync(path, openFlags(path, options), fileMode), path);
+function open(path: string, options: OpenOptions, allocate: AllocateCall): FileHandle {
+  return new NodeFileHandle(fs.openSync(path, openFlags(path, options), fileMode), path, allocate);
 }
 
 function openFlags(path: string, options: OpenOptions): number {
@@ -128,10 +134,12 @@ function space(path: string): Space {
  */
 class NodeFileHandle implements FileHandle {
   readonly #path: string;
+  readonly #allocate: AllocateCall;
   #state: { readonly kind: 'open'; readonly descriptor: number } | { readonly kind: 'closed' };
 
-  constructor(descriptor: number, path: string) {
+  constructor(descriptor: number, path: string, allocate: AllocateCall) {
     this.#path = path;
+    this.#allocate = allocate;
     this.#state = { kind: 'open', descriptor };
   }
 
@@ -162,6 +170,10 @@ class NodeFileHandle implements FileHandle {
   truncate(length: number): void {
     checkLength(this.#path, length);
     fs.ftruncateSync(this.#descriptor('ftruncate'), length);
+  }
+
+  allocate(length: number): boolean {
+    return this.#allocate(this.#descriptor('fallocate'), length);
   }
 
   size(): number {

@@ -65,6 +65,11 @@ export interface FileHandle {
   /** fdatasync: contents and length are durable when it returns. */
   sync(): void;
   truncate(length: number): void;
+  /**
+   * Extends the file to `length` with blocks that are reserved and read as zeros, but are not
+   * written (fallocate). False where that is not supported or fails; a part may be reserved then.
+   */
+  allocate(length: number): boolean;
   size(): number;
   /** False when the path that it was opened by is gone, or leads to another file by now. */
   isNamed(): boolean;

@@ -21,11 +21,12 @@ export function unchangedFiles(files: FileSystem): FileSystem {
   };
 }
 
-const changes: Pick<FileHandle, 'write' | 'writeVector' | 'sync' | 'truncate'> = {
+const changes: Pick<FileHandle, 'write' | 'writeVector' | 'sync' | 'truncate' | 'allocate'> = {
   write: (_, __, length) => length,
   writeVector: (sources) => sources.reduce((sum, { length }) => sum + length, 0),
   sync: ignore,
   truncate: ignore,
+  allocate: () => true,
 };
 
 const emptyFile: FileHandle = {

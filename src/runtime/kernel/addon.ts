@@ -139,6 +139,8 @@ export interface Addon {
   fileLock?(descriptor: number, isLocked: boolean): number;
   /** On Linux and macOS: frees the pages of a view, whose contents are undefined afterwards. */
   discard?(bytes: Uint8Array): void;
+  /** On Linux only: see FileHandle.allocate. */
+  allocate?(descriptor: number, length: number): boolean;
   /** On Linux only: see QuotaCalls in io/quota.ts. */
   subvolume?(descriptor: number): string | undefined;
   userQuotas?(descriptor: number): readonly number[];
@@ -191,6 +193,7 @@ const platformFunctions = [
   'fragmentsRead',
   'fileLock',
   'discard',
+  'allocate',
   'subvolume',
   'userQuotas',
 ] as const;

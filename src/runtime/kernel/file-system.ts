@@ -3,10 +3,10 @@ import { type FileSystem, nodeFileSystem } from '../io/index.js';
 import { findAddon } from './find-addon.js';
 import { needsNoAddon } from './load.js';
 
-/** Ignores quotas without an addon, or if `force` names a kernel that does not load it. */
+/** Lacks quotas and `allocate` without an addon, or if the kernel `force` does not load it. */
 export function loadFileSystem(force: string | undefined): FileSystem {
   if (force !== undefined && needsNoAddon(force)) return nodeFileSystem();
-  const { subvolume, userQuotas } = findAddon(undefined).addon ?? {};
+  const { subvolume, userQuotas, allocate } = findAddon(undefined).addon ?? {};
   const hasCalls = subvolume !== undefined && userQuotas !== undefined;
-  return nodeFileSystem(hasCalls ? { subvolume, userQuotas } : null);
+  return nodeFileSystem(hasCalls ? { subvolume, userQuotas } : null, allocate);
 }

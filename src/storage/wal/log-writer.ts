@@ -421,8 +421,14 @@ export class LogWriter {
 
   #writeSealed(): void {
     const bytes = this.#unwrittenBytes;
-    writeWhole(this.#handle, this.#deps.staging, bytes, this.#offset);
+    const { staging } = this.#deps;
+    const { pattern } = this.#store;
+    const roomBytes = Math.min(staging.length & ~4095, this.#fileBytes - this.#offset);
+    const length = pattern.lengthFor(this.#offset, bytes, roomBytes);
+    staging.fill(0, bytes, length);
+    writeWhole(this.#handle, staging, length, this.#offset);
     if (this.#mode === 'fdatasync') this.#handle.sync();
+    pattern.wrote(bytes, this.#offset + length);
     this.#unwrittenBytes = 0;
     this.#offset += bytes;
     this.#chain = this.#sealer.chain;

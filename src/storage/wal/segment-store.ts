@@ -7,6 +7,7 @@
  * - A segment is four times as long as the one before, up to `fullBytes`: a log takes space as it
  *   grows. Short ones are filled when they are needed, spares are kept of full ones. Where space is
  *   short, sizes start again from the first. Only a batch that needs it gets a longer segment.
+ * - A long segment without a spare is allocated instead of filled, and a bulk load keeps no spares.
  * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
  *   the next one goes.
  * - The ballast is reserved space. It is released when the disk is full, so that work which frees
@@ -36,6 +37,7 @@ import {
 } from './segment.js';
 import { SegmentHistory } from './segment-history.js';
 import { SpareMaker } from './spare-maker.js';
+import { WritePattern } from './write-pattern.js';
 
 export interface SegmentStoreDeps {
   readonly fileSystem: FileSystem;
@@ -73,6 +75,8 @@ type NewSegment = Omit<SegmentHeader, 'fileBytes'>;
 export class SegmentStore {
   /** Size at which segments stop growing. */
   readonly fullBytes: number;
+  /** The writer reports its batches here. */
+  readonly pattern = new WritePattern();
   readonly #fileSystem: FileSystem;
   readonly #kernel: Kernel;
   readonly #folder: string;
@@ -131,10 +135,10 @@ export class SegmentStore {
       recycle: (path, bytes) => this.#recycle(path, bytes),
     });
     this.#newest = this.sequences().at(-1) ?? 0;
+    const newestBytes = fileSystem.stat(this.path(this.#newest))?.bytes ?? 0;
     this.#nextBytes =
-      this.#newest === 0
-        ? Math.min(firstBytes, this.fullBytes)
-        : this.#sizeAfter(fileSystem.stat(this.path(this.#newest))?.bytes ?? this.fullBytes);
+      this.#newest === 0 ? Math.min(firstBytes, this.fullBytes) : this.#sizeAfter(newestBytes);
+    this.pattern.enter(this.#blocksOf(newestBytes));
     this.#spares = new SpareMaker({
       fileSystem,
       directory: this.#folder,
@@ -217,7 +221,8 @@ export class SegmentStore {
     const bytes = isLate ? Math.min(quickBytes, this.#nextBytes) : this.#nextBytes;
     this.#nextBytes = this.#fitting(bytes, roomBytes);
     this.#spares.resize(this.#nextBytes);
-    if (this.spares() === 0) this.#makeSpare(roomBytes);
+    const isPrepared = this.spares() > 0;
+    if (!isPrepared) this.#makeSpare(roomBytes);
     const number = must(this.#spares.numbers('zero')[0], 'a spare segment');
     const spare = this.#spares.path(number, 'zero');
     const handle = this.#fileSystem.open(spare, { access: 'read-write' });
@@ -234,6 +239,7 @@ export class SegmentStore {
     this.#nextBytes = this.#sizeAfter(fileBytes);
     this.#newest = header.sequence;
     this.#history.began(fileBytes);
+    this.pattern.enter(isPrepared ? 'written' : this.#blocksOf(fileBytes));
     if (this.#isSpaceLow) this.#borrowedBytes += fileBytes;
     else this.#reserve.fill(this.#reserveWanted);
   }
@@ -286,7 +292,7 @@ export class SegmentStore {
     this.#spares.resize(this.#nextBytes);
     const missing = this.#missingSpares;
     if (missing > 0 && this.#hasRoomFor(this.#nextBytes)) {
-      const complete = this.#step();
+      const complete = this.#step('write');
       return !complete || missing > 1 || this.#wantsBallast();
     }
     if (this.#wantsBallast()) {
@@ -346,6 +352,8 @@ export class SegmentStore {
     if (isHidden && this.#ballastBytes > 0) this.#isLimited = true;
     // Below such a limit the reserve may have taken the space that was left to the state.
     if (isHidden) this.#reserve.release();
+    // The batch may fit without its padding.
+    this.pattern.enter('written');
     this.#history.shorten();
     this.releaseBallast();
   }
@@ -371,13 +379,28 @@ export class SegmentStore {
   #recycle(path: string, bytes: number): void {
     this.#borrowedBytes = Math.max(0, this.#borrowedBytes - bytes);
     const waiting = this.spares() + this.#spares.numbers('raw').length;
-    const isWanted = waiting < this.#sparesWanted && bytes === this.fullBytes && !this.#isSpaceLow;
+    const isUsable = bytes === this.fullBytes && !this.#isSpaceLow && !this.#allocates;
+    const isWanted = waiting < this.#sparesWanted && isUsable;
     if (isWanted) this.#fileSystem.rename(path, this.#spares.nextRawPath());
     else this.#fileSystem.unlink(path);
   }
 
+  /** Of a segment that may not have been a spare. Zeros gain nothing where every write is a copy. */
+  #blocksOf(fileBytes: number): 'written' | 'allocated' {
+    if (fileBytes <= quickBytes) return 'written';
+    return spaceOf(this.#fileSystem, this.#folder)?.copiesOnWrite === true
+      ? 'written'
+      : 'allocated';
+  }
+
+  /** Whether the next segment is allocated when it is needed, instead of filled in advance. */
+  get #allocates(): boolean {
+    return this.pattern.isBulk && this.#nextBytes > quickBytes && this.#spares.canAllocate;
+  }
+
   /** Several spares are kept only at full segment size. */
   get #missingSpares(): number {
+    if (this.#allocates) return 0;
     const wanted = this.#nextBytes === this.fullBytes ? this.#sparesWanted : 1;
     return Math.min(wanted, this.#sparesWanted) - this.spares();
   }
@@ -405,7 +428,7 @@ export class SegmentStore {
     if (!this.#hasRoomFor(this.#nextBytes)) this.#shorten(roomBytes);
     while (this.spares() === 0) {
       try {
-        this.#step();
+        this.#step(this.#nextBytes > quickBytes ? 'allocate' : 'write');
       } catch (error) {
         if (!isThemisError(error, 'THEMIS_DISK_FULL')) throw error;
         if (this.#shorten(roomBytes)) continue;
@@ -492,9 +515,9 @@ export class SegmentStore {
     return `${this.#folder}/ballast`;
   }
 
-  #step(): boolean {
+  #step(method: 'write' | 'allocate'): boolean {
     try {
-      return this.#spares.step();
+      return this.#spares.step(undefined, method);
     } catch (error) {
       if (isThemisError(error, 'THEMIS_DISK_FULL')) this.refused();
       throw error;

@@ -1,5 +1,5 @@
 /**
- * A log segment: one file, filled with zeros before it is used. The first of a log is small, and
+ * A log segment: one file that reads as zeros before it is used. The first of a log is small, and
  * each is larger than the one before until they have 16 MiB (segmentFileBytes). A batch that needs
  * more gets a longer file, up to segmentBytes.
  *

@@ -7,7 +7,8 @@
  *
  * Zeros are written, not punched: writing to blocks that are already marked as written changes no
  * metadata, so the syncs of the log stay short. Where every write takes new blocks, a hole of the
- * same length is as good, and takes no space beside them.
+ * same length is as good, and takes no space beside them. A spare that is needed at once may be
+ * allocated instead: its blocks are reserved and read as zeros (see write-pattern.ts).
  *
  * A file gets its `.zero` name only after its zeros are synced. Retired segments are filled first;
  * that takes no new space. When there is no space, one partial file is deleted in favour of
@@ -49,6 +50,8 @@ interface Filling {
 }
 
 export class SpareMaker {
+  /** False when the last attempt to allocate a spare ended in writing zeros. */
+  canAllocate = true;
   readonly #deps: SpareMakerDeps;
   #segmentBytes: number;
   #filling: Filling | null = null;
@@ -131,9 +134,10 @@ export class SpareMaker {
    * is complete. After a transient failure a later step resumes where this one stopped. With a
    * number no other file is touched: another thread may use this folder.
    */
-  step(number?: number): boolean {
+  step(number?: number, method: 'write' | 'allocate' = 'write'): boolean {
     try {
       this.#filling ??= this.#begin(number);
+      if (this.#filling.offset === 0) this.#skipWriting(this.#filling, method);
       return this.#fill(this.#filling);
     } catch (error) {
       const failure = systemFailure(`Making a log segment in ${this.#deps.directory}`, error);
@@ -162,15 +166,22 @@ export class SpareMaker {
     return { number, handle, isDirect: mode === 'direct', offset: 0 };
   }
 
+  /** Gives the file its size as a hole or as allocated blocks, where that is right and possible. */
+  #skipWriting(filling: Filling, method: 'write' | 'allocate'): void {
+    const { handle } = filling;
+    const isHole = spaceOf(this.#deps.fileSystem, this.#deps.directory)?.copiesOnWrite === true;
+    if (!isHole && method === 'write') return;
+    handle.truncate(0);
+    if (isHole) handle.truncate(this.#segmentBytes);
+    else this.canAllocate = handle.allocate(this.#segmentBytes);
+    if (!isHole && !this.canAllocate) return;
+    handle.sync();
+    filling.offset = this.#segmentBytes;
+  }
+
   #fill(filling: Filling): boolean {
     const { fileSystem, directory } = this.#deps;
     const segmentBytes = this.#segmentBytes;
-    if (filling.offset === 0 && spaceOf(fileSystem, directory)?.copiesOnWrite === true) {
-      filling.handle.truncate(0);
-      filling.handle.truncate(segmentBytes);
-      filling.handle.sync();
-      filling.offset = segmentBytes;
-    }
     // A file that is already longer than the target needs no filling.
     const most = this.#deps.stepBytes ?? stepBytes;
     const length = Math.max(0, Math.min(most, segmentBytes - filling.offset));

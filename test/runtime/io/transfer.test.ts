@@ -42,6 +42,7 @@ function shortFile(bytes: Uint8Array, most: number): FileHandle {
     },
     sync() {},
     truncate() {},
+    allocate: () => false,
     size: () => bytes.length,
     isNamed: () => true,
     close() {},

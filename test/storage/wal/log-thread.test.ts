@@ -191,8 +191,11 @@ test('a truncation makes spares of what it retired, in idle time', () => {
   assert.is(spares, 2);
 });
 
-test('under load spares are made at the pace at which the log uses them up', () => {
-  const faulty = new FaultyFileSystem(folder());
+test('without fallocate, spares are made at the pace at which the log uses them up', () => {
+  const fs = folder();
+  const open = fs.open.bind(fs);
+  fs.open = (path, options) => Object.assign(open(path, options), { allocate: () => false });
+  const faulty = new FaultyFileSystem(fs);
   const it = new LoopUnderTest(faulty, {
     ringBytes: 16 * MiB,
     segmentBytes: 16 * MiB,
