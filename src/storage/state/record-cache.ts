@@ -23,7 +23,7 @@
  * A record is here only while it is the newest that left the pending index. `replaced` keeps that
  * true for writes that leave it, and the mark of `begin` for reads that are in flight meanwhile.
  */
-import { copiedPart, MiB } from '../../runtime/base/index.js';
+import { copiedPart, copyBytes, MiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Counter } from '../../runtime/telemetry/index.js';
 import {
@@ -165,7 +165,7 @@ export class RecordCache {
     if (this.#used === 0) return;
     const keyBytes = operationKeyBytes(operations, offset);
     const keyAt = offset + operationHeaderBytes;
-    const at = this.#find(operations, keyAt, keyBytes, hash);
+    let at = this.#find(operations, keyAt, keyBytes, hash);
     if (at === none) return;
     const word = at >> 2;
     const kind = valueKindOf(operations[offset] as number);
@@ -173,11 +173,13 @@ export class RecordCache {
     const isSame = kind === this.#kindAt(at) && valueBytes === this.#words[word + fields.value];
     if (!isSame) {
       (this.#words[word + fields.key] as number) |= flags.isGone;
-      return;
+      at = kind === valueKinds.inline ? this.#place(hash, keyBytes, valueBytes) : none;
+      if (at === none) return;
+      (this.#words[(at >> 2) + fields.key] as number) |= kind * flags.kind;
+      copyBytes(this.#memory, at + headerBytes, operations, keyAt, keyBytes);
     }
     this.#versions[(at + 16) >> 3] = version;
-    const valueAt = keyAt + keyBytes;
-    this.#memory.set(operations.subarray(valueAt, valueAt + valueBytes), this.#valueStart(at));
+    copyBytes(this.#memory, this.#valueStart(at), operations, keyAt + keyBytes, valueBytes);
   }
 
   /** Writes do not go through the pending index from now on: nothing is kept until `resume`. */

@@ -103,6 +103,16 @@ test('what is read again stays while others make way', () => {
   assert.is(cache.find(keyOf(1), 1), -1);
 });
 
+test('a key stays cached when a write changes the length of its value', () => {
+  const cache = new RecordCache(1 << 14);
+  const record = encodeCurrent(portableKernel, keyOf(1), 1, bytesFor(1, 4), valueKinds.inline);
+  cache.add(keyOf(1), 1, Buffer.from(record), cache.begin());
+  const memory = new Uint8Array(1024);
+  const [at = 0] = writeCommand(memory, 0, [{ key: keyOf(1), value: bytesFor(2, 3) }]);
+  cache.replaced(1, memory, at, 2);
+  assert.equal(cache.valueAt(cache.find(keyOf(1), 1)), Buffer.from(bytesFor(2, 3)));
+});
+
 test('a manifest and a time of expiry come back as they were', () => {
   const cache = new RecordCache(1 << 14);
   const manifest = Buffer.alloc(40, 3);
