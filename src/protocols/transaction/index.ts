@@ -95,6 +95,7 @@ export type {
   VersionRead,
 } from './participant/shard-commits.js';
 export { namesOf, trackedRead, whileUnchanged } from './remote-reads.js';
+export { ResultGroups } from './result-groups.js';
 export { endedError, TransactionAttempt } from './transaction-attempt.js';
 export { TransactionCursor } from './transaction-cursor.js';
 export { TransactionRunner } from './transaction-runner.js';

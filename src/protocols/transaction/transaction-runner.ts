@@ -14,6 +14,7 @@ import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
 import { commitProtocols, defaultProtocol } from './commit-protocol.js';
 import type { Reads } from './common/recent-writes.js';
+import type { ResultGroups } from './result-groups.js';
 import { RunningCallbacks } from './running-callbacks.js';
 import { TransactionTurns } from './transaction-turns.js';
 import type { TransactionBudget, Transactions, TransactionWork } from './transactions.js';
@@ -23,6 +24,8 @@ export interface TransactionRunnerDeps<A extends RunningAttempt> {
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
+  /** Absent in clusters, where more groups would cost more rounds. */
+  readonly groups?: ResultGroups;
   /** Called when an attempt under snapshot isolation conflicts. */
   readonly conflicted?: (() => void) | undefined;
 }
@@ -62,7 +65,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
 
   async run<T>(work: TransactionWork<T, A>, budget: TransactionBudget): Promise<T> {
     if (!this.#enter()) await this.#wait();
-    const { attempts } = this.#deps;
+    const { attempts, groups } = this.#deps;
     const { timeoutMs } = budget;
     const pace = { mayHoldOthers: true };
     const protocol = commitProtocols[work.protocol ?? defaultProtocol];
@@ -80,7 +83,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
           const mayWait = !hasTurn && work.isReadOnly !== true && !this.#turns.isEmpty;
           if (mayWait) await this.#turns.before(keysOf(attempt.touched()));
           await work.commit(attempt);
-          return result;
+          return groups === undefined || work.isReadOnly === true ? result : groups.pass(result);
         } catch (error) {
           if (attempt.conflict === null) throw error;
           if (protocol.isolation === 'snapshot') this.#deps.conflicted?.();

@@ -32,7 +32,7 @@ export interface StoreDeps {
   /** Null in a replica, which is measured with its node. */
   readonly measured: Metrics | null;
   readonly metrics: EngineMetrics;
-  readonly backend: Pick<Backend, 'timers' | 'hold' | 'clock' | 'events'>;
+  readonly backend: Pick<Backend, 'timers' | 'endOfTurn' | 'hold' | 'clock' | 'events'>;
   /** Resolves when this replica has confirmed its leadership. */
   readonly confirm: () => Promise<unknown>;
   readonly readChanges: ReadChanges;

@@ -9,6 +9,7 @@
 import { LeaseArbiter } from '../../protocols/leases/index.js';
 import {
   localAttempts,
+  ResultGroups,
   type TransactionAttempt,
   TransactionRunner,
   type TransactionShards,
@@ -104,7 +105,8 @@ export class Store {
     };
     const { conflicted } = deps.metrics.transactions.percolator;
     const attempts = localAttempts(shards);
-    this.transactions = new TransactionRunner({ ...deps.backend, attempts, conflicted });
+    const groups = new ResultGroups(deps.backend.endOfTurn);
+    this.transactions = new TransactionRunner({ ...deps.backend, attempts, conflicted, groups });
     const { clock, timers } = deps.backend;
     const { transactions } = this;
     const floorRecordOf = () => this.get(versionFloorKey);

@@ -1,0 +1,36 @@
+/**
+ * Returns the results of committed transactions in groups, each after the promise chains of the
+ * previous one have ended. Callers that get their results together run their next transactions in
+ * lockstep, commit together, and leave the event loop idle during the sync. In groups, the log
+ * syncs one group while the next one computes.
+ */
+
+/** So many short transactions compute for about as long as a fast disk syncs. */
+const resultGroupSize = 32;
+
+export class ResultGroups {
+  readonly #endOfTurn: (task: () => void) => void;
+  readonly #held: (() => void)[] = [];
+  /** Results in the current group. */
+  #returned = 0;
+
+  constructor(endOfTurn: (task: () => void) => void) {
+    this.#endOfTurn = endOfTurn;
+  }
+
+  /** Returns the result at once if the current group has room. */
+  pass<T>(result: T): T | Promise<T> {
+    if (this.#returned === resultGroupSize) {
+      return new Promise((resolve) => this.#held.push(() => resolve(result)));
+    }
+    if (this.#returned++ === 0) this.#endOfTurn(this.#nextGroup);
+    return result;
+  }
+
+  readonly #nextGroup = (): void => {
+    const group = this.#held.splice(0, resultGroupSize);
+    this.#returned = group.length;
+    if (group.length > 0) this.#endOfTurn(this.#nextGroup);
+    for (const release of group) release();
+  };
+}
