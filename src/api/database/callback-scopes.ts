@@ -18,6 +18,29 @@ const leave = (): void => {
   current = null;
 };
 
+/** A call of `tx` that has its result. */
+interface ReadyCall {
+  readonly enter: () => void;
+  readonly settle: (result: never) => void;
+  readonly result: unknown;
+}
+
+let readyCalls: ReadyCall[] = [];
+
+/**
+ * Settling a promise queues its continuations back to back, here after a microtask that enters
+ * their scope. The calls of all transactions share one microtask that leaves the last scope.
+ */
+function settleReadyCalls(): void {
+  const calls = readyCalls;
+  readyCalls = [];
+  for (const { enter, settle, result } of calls) {
+    void tick.then(enter);
+    settle(result as never);
+  }
+  void tick.then(leave);
+}
+
 /**
  * Returns the scope of the caller, for a transaction that it begins. Throws
  * THEMIS_TRANSACTION_NESTED, unless the transactions around it are of other stores.
@@ -56,8 +79,7 @@ export class CallbackScope {
   }
 
   /**
-   * The outcome of `work`, whose continuations run in this scope: settling a promise queues them
-   * back to back, here between two microtasks that enter and leave it.
+   * The outcome of `work`, whose continuations run in this scope.
    *
    * A rejection counts as handled: a conflict rejects calls that the callback has not awaited yet,
    * and the runner gets it anyway.
@@ -65,21 +87,25 @@ export class CallbackScope {
   resuming<T>(work: Promise<T>): Promise<T> {
     const outcome = new Promise<T>((resolve, reject) => {
       work.then(
-        (value) => this.#around(resolve, value),
+        (value) => this.#settleSoon(resolve, value),
         (error: unknown) => {
           outcome.catch(ignore);
           this.failure = error;
-          this.#around(reject, error);
+          this.#settleSoon(reject, error);
         },
       );
     });
     return outcome;
   }
 
-  #around<T>(settle: (result: T) => void, result: T): void {
-    void tick.then(this.#enter);
-    settle(result);
-    void tick.then(leave);
+  /** `resuming` for a result that is known. */
+  resumingWith<T>(result: T): Promise<T> {
+    return new Promise((resolve) => this.#settleSoon(resolve, result));
+  }
+
+  #settleSoon<T>(settle: (result: T) => void, result: T): void {
+    if (readyCalls.length === 0) void tick.then(settleReadyCalls);
+    readyCalls.push({ enter: this.#enter, settle, result });
   }
 
   readonly #enter = (): void => {

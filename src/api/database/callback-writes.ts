@@ -13,7 +13,8 @@ import {
 } from '../../protocols/transaction/index.js';
 import { ThemisError, Waiters } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import { copyOf } from '../../store/contract/index.js';
+import { checkUserKey } from '../../storage/state/index.js';
+import { checkKey, copyOf } from '../../store/contract/index.js';
 import {
   type AnyLevel,
   checkedWrite,
@@ -21,8 +22,11 @@ import {
   coded,
   expectedVersion,
   hookedOperations,
+  isObserved,
   noFences,
   readFences,
+  storedKey,
+  storedValue,
   versionConflict,
   type WriteConditions,
   type WriteEvents,
@@ -83,6 +87,24 @@ export class CallbackWrites {
     } catch (error) {
       this.#refusal ??= { error: coded(error) };
       return Promise.reject(coded(error));
+    }
+  }
+
+  /**
+   * A put without options that nothing observes or holds back. False if the put needs `write`,
+   * which also reports any error.
+   */
+  putAtOnce(level: AnyLevel, key: unknown, value: unknown): boolean {
+    if (this.#isOver || this.#written !== null || !this.order.isIdle) return false;
+    if (isObserved(level)) return false;
+    try {
+      const stored = storedKey(level, key);
+      checkUserKey(stored);
+      checkKey(stored);
+      this.#attempt.write([{ type: 'put', key: stored, value: storedValue(level, value) }]);
+      return true;
+    } catch {
+      return false;
     }
   }
 

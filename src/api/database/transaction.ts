@@ -90,7 +90,12 @@ export class Transaction<K = string, V = string> {
   }
 
   get(key: K, options?: AbstractGetOptions<K, V>): Promise<V | undefined> {
-    return this.#read([key], options, (keys, own) => this.#get(keys[0] as K, own));
+    if (options !== undefined || !this.#run.writes.order.isIdle || this.#isDeferred) {
+      return this.#read([key], options, (keys, own) => this.#get(keys[0] as K, own));
+    }
+    const near = this.#near(key, options);
+    if (near !== far) return this.#run.scope.resumingWith(near);
+    return this.#resuming(this.#level.get(key, this.#with({})));
   }
 
   getMany(keys: K[], options?: AbstractGetManyOptions<K, V>): Promise<(V | undefined)[]> {
@@ -134,6 +139,9 @@ export class Transaction<K = string, V = string> {
   }
 
   put(key: K, value: V, options?: TransactionWriteOptions<K, V> & Lifetime): Promise<void> {
+    const { writes, scope } = this.#run;
+    const isDone = options === undefined && writes.putAtOnce(this.#level as AnyLevel, key, value);
+    if (isDone) return scope.resumingWith(undefined);
     return this.#write([{ type: 'put', key, value }], options);
   }
 

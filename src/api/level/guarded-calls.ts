@@ -47,6 +47,11 @@ function codedUnlessPassed(before: number, call: Promise<unknown>): Promise<unkn
   return passedCalls.count === before ? call.catch(throwCoded) : call;
 }
 
+/** Key of a level's method that makes a put without options, or returns null if it cannot. */
+export const directPut = Symbol('directPut');
+
+type DirectLevel = AnyLevel & { [directPut]?(key: unknown, value: unknown): Promise<void> | null };
+
 /** Warns of near misses; true if the options name a sublevel. */
 function isDelegated(
   options: Given,
@@ -136,6 +141,8 @@ const guarded = {
   },
 
   put(this: AnyLevel, key: unknown, value: unknown, options: Given): Promise<unknown> {
+    const direct = options === undefined ? (this as DirectLevel)[directPut]?.(key, value) : null;
+    if (direct) return direct;
     if (!isDelegated(options, optionNames.write)) {
       return codedUnlessPassed(passedCalls.count, base.put.call(this, key, value, options));
     }

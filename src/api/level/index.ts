@@ -33,6 +33,7 @@ export {
   type AnyLevel,
   bytesOf,
   forParent,
+  isObserved,
   type KeyOptions,
   levelIn,
   levelOf,
@@ -41,6 +42,7 @@ export {
   prefixed,
   type Sublevel,
   storedKey,
+  storedValue,
 } from './levels.js';
 export { OptionNames, optionNames, warnOnce } from './near-misses.js';
 export { keptKey, ownOptions } from './own-arguments.js';

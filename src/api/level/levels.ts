@@ -1,6 +1,6 @@
 /** A database and its sublevels: which one a call means, and its keys as the store has them. */
 import { AbstractLevel, type Transcoder } from 'abstract-level';
-import { bufferOf, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, ThemisError, utf8Bytes } from '../../runtime/base/index.js';
 import { foreignSublevel } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import type { SignalOptions } from './signals.js';
@@ -55,11 +55,32 @@ function rootOf(level: object): unknown {
 /** A key of a level, encoded and with its prefix. Throws LEVEL_INVALID_KEY. */
 export function storedKey(level: AnyLevel, key: unknown, keyEncoding?: unknown): Uint8Array {
   try {
-    const encoded = level.keyEncoding(keyEncoding as 'utf8').encode(present(key, 'key') as string);
-    return prefixed(level, bytesOf(encoded));
+    const encoding = level.keyEncoding(keyEncoding as 'utf8');
+    return prefixed(level, encodedBytes(level, encoding, present(key, 'key')));
   } catch (error) {
     throw coded(error);
   }
+}
+
+/** A value in the level's encoding. Throws LEVEL_INVALID_VALUE and the errors of the encoding. */
+export function storedValue(level: AnyLevel, value: unknown): Uint8Array {
+  return encodedBytes(level, level.valueEncoding(), present(value, 'value'));
+}
+
+function encodedBytes(
+  level: AnyLevel,
+  encoding: { encode(data: never): unknown },
+  data: unknown,
+): Uint8Array {
+  const isUtf8 = typeof data === 'string' && encoding === level.keyEncoding('utf8');
+  return isUtf8 ? utf8Bytes(data) : bytesOf(encoding.encode(data as never));
+}
+
+/** Whether a prewrite hook or a listener of `write` would see a write of this level. */
+export function isObserved(level: AnyLevel | null): boolean {
+  if (level === null) return false;
+  const hasHook = !Reflect.get(level.hooks.prewrite, 'noop');
+  return hasHook || level.listenerCount('write') > 0 || isObserved(parentOf(level));
 }
 
 /** `isLocal`: with the prefix of this level only, as its parent takes the key. */

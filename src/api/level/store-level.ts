@@ -25,11 +25,13 @@ import {
 } from '../../store/contract/index.js';
 import { chainedBatch } from './chained-batch.js';
 import { checkedWrite, type EncodedOperation } from './checked-write.js';
+import { coded } from './coded-errors.js';
 import { entryFormOf, takesStrings } from './entry-form.js';
-import { guardCalls, passedCalls, stringGets } from './guarded-calls.js';
+import { directPut, guardCalls, passedCalls, stringGets } from './guarded-calls.js';
 import { ThemisIterator } from './iterator.js';
 import type { levelManifest } from './level-manifest.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.js';
+import { type AnyLevel, isObserved, storedKey, storedValue } from './levels.js';
 import { optionNames } from './near-misses.js';
 import { refuseOtherOptions } from './open-options.js';
 import { OrderedWrites } from './ordered-writes.js';
@@ -49,6 +51,7 @@ export const runningCalls = Symbol('runningCalls');
 
 const timers = nodeTimers();
 const { read, write } = kinds;
+const noOptions = {};
 
 export interface OpenFlags {
   readonly createIfMissing: boolean;
@@ -68,6 +71,10 @@ interface OpenedLevel {
   readonly calls: CallTimer;
   readonly strings: StringGets | null;
 }
+
+/** Members that abstract-level's types leave out; a subclass may override them. */
+type ValidatingLevel = AnyLevel &
+  Record<'_assertValidKey' | '_assertValidValue', (data: unknown) => void>;
 
 type SingleOptions = Omit<EncodedOperation, 'type' | 'key'>;
 
@@ -160,6 +167,20 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     await level?.writes.drain();
     await level?.leases.close();
     await level?.store.close();
+  }
+
+  /** Saves the promise and the generic encoding of abstract-level's `put`, where nobody can tell. */
+  [directPut](key: unknown, value: unknown): Promise<void> | null {
+    const level = this as AnyLevel as ValidatingLevel;
+    const isOverridden = this._put !== StoreLevel.prototype._put;
+    if (this.status !== 'open' || isOverridden || isObserved(level)) return null;
+    try {
+      level._assertValidKey(key);
+      level._assertValidValue(value);
+      return this._put(storedKey(level, key), storedValue(level, value), noOptions);
+    } catch (error) {
+      return Promise.reject(coded(error));
+    }
   }
 
   _put(key: Uint8Array, value: Uint8Array, options: SingleOptions): Promise<void> {

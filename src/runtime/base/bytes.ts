@@ -21,6 +21,21 @@ export function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
+/** Up to this length, a loop beats the two native calls of `Buffer.from`. */
+const loopCharactersMax = 32;
+
+/** The UTF-8 bytes of a string. */
+export function utf8Bytes(string: string): Buffer {
+  if (string.length > loopCharactersMax) return Buffer.from(string);
+  const bytes = Buffer.allocUnsafe(string.length);
+  for (let at = 0; at < string.length; at++) {
+    const code = string.charCodeAt(at);
+    if (code > 0x7f) return Buffer.from(string);
+    bytes[at] = code;
+  }
+  return bytes;
+}
+
 /** Below this, a loop beats making a view of the source. */
 const loopBytesMax = 192;
 

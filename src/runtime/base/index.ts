@@ -13,6 +13,7 @@ export {
   isZero,
   readU64,
   smallBytes,
+  utf8Bytes,
   viewOf,
   writeU64,
 } from './bytes.js';

@@ -53,7 +53,7 @@ export class PackedEntries implements KeyValueBatch {
     this.#view.setUint32(at, key.length, true);
     this.#view.setUint32(at + 4, valueBytes, true);
     copyBytes(this.#memory, keyAt, key, 0, key.length);
-    copyBytes(this.#memory, valueAt, value, 0, value.length);
+    this.#memory.set(value, valueAt);
     this.#length = end;
   }
 

@@ -12,8 +12,28 @@ export interface KeySpan {
   high: string | null;
 }
 
+/**
+ * Recent names, by a hash of their keys. A transaction names a key when it reads, writes and
+ * commits it, and making the string costs several times as much as finding it here.
+ */
+const recentNames = new Array<string>(1024).fill('');
+const recentKeyBytesMax = 48;
+
 export function nameOf(key: Uint8Array): string {
-  return bufferOf(key).toString('latin1');
+  if (key.length > recentKeyBytesMax) return bufferOf(key).toString('latin1');
+  let hash = 0;
+  for (let at = 0; at < key.length; at++) hash = (hash * 31 + (key[at] as number)) | 0;
+  const slot = hash & (recentNames.length - 1);
+  if (!isNameOf(recentNames[slot] as string, key)) {
+    recentNames[slot] = bufferOf(key).toString('latin1');
+  }
+  return recentNames[slot] as string;
+}
+
+function isNameOf(name: string, key: Uint8Array): boolean {
+  if (name.length !== key.length) return false;
+  for (let at = key.length - 1; at >= 0; at--) if (name.charCodeAt(at) !== key[at]) return false;
+  return true;
 }
 
 export function keyOf(name: string): Buffer {

@@ -1,0 +1,40 @@
+/** Puts without options take a shorter way than those with options, and must write the same. */
+import fc from 'fast-check';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open } from '../../../src/index.js';
+import { keyOf, nameOf } from '../../../src/protocols/transaction/index.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+
+const anyUnit = fc.integer({ min: 0, max: 0xffff }).map((code) => String.fromCharCode(code));
+const strings = fc.oneof(
+  fc.string({ minLength: 1, maxLength: 70, size: 'max' }),
+  fc.string({ minLength: 1, unit: anyUnit }),
+);
+
+test('any strings are stored as UTF-8, by a put and by a transaction', async () => {
+  const db = await open(temporaryFolder(), { durability: 'buffered' });
+  const sublevel = db.sublevel('outer').sublevel('inner');
+  const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
+  const stored = (key: string) => db.get<Buffer, Buffer>(Buffer.from(key), asBytes);
+  const property = fc.asyncProperty(strings, strings, async (key, value) => {
+    await db.put(key, value);
+    assert.equal(await stored(key), Buffer.from(value));
+    await db.transaction(async (tx) => {
+      await tx.put(key, `${await tx.get(key)}!`);
+      await tx.in(sublevel).put(key, value);
+    });
+    assert.equal(await stored(key), Buffer.from(`${value}!`));
+    assert.equal(await stored(sublevel.prefix + key), Buffer.from(value));
+  });
+  await fc.assert(property).finally(() => db.close());
+});
+
+test('a name has the bytes of its key, whichever keys were named before', () => {
+  const keys = fc.array(fc.uint8Array({ maxLength: 3 }), { minLength: 200 });
+  fc.assert(
+    fc.property(keys, (all) => [...all, ...all].every((key) => keyOf(nameOf(key)).equals(key))),
+  );
+});
+
+test.run();
