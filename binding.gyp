@@ -38,6 +38,7 @@
         "native/leveldb/environment.cc",
         "native/leveldb/levels.cc",
         "native/leveldb/peek.cc",
+        "native/leveldb/scheduler.cc",
         "native/leveldb/store.cc",
         "native/leveldb/table_file.cc",
         "native/leveldb/table_parity.cc"

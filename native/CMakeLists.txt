@@ -69,6 +69,7 @@ if(CMAKE_JS_VERSION)
     leveldb/environment.cc
     leveldb/levels.cc
     leveldb/peek.cc
+    leveldb/scheduler.cc
     leveldb/store.cc
     leveldb/table_file.cc
     leveldb/table_parity.cc
@@ -84,8 +85,9 @@ if(CMAKE_JS_VERSION)
     # Parsing napi.h takes most of the time of each file of the glue.
     target_precompile_headers(themis PRIVATE <napi.h>)
     set_source_files_properties(${KERNEL_SOURCES} leveldb/database.cc leveldb/environment.cc
-      leveldb/levels.cc leveldb/peek.cc leveldb/store.cc leveldb/table_file.cc
-      leveldb/table_parity.cc prebuild/runtime.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+      leveldb/levels.cc leveldb/peek.cc leveldb/scheduler.cc leveldb/store.cc
+      leveldb/table_file.cc leveldb/table_parity.cc prebuild/runtime.cc
+      PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
   endif()
   if(NOT APPLE)
     # LevelDB's own thread outlives the thread that loaded the addon.

@@ -58,6 +58,7 @@ export type { RepairJob, ShardHealthReport } from './storage/blob/index.js';
 export type { BackupOptions, BackupProgress, BackupReport } from './store/backup/index.js';
 export type {
   Activity,
+  AuditProgress,
   DeviceStatus,
   GroupHealth,
   Health,

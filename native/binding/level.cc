@@ -409,6 +409,19 @@ napi_value peek_next(napi_env env, napi_callback_info info) {
   return number_of(env, (*found)->scan.peek(count, const_cast<char*>(memory.data), memory.length));
 }
 
+napi_value scan_bound(napi_env env, napi_callback_info info) {
+  const Call call(env, info);
+  uint64_t number = 0;
+  if (call.level == nullptr || !call.integer(1, number)) {
+    return call.refuse("scanBound takes (level, scan)");
+  }
+  const std::shared_ptr<OpenScan>* found = call.level->scans.find(number);
+  if (found == nullptr || (*found)->is_read) return call.not_open("LEVEL_ITERATOR_NOT_OPEN");
+  const store::Range& rest = (*found)->scan.rest();
+  if (!rest.is_reverse) return buffer_of(env, rest.from);
+  return rest.has_end ? buffer_of(env, rest.to) : nullptr;
+}
+
 napi_value end(napi_env env, napi_callback_info info) {
   const Call call(env, info);
   uint64_t number = 0;
@@ -511,6 +524,7 @@ void add_level(Napi::Env env, Napi::Object exports) {
       {"size", size}, {"snapshot", snapshot}, {"release", release}, {"compact", compact},
       {"peek", peek}, {"peekNext", peek_next}, {"flush", flush},    {"repairs", repairs},
       {"linkTables", link_tables}, {"repairTable", repair_table}, {"addParity", add_parity},
+      {"scanBound", scan_bound},
   };
   Napi::Object level = Napi::Object::New(env);
   for (const auto& [name, callback] : functions) {

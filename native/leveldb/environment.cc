@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "scheduler.h"
 #include "table_file.h"
 
 #pragma GCC diagnostic ignored "-Wsign-compare"
@@ -73,10 +74,19 @@ Deletions& deletions() {
   return all;
 }
 
-class Environment : public leveldb::EnvWrapper {
+// Each of LevelDB's environments has one thread.
+leveldb::Env& flushing_thread() {
+  static auto& env = *new leveldb::PosixEnv;
+  return env;
+}
+
+class Environment : public FolderEnvironment {
  public:
-  explicit Environment(std::atomic<uint32_t>& repairs)
-      : EnvWrapper(leveldb::Env::Default()), repairs_(repairs) {}
+  Environment() : FolderEnvironment(leveldb::Env::Default()) {}
+
+  void Schedule(void (*run)(void*), void* db) override { scheduler_.schedule(run, db); }
+  void hurry() override { scheduler_.hurry(); }
+  void begin_compactions() override { scheduler_.begin(); }
 
   // Tables and logs are large, and their names are never reused. The name of a MANIFEST that could
   // not be written is reused by the next attempt.
@@ -90,11 +100,13 @@ class Environment : public leveldb::EnvWrapper {
                                       leveldb::RandomAccessFile** file) override {
     // A fifth of the process's descriptors.
     static const intptr_t descriptors_max = leveldb::MaxOpenFiles();
-    return open_table_file(name, repairs_, descriptors_max, file);
+    return open_table_file(name, repairs, descriptors_max, file);
   }
 
   leveldb::Status NewWritableFile(const std::string& name, leveldb::WritableFile** file) override {
     if (has_ending(name, ".ldb")) return create_table_file(name, file);
+    // A new log means a full memtable.
+    if (has_ending(name, ".log")) scheduler_.hurry();
     return EnvWrapper::NewWritableFile(name, file);
   }
 
@@ -126,15 +138,15 @@ class Environment : public leveldb::EnvWrapper {
 #endif
 
  private:
-  std::atomic<uint32_t>& repairs_;
+  Scheduler scheduler_{flushing_thread()};
 };
 
 }  // namespace
 
 void end_deletions() { deletions().end(); }
 
-std::unique_ptr<leveldb::Env> new_environment(std::atomic<uint32_t>& repairs) {
-  return std::unique_ptr<leveldb::Env>(new Environment(repairs));
+std::unique_ptr<FolderEnvironment> new_environment() {
+  return std::unique_ptr<FolderEnvironment>(new Environment);
 }
 
 }  // namespace themis::store

@@ -9,8 +9,19 @@
 
 namespace themis::store {
 
-// Of one folder. `repairs` counts the tables that its reads have repaired, and outlives it.
-std::unique_ptr<leveldb::Env> new_environment(std::atomic<uint32_t>& repairs);
+// Of one open of a folder.
+class FolderEnvironment : public leveldb::EnvWrapper {
+ public:
+  using EnvWrapper::EnvWrapper;
+  // See Scheduler.
+  virtual void hurry() = 0;
+  virtual void begin_compactions() = 0;
+
+  // Tables that reads and compactions have repaired.
+  std::atomic<uint32_t> repairs{0};
+};
+
+std::unique_ptr<FolderEnvironment> new_environment();
 // Completes pending deletions. Call it when a folder closes, because another LevelDB may reuse the
 // names there.
 void end_deletions();

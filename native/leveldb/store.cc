@@ -133,8 +133,7 @@ struct Folder {
   size_t users = 0;
   std::string path;
   size_t write_buffer = 0;
-  std::atomic<uint32_t> repairs{0};
-  const std::unique_ptr<leveldb::Env> environment = new_environment(repairs);
+  std::unique_ptr<FolderEnvironment> environment;
   std::shared_ptr<leveldb::Cache> cache;
   std::unique_ptr<const leveldb::FilterPolicy> filter;
   std::unique_ptr<leveldb::DB> db;
@@ -177,7 +176,7 @@ std::shared_ptr<leveldb::Cache> shared_cache(size_t bytes) {
 
 leveldb::Status open_folder(const std::string& path, const Settings& settings, Folder& folder) {
   folder.path = path;
-  folder.repairs = 0;
+  folder.environment = new_environment();
   folder.cache = shared_cache(settings.cache);
   folder.filter.reset(leveldb::NewBloomFilterPolicy(kBloomBitsPerKey));
   leveldb::Options options;
@@ -221,12 +220,16 @@ Store::~Store() {
   if (--folder_->users > 0) return;
   folder_->newest.reset();
   folder_->left.end();
+  // LevelDB waits for its scheduled work, which then ends at once.
+  folder_->environment->begin_compactions();
+  folder_->environment->hurry();
   folder_->db.reset();
   end_deletions();
 }
 
 void Store::compact(const leveldb::Slice& from, const leveldb::Slice& to) const {
   folder_->left.end();
+  folder_->environment->begin_compactions();
   db().CompactRange(&from, &to);
 }
 
@@ -246,7 +249,7 @@ leveldb::DB& Store::db() const { return *folder_->db; }
 
 const std::string& Store::path() const { return folder_->path; }
 
-uint32_t Store::repairs() const { return folder_->repairs; }
+uint32_t Store::repairs() const { return folder_->environment->repairs; }
 
 leveldb::Status Store::write(leveldb::Slice entries) const {
   leveldb::WriteBatch batch;

@@ -107,6 +107,8 @@ class Scan {
   leveldb::Status next(size_t count, size_t bytes, bool has_values, std::string& answer);
   // The same on the event loop; returns the bytes in `memory`, or 0 if `next` must read them.
   size_t peek(size_t count, char* memory, size_t capacity);
+  // The part of the range that no call has returned yet.
+  const Range& rest() const { return range_; }
 
  private:
   void seek(bool fills_cache);

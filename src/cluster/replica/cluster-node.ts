@@ -28,6 +28,7 @@ import type { MetricsArena } from '../../runtime/telemetry/index.js';
 import type { ShardRepair } from '../../storage/blob/index.js';
 import { giveUpSegments, type Log } from '../../storage/wal/index.js';
 import type { FragmentNode, ShardService } from '../../store/contract/index.js';
+import { type AuditProgress, sumOfAudits } from '../../store/contract/index.js';
 import {
   type Backend,
   type EngineMetrics,
@@ -37,7 +38,7 @@ import {
   stateDirectory,
 } from '../../store/core/index.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
-import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
+import { blockBytesMaxOf, keptBytesMaxOf, segmentLimitsOf } from './log-limits.js';
 import { shardFolder } from './node-folder.js';
 import { ReplicationMeter } from './replication-meter.js';
 import { portsOf } from './sealed-file.js';
@@ -279,6 +280,10 @@ export class ClusterNode {
     return [...new Set(parts.flatMap(({ findings }) => findings))];
   }
 
+  get audit(): AuditProgress {
+    return sumOfAudits(this.hosts.flatMap(({ replica }) => replica?.audit.progress ?? []));
+  }
+
   get replicaNode(): ReplicaNode | null {
     return this.#replicaNode;
   }
@@ -322,7 +327,7 @@ export class ClusterNode {
       room: this.#createRoom(),
       keptBytesMax: keptBytesMaxOf(options),
       blockBytesMax: blockBytesMaxOf(this.report),
-      logSegmentsMax: Math.ceil(limits.groupsSnapshotLogBytes / this.report.segmentBytes),
+      ...segmentLimitsOf(this.report, backend.repairsTables ? this.hosts.length : null),
       observer: this.replication,
       endOfTurn: (task) => backend.endOfTurn(task),
       failed: (error) => {

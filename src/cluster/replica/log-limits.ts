@@ -33,3 +33,14 @@ export function blockBytesMaxOf(report: LogReport): number {
 export function groupSnapshotLogBytesMax(groups: number): number {
   return Math.max(limits.groupEntriesBytesMax / 2, limits.groupsSnapshotLogBytes / groups);
 }
+
+/** See ReplicaNodeOptions. `groups` is null where snapshots cannot be links. */
+export function segmentLimitsOf({ segmentBytes }: LogReport, groups: number | null) {
+  const segmentsOf = (bytes: number): number =>
+    Math.ceil(bytes / Math.min(segmentBytes, limits.segmentFileBytes));
+  const logSegmentsMax = segmentsOf(limits.groupsSnapshotLogBytes);
+  if (groups === null) return { logSegmentsMax };
+  const files = 1 + Math.floor(groups / limits.groupsPerSegment);
+  const linkedSegmentsMax = Math.min(logSegmentsMax, segmentsOf(files * limits.segmentFileBytes));
+  return { logSegmentsMax, linkedSegmentsMax };
+}

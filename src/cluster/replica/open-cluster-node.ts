@@ -13,6 +13,7 @@ import {
 } from '../../storage/wal/index.js';
 import { type FragmentNode, unpackPage } from '../../store/contract/index.js';
 import {
+  AuditPace,
   type Backend,
   type ComputeTarget,
   damageText,
@@ -35,6 +36,7 @@ import { shardFolder } from './node-folder.js';
 import { portsOf } from './sealed-file.js';
 import { NodeMemory } from './shards/node-memory.js';
 import { hasEntries, ReplicaHost } from './shards/replica-host.js';
+import type { ReplicaHostOptions } from './shards/replica-host-options.js';
 import { makeFolder, type PreparedReplica, prepareReplicaState } from './shards/replica-state.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
@@ -78,7 +80,11 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   const hosts: ReplicaHost[] = [];
   const hasSnapshot = (group: number): boolean => (hosts[group]?.replica?.liveSnapshots ?? 0) > 0;
   const largeValues = await openValues(options, { identity, hasSnapshot }, undo);
-  const shared = { values: largeValues.values, memory: new NodeMemory(backend.memory) };
+  const shared = {
+    values: largeValues.values,
+    memory: new NodeMemory(backend.memory),
+    auditPace: auditPaceOf(options),
+  };
   log.limitMemory(backend.memory.logRingBytes, backend.discard);
   const openHost = async (group: number): Promise<ReplicaHost> => {
     const setting = settingOf(options, identity, group);
@@ -108,6 +114,11 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     ends,
     openMs: backend.clock.monotonicMs() - beganMs,
   });
+}
+
+function auditPaceOf({ backend, options }: ClusterNodeOptions): AuditPace | null {
+  if (!backend.repairsTables || options.readOnly) return null;
+  return new AuditPace(backend.clock, options.scrubBytesPerSecond);
 }
 
 /** Makes no folder in the place of one that may be put back. */
@@ -255,7 +266,7 @@ function startLog(
 
 function createHost(
   node: ClusterNodeOptions,
-  shared: { readonly values: ClusterValues; readonly memory: NodeMemory },
+  shared: Pick<ReplicaHostOptions<ReplicaHost>, 'values' | 'memory' | 'auditPace'>,
   { setting, prepared }: { setting: ComputeTarget; prepared: PreparedReplica | null },
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,

@@ -32,6 +32,8 @@ export type GroupEvent =
       readonly entryBallot: Ballot;
       readonly chain: number;
       readonly sessions: Uint8Array;
+      /** No entry leaves memory. Snapshots are frequent then, and a member that lags needs none. */
+      readonly keepsEntries?: boolean;
     }
   /** A snapshot from the leader is complete, durable and checked. */
   | {

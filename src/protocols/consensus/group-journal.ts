@@ -4,7 +4,8 @@
  * records, holds messages back until theirs are durable, and tracks how much of the log is durable
  * and which records are obsolete.
  */
-import { assert } from '../../runtime/base/index.js';
+import { assert, KiB } from '../../runtime/base/index.js';
+import type { EntryBlock } from './entry-block.js';
 import type { GroupEffect } from './group-effect.js';
 import type { JournalRecord } from './journal-record.js';
 import type { GroupMessage } from './message.js';
@@ -16,10 +17,12 @@ interface Written {
   newest: number;
   readonly firstIndex: number;
   lastIndex: number;
+  bytes: number;
 }
 
-/** Records of one run: the journal is shortened by whole runs. */
+/** Records and bytes of one run: the journal is shortened by whole runs. */
 const runSequencesMax = 256;
+const runBytesMax = 256 * KiB;
 
 interface HeldMessage {
   readonly sequence: number;
@@ -44,7 +47,13 @@ export class GroupJournal {
     this.#lastIndex = lastIndex;
     // After a restart the entries of each record are unknown, so all form one run.
     if (lastIndex >= firstIndex) {
-      this.#settled.push({ sequence: 1, newest: sequence, firstIndex, lastIndex });
+      this.#settled.push({
+        sequence: 1,
+        newest: sequence,
+        firstIndex,
+        lastIndex,
+        bytes: runBytesMax,
+      });
     }
   }
 
@@ -59,9 +68,8 @@ export class GroupJournal {
 
   append(record: JournalRecord, effects: GroupEffect[]): void {
     const sequence = ++this.#sequence;
-    if (record.type === 'accept') this.#note(record.block.firstIndex, record.block.lastIndex, true);
-    if (record.type === 'repair')
-      this.#note(record.block.firstIndex, record.block.lastIndex, false);
+    if (record.type === 'accept') this.#note(record.block, true);
+    if (record.type === 'repair') this.#note(record.block, false);
     if (record.type === 'base') this.#rebase(record.index, record.replaces);
     effects.push({ type: 'append', sequence, record });
   }
@@ -107,10 +115,11 @@ export class GroupJournal {
     return index;
   }
 
-  #note(firstIndex: number, lastIndex: number, replaces: boolean): void {
+  #note({ firstIndex, lastIndex, bytes }: EntryBlock, replaces: boolean): void {
     if (replaces && firstIndex <= this.#lastIndex) this.#cutFrom(firstIndex);
     this.#lastIndex = replaces ? lastIndex : Math.max(this.#lastIndex, lastIndex);
-    this.#pending.push({ sequence: this.#sequence, newest: this.#sequence, firstIndex, lastIndex });
+    const sequence = this.#sequence;
+    this.#pending.push({ sequence, newest: sequence, firstIndex, lastIndex, bytes });
   }
 
   #cutFrom(index: number): void {
@@ -126,11 +135,16 @@ export class GroupJournal {
       settled++;
       const before = this.#settled.at(-1);
       const follows = before !== undefined && before.lastIndex + 1 === written.firstIndex;
-      if (!follows || written.sequence - before.sequence >= runSequencesMax) {
+      if (
+        !follows ||
+        before.bytes >= runBytesMax ||
+        written.sequence - before.sequence >= runSequencesMax
+      ) {
         this.#settled.push(written);
       } else {
         before.lastIndex = written.lastIndex;
         before.newest = written.newest;
+        before.bytes += written.bytes;
       }
     }
     this.#pending.splice(0, settled);

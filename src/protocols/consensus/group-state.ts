@@ -383,7 +383,7 @@ export class GroupState {
   }
 
   /** The state, or its snapshot, is durable up to an entry that may not be kept any more. */
-  compact(name: EntryName, sessions: Uint8Array): void {
+  compact(name: EntryName, sessions: Uint8Array, keepsEntries = false): void {
     const { index, chain } = name;
     if (index <= this.#journalBase.index) return;
     assert(index <= this.#commitIndex, 'a snapshot is of what is committed');
@@ -393,7 +393,7 @@ export class GroupState {
     this.#sessions = sessions;
     this.#writeBase(false);
     if (this.log.wholeTo < index) this.log.discardUpTo(name);
-    else this.log.evict(index, this.#keptBytesMax * laggingPart);
+    else if (!keepsEntries) this.log.evict(index, this.#keptBytesMax * laggingPart);
   }
 
   /** Discards entries up to `index` while the log takes more memory than `bytesMax`. */

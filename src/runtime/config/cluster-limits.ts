@@ -16,7 +16,9 @@ export const nodeFileBytesMax = 1 * MiB;
 export const startGossipMs = 100;
 /** Gossip interval afterwards. */
 export const gossipMs = 1_000;
-/** Nodes that one asks in a round, on average; the leader of the metadata shard gossips with all. */
+/**
+ * Nodes that one asks in a round, on average; the leader of the metadata shard gossips with all.
+ */
 export const peersOfRoundMax = 8;
 /** Rounds of gossip without a change after which a healthy node is calm, and skips rounds. */
 export const calmAfterRounds = 10;
@@ -60,6 +62,12 @@ export const loopStallMs = 1_000;
 export const unfitMs = 1_000;
 /** Interval at which a node checks which groups pin old segments of its log. */
 export const pinnedPollMs = 1_000;
+/** The same at a node whose snapshots are links. */
+export const linkingPollMs = 250;
+/** Such a node keeps one full segment for each this many of its groups, beside the current one. */
+export const groupsPerSegment = 16;
+/** It writes this many bytes of its journals again, at most, to free a segment. */
+export const linkingRebaseBytes = 1 * MiB;
 /** Removed members that a membership records. */
 export const removedMembersMax = 4_096;
 /** Client sessions that a group keeps; the least recently used one is evicted. */

@@ -19,7 +19,9 @@ export const commandBytesMax = 17 * MiB;
 export const ringBytes = 64 * MiB;
 /** Bound of the part of a ring that records of usual length use; it matters in small containers. */
 export const ringWindowBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 1 * GiB });
-/** A plain store's window is this share of its ring. It bounds what an open replays after a crash. */
+/**
+ * A plain store's window is this share of its ring. It bounds what an open replays after a crash.
+ */
 export const plainWindowShare = 1 / 4;
 /** Memory of writes that wait for room in the ring; further writes are refused. */
 export const writersWaitingBytesMax = shareOfMemory(1 / 16, { least: 16 * MiB, most: 1 * GiB });
@@ -86,12 +88,28 @@ export const fullDiskCheckMs = 250;
 /** How long buffered durability leaves writes unsynced, in milliseconds. */
 export const bufferedSyncMs = 100;
 
-/** Log bytes after which a snapshot of the state is taken (and the log truncated). */
+/** Log that is kept for watches, and the most between two snapshots. */
 export const snapshotLogBytes = 1 * GiB;
 /** Bytes of one snapshot chunk before its checksum. */
 export const snapshotChunkBytes = 1 * MiB;
-/** Snapshots kept; the log reaches back to the oldest. */
+/** Copied snapshots that are kept; the log reaches back to the oldest. */
 export const snapshotsKept = 2;
+/**
+ * A state whose tables have more bytes is large: its snapshots are links to the tables instead of
+ * copies, and it is audited in the background instead of at the open.
+ */
+export const smallStateBytesMax = 4 * MiB;
+/**
+ * Log between two snapshots, as a part of the state's size and at least and at most. A linked
+ * snapshot keeps the tables that compactions replace meanwhile: up to eight times that log.
+ */
+export const snapshotIntervalPart = 1 / 16;
+export const snapshotIntervalBytesMin = 64 * MiB;
+export const snapshotIntervalBytesMax = 256 * MiB;
+/** Tables of a linked snapshot that share one file of parity. */
+export const groupTablesMax = 16;
+/** Delay of the first step of the audit after an open. A short-lived process takes none. */
+export const auditDelayMs = 2_000;
 
 /**
  * Applying may wait for a larger batch while fewer records than this are committed and unapplied.
@@ -123,7 +141,9 @@ export const rangePageBytes = 8 * KiB;
 export const recordCacheBytesMin = 64 * KiB;
 /** LevelDB's memtable: applied state that is not yet in a table. */
 export const stateWriteBufferBytes = shareOfMemory(1 / 128, { least: MiB, most: 8 * MiB });
-/** A state that has taken more writes empties its memtable when it closes: an open reads them twice. */
+/**
+ * A state that has taken more writes empties its memtable when it closes: an open reads them twice.
+ */
 export const stateReplayBytesMax = 1 * MiB;
 /** Size of one of LevelDB's tables. */
 export const stateFileBytes = 16 * MiB;

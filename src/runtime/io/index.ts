@@ -40,6 +40,7 @@ export {
 } from './connection-bounds.js';
 export { hasDescriptors, withDescriptors } from './descriptors.js';
 export { EventLoopHold, type EventLoopHoldDeps } from './event-loop-hold.js';
+export { type FileLinks, hardLinks, symbolicLinks } from './file-links.js';
 export { type FileLockCall, isLockedHere, lockFile } from './file-lock.js';
 export type { FileHandle, FileSystem, OpenOptions, Space } from './file-system.js';
 export { nodeFileSystem } from './file-system-node.js';
@@ -89,8 +90,11 @@ export {
 export { holdProcess, nodeTimers } from './timers-node.js';
 export {
   readDamaged,
+  readSmallFile,
   readVectorWhole,
   readWhole,
+  withFile,
+  writeSmallFile,
   writeVectorWhole,
   writeWhole,
 } from './transfer.js';

@@ -1,6 +1,6 @@
 /** Reads and writes of whole ranges over the file port, whose calls may be short. */
 import { codeOf, ThemisError } from '../base/index.js';
-import type { FileHandle } from './file-system.js';
+import type { FileHandle, FileSystem, OpenOptions } from './file-system.js';
 
 /** Reads until `length` bytes have come or the file ends; returns how many came. */
 export function readWhole(
@@ -103,4 +103,36 @@ function noProgress(length: number, position: number): ThemisError {
     'THEMIS_IO',
     `A write of ${length} bytes at ${position} took none of them; check the disk and restart.`,
   );
+}
+
+/** Runs `work` on a file, and closes the file. */
+export function withFile<T>(
+  fileSystem: FileSystem,
+  path: string,
+  options: OpenOptions,
+  work: (file: FileHandle) => T,
+): T {
+  const file = fileSystem.open(path, options);
+  try {
+    return work(file);
+  } finally {
+    file.close();
+  }
+}
+
+/** The contents of a small file; null if it is missing or cannot be read. */
+export function readSmallFile(fileSystem: FileSystem, path: string): Buffer | null {
+  const found = fileSystem.stat(path);
+  if (found === null) return null;
+  const bytes = Buffer.alloc(found.bytes);
+  const read = (file: FileHandle) => readDamaged(file, bytes, bytes.length, 0);
+  return withFile(fileSystem, path, { access: 'read' }, read) ? bytes : null;
+}
+
+/** Creates a file and syncs it; its name needs a sync of the folder. */
+export function writeSmallFile(fileSystem: FileSystem, path: string, bytes: Uint8Array): void {
+  withFile(fileSystem, path, { access: 'read-write', create: true }, (file) => {
+    writeWhole(file, bytes, bytes.length, 0);
+    file.sync();
+  });
 }

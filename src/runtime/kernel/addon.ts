@@ -99,6 +99,8 @@ export interface LevelCalls {
   ): Promise<Buffer>;
   /** Like `next` with values, without waiting. Returns the bytes in `memory`; 0 to use `next`. */
   peekNext(level: number, scan: number, count: number, memory: Uint8Array): number;
+  /** The moving end of a scan's range: `from`, or `to` of a reverse scan if it has one. */
+  scanBound(level: number, scan: number): Buffer | undefined;
   end(level: number, scan: number): void;
   /** A u64. */
   size(level: number, from: Uint8Array, to: Uint8Array): Promise<Buffer>;
@@ -210,6 +212,7 @@ const levelFunctions = [
   'scan',
   'next',
   'peekNext',
+  'scanBound',
   'end',
   'size',
   'compact',

@@ -60,7 +60,17 @@ export type {
 export { levelStores, openLevelStore } from './key-value-store-leveldb.js';
 export { type AuditResult, auditLevelDb, repairLevelDb } from './leveldb-audit.js';
 export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
-export { removeUnusedTables } from './leveldb-unused.js';
+export { removeUnusedTables, tablesIn } from './leveldb-unused.js';
+export {
+  type LinkedSnapshot,
+  linkedCorrupt,
+  linkedPaths,
+  partialLinkedPath,
+  readLinked,
+  removeLinked,
+} from './linked-snapshot.js';
+export { restoreLinked } from './linked-snapshot-restore.js';
+export { writeLinkedSnapshot } from './linked-snapshot-writer.js';
 export { LiveSnapshots } from './live-snapshots.js';
 export { LogReplay } from './log-replay.js';
 export { PendingIndex } from './pending-index.js';
@@ -89,8 +99,9 @@ export {
   versionFloorKey,
 } from './reserved-keys.js';
 export { ScratchBytes } from './scratch-bytes.js';
-export { type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
+export { hashState, type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
 export { gatedStores } from './space-gate.js';
+export { type CheckedState, checkState } from './state-check.js';
 export { StateControl } from './state-control.js';
 export {
   asidePath,
@@ -125,7 +136,15 @@ export {
   type StoredValue,
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';
-export { type TableFiles, tableFiles } from './table-files.js';
+export { tableFiles } from './table-files.js';
+export { hasSoundParity, parityBytesOf, parityName } from './table-groups.js';
+export {
+  bytesOfTables,
+  repairTable,
+  type TableDeps,
+  tableDeps,
+  tableName,
+} from './table-repair.js';
 export { eraOf, floorAbove, floorOf, logIndexesMax } from './version-floor.js';
 export { far, type ValueOrPromise, VersionedReader } from './versioned-reader.js';
 export { writePace } from './write-pace.js';

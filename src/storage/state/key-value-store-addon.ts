@@ -113,9 +113,9 @@ export class AddonStore implements KeyValueStore {
     return {
       repairs: calls.repairs(level),
       prepareReopen: async () => {
+        if (this.#writtenBytes <= limits.stateReplayBytesMax) return;
         // It fails on a full disk, where the next open does the work.
-        if (this.#writtenBytes > limits.stateReplayBytesMax)
-          await calls.flush(level).catch(() => undefined);
+        await calls.flush(level).catch(() => undefined);
       },
       link: async (folder, key) => {
         await calls.flush(level);
@@ -179,6 +179,12 @@ export class AddonStore implements KeyValueStore {
         if (isEnd) return noEntries;
         const length = calls.peekNext(level, scan, count, peeked);
         return length === 0 ? null : entriesIn(peeked, length);
+      },
+      rest: () => {
+        const bound = calls.scanBound(level, scan);
+        if (range.reverse === true)
+          return { gte: from, ...(bound && { lt: bound }), reverse: true };
+        return { gte: bound ?? from, ...(to && { lt: to }) };
       },
       close: async () => calls.end(level, scan),
     };

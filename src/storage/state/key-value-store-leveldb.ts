@@ -7,7 +7,12 @@
  */
 import { codeOf, MiB, type ThemisError } from '../../runtime/base/index.js';
 import { limits, type MemoryPlan } from '../../runtime/config/index.js';
-import { type FileSystem, nodeFileSystem, stateSpaceOf } from '../../runtime/io/index.js';
+import {
+  type FileSystem,
+  hardLinks,
+  nodeFileSystem,
+  stateSpaceOf,
+} from '../../runtime/io/index.js';
 import { type LevelCalls, loadLevelCalls } from '../../runtime/kernel/index.js';
 import type {
   KeyCount,
@@ -22,7 +27,9 @@ import type {
 import { AddonStore } from './key-value-store-addon.js';
 import { type LevelSettings, openClassic } from './key-value-store-classic.js';
 import { closedError, openError, storeError } from './leveldb-errors.js';
+import { restoreLinked } from './linked-snapshot-restore.js';
 import { nextPacked } from './packed-entries.js';
+import { tableDeps } from './table-repair.js';
 import type { WritePace } from './write-pace.js';
 
 /** `kernel` is the forced one, if any: some do not use the addon. */
@@ -36,6 +43,8 @@ export function levelStores(
     exists: (path) => fileSystem.stat(path) !== null && fileSystem.list(path).length > 0,
     rename: (from, to) => fileSystem.rename(from, to),
     remove: (path) => fileSystem.removeTree(path),
+    restore: (snapshot, path, damage) =>
+      restoreLinked(snapshot, path, damage, { ...tableDeps(fileSystem, kernel), links: hardLinks }),
   };
 }
 
@@ -233,6 +242,7 @@ class LevelStore implements KeyValueStore {
         nextv: (count) => this.#ask(() => iterator.nextv(count)),
         nextPacked: (count) => this.#ask(() => nextPacked(iterator, count)),
         peek: (count) => (this.#isOpen ? (iterator.peek?.(count) ?? null) : null),
+        rest: iterator.rest,
         close: () => iterator.close(),
       };
     } catch (error) {

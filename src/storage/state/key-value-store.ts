@@ -13,6 +13,8 @@
  *
  * Several handles may be open on one folder, one in each thread that uses it.
  */
+import type { LinkedSnapshot } from './linked-snapshot.js';
+
 export interface KeyValueStore {
   /** A batch that belongs to this store; may be cleared and used again after its write. */
   batch(): KeyValueBatch;
@@ -85,6 +87,8 @@ export interface KeyValueIterator {
    * The next peek of this thread overwrites the bytes.
    */
   peek?(count: number): Buffer | null;
+  /** After a read that failed: the part of the range that was not returned. */
+  readonly rest?: (() => KeyRange) | undefined;
   close(): Promise<void>;
 }
 
@@ -103,4 +107,6 @@ export interface KeyValueStores {
   rename(from: string, to: string): void;
   /** Removes a folder whose handles are all closed; nothing happens when it is absent. */
   remove(path: string): void;
+  /** Makes a folder from a linked snapshot; see `restoreLinked`. Only real files have those. */
+  restore?(snapshot: LinkedSnapshot, path: string, damage: string): void;
 }

@@ -1,6 +1,5 @@
 /**
- * An audit of a LevelDB folder, of every byte that LevelDB would use, before it is opened and in
- * the background while it is open.
+ * An audit of a LevelDB folder: of every byte that LevelDB would use, or of all but its tables.
  *
  * classic-level does not offer LevelDB's `paranoid_checks` and `verify_checksums`, so LevelDB
  * itself would serve corrupt blocks, and would skip damaged records of its logs silently. Through
@@ -21,7 +20,7 @@
  * state shows how far the rest reaches.
  */
 import { codeOf, messageOf } from '../../runtime/base/index.js';
-import { type FileHandle, type FileSystem, readWhole } from '../../runtime/io/index.js';
+import { type FileHandle, type FileSystem, readWhole, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { checkLog } from './leveldb-log.js';
 import { WriteSequence } from './leveldb-sequence.js';
@@ -39,17 +38,9 @@ export type AuditResult =
       readonly why: string;
     };
 
-export interface AuditProgress {
-  readonly file: string;
-  /** Bytes checked so far, in all files. */
-  readonly bytes: number;
-}
-
 export interface AuditOptions {
-  /** Called after each read (about 1 MiB). It may throw, which ends the audit. */
-  readonly onProgress?: (progress: AuditProgress) => void;
-  /** Called after each read with its bytes; a background audit waits here for its share. */
-  readonly budget?: (bytes: number) => void;
+  /** The caller checks them (state-check.ts). */
+  readonly skipsTables?: boolean;
 }
 
 type AuditDamage = Extract<AuditResult, { kind: 'damaged' }>;
@@ -72,10 +63,8 @@ type FileVerdict =
   | { readonly kind: 'torn'; readonly offset: number }
   | { readonly kind: 'damaged'; readonly offset: number; readonly why: string };
 
-type Steps<T> = Generator<AuditProgress, T, undefined>;
-
 /**
- * Audits the folder in one go. Blocks its thread: meant for a compute thread. Throws the system's
+ * The folder may be in use. Blocks its thread: meant for a compute thread. Throws the system's
  * errors other than EIO, which is damage.
  */
 export function auditLevelDb(
@@ -84,19 +73,17 @@ export function auditLevelDb(
   kernel: Kernel,
   options: AuditOptions = {},
 ): AuditResult {
-  const steps = auditLevelDbSteps(fs, directory, kernel);
-  try {
-    let before = 0;
-    for (let step = steps.next(); ; step = steps.next()) {
-      if (step.done === true) return step.value;
-      options.onProgress?.(step.value);
-      options.budget?.(step.value.bytes - before);
-      before = step.value.bytes;
-    }
-  } finally {
-    // Closes the file that was being read when a callback threw.
-    steps.return({ kind: 'absent' });
+  const audit = new Audit(fs, directory, kernel);
+  if (!audit.present()) return { kind: 'absent' };
+  const start = audit.live();
+  if (start.kind === 'damaged') return start;
+  const gap = audit.settled(start, (live) => audit.logs(live));
+  if (gap !== null) return gap;
+  for (const name of options.skipsTables === true ? [] : start.tables.keys()) {
+    const found = audit.settled(start, (live) => audit.table(name, live));
+    if (found !== null) return found;
   }
+  return audit.sum();
 }
 
 /**
@@ -104,10 +91,15 @@ export function auditLevelDb(
  * are removed. The rest is an older state without a gap, and the engine's own log has the later
  * writes. This spares a rebuild after a power cut.
  */
-export function repairLevelDb(fs: FileSystem, directory: string, kernel: Kernel): AuditResult {
-  const found = auditLevelDb(fs, directory, kernel);
+export function repairLevelDb(
+  fs: FileSystem,
+  directory: string,
+  kernel: Kernel,
+  options?: AuditOptions,
+): AuditResult {
+  const found = auditLevelDb(fs, directory, kernel, options);
   if (found.kind !== 'damaged' || !cutLogs(fs, directory, found)) return found;
-  return auditLevelDb(fs, directory, kernel);
+  return auditLevelDb(fs, directory, kernel, options);
 }
 
 /** Cuts the logs at the damage. False when the damage is not in a log, or the log is missing. */
@@ -133,25 +125,6 @@ function isLog(name: string): boolean {
 
 function numberOf(name: string): number {
   return Number.parseInt(name, 10);
-}
-
-/** The same in steps of one read (about 1 MiB), for callers that do something in between. */
-export function* auditLevelDbSteps(
-  fs: FileSystem,
-  directory: string,
-  kernel: Kernel,
-): Steps<AuditResult> {
-  const audit = new Audit(fs, directory, kernel);
-  if (!audit.present()) return { kind: 'absent' };
-  const start = yield* audit.live();
-  if (start.kind === 'damaged') return start;
-  const gap = yield* audit.settled(start, (live) => audit.logs(live));
-  if (gap !== null) return gap;
-  for (const name of start.tables.keys()) {
-    const found = yield* audit.settled(start, (live) => audit.table(name, live));
-    if (found !== null) return found;
-  }
-  return audit.sum();
 }
 
 class Audit {
@@ -182,25 +155,22 @@ class Audit {
    * Repeats a check that found damage until the MANIFEST did not change meanwhile. The folder may
    * be in use: LevelDB removes a file only after an edit in the MANIFEST says so.
    */
-  *settled(
-    start: Live,
-    check: (live: Live) => Steps<AuditDamage | null>,
-  ): Steps<AuditDamage | null> {
+  settled(start: Live, check: (live: Live) => AuditDamage | null): AuditDamage | null {
     let live = start;
     for (;;) {
-      const found = yield* check(live);
+      const found = check(live);
       if (found === null || this.#stamp() === live.stamp) return found;
-      const now = yield* this.live();
+      const now = this.live();
       if (now.kind === 'damaged') return now;
       live = now;
     }
   }
 
   /** The files that are live now. */
-  *live(): Steps<Live | AuditDamage> {
+  live(): Live | AuditDamage {
     for (;;) {
       const stamp = this.#stamp();
-      const live = yield* this.#live(stamp);
+      const live = this.#live(stamp);
       if (live.kind === 'live' || this.#stamp() === stamp) return live;
     }
   }
@@ -214,14 +184,14 @@ class Audit {
   }
 
   /** Reads CURRENT and the MANIFEST that it names. */
-  *#live(stamp: string): Steps<Live | AuditDamage> {
+  #live(stamp: string): Live | AuditDamage {
     const current = this.#current();
     if (current.kind === 'damaged') return current;
     const { manifest } = current;
     this.#count('CURRENT', manifest.length + 1);
     const version = new LevelDbVersion();
     let why: string | null = null;
-    const verdict = yield* this.#check(manifest, (file) =>
+    const verdict = this.#check(manifest, (file) =>
       checkLog(file, this.#kernel, (record) => {
         why ??= version.apply(record);
       }),
@@ -233,14 +203,14 @@ class Audit {
   }
 
   /** Checks the logs as LevelDB replays them, one after the other. */
-  *logs({ logs, lastSequence }: Live): Steps<AuditDamage | null> {
+  logs({ logs, lastSequence }: Live): AuditDamage | null {
     const sequence = new WriteSequence(lastSequence);
     /** A log without records or with a torn one: no newer log may have any. */
     let end: AuditDamage | null = null;
     for (const file of logs) {
       let found: AuditDamage | null = null;
       let records = 0;
-      const verdict = yield* this.#check(file, (handle) =>
+      const verdict = this.#check(file, (handle) =>
         checkLog(handle, this.#kernel, (record, offset) => {
           records++;
           const why = sequence.read(record);
@@ -262,7 +232,7 @@ class Audit {
   }
 
   /** Checks one table; null when it is sound, or not live. */
-  *table(name: string, live: Live): Steps<AuditDamage | null> {
+  table(name: string, live: Live): AuditDamage | null {
     const bytes = live.tables.get(name);
     if (bytes === undefined) return null;
     const size = this.#fs.stat(`${this.#directory}/${name}`)?.bytes;
@@ -270,7 +240,7 @@ class Audit {
       const why = `it has ${size} bytes and should have ${bytes}`;
       return { kind: 'damaged', file: name, offset: size, why };
     }
-    const verdict = yield* this.#check(name, (file) => checkTable(file, this.#kernel, bytes));
+    const verdict = this.#check(name, (file) => checkTable(file, this.#kernel, bytes));
     return verdict.kind === 'damaged' ? { ...verdict, file: name } : null;
   }
 
@@ -317,22 +287,12 @@ class Audit {
   }
 
   /** Runs a check over an open file; a file that is missing or unreadable is damaged. */
-  *#check(
-    name: string,
-    check: (file: FileHandle) => Generator<number, FileVerdict, undefined>,
-  ): Steps<FileVerdict> {
+  #check(name: string, check: (file: FileHandle) => FileVerdict): FileVerdict {
     try {
-      const file = this.#fs.open(`${this.#directory}/${name}`, { access: 'read' });
-      try {
-        const steps = check(file);
-        for (let step = steps.next(); ; step = steps.next()) {
-          if (step.done === true) return step.value;
-          this.#count(name, step.value);
-          yield { file: name, bytes: this.#bytes };
-        }
-      } finally {
-        file.close();
-      }
+      return withFile(this.#fs, `${this.#directory}/${name}`, { access: 'read' }, (file) => {
+        this.#count(name, file.size());
+        return check(file);
+      });
     } catch (error) {
       return { kind: 'damaged', offset: 0, why: lostWhy(error) };
     }

@@ -42,15 +42,8 @@ export function unmaskCrc(masked: number): number {
 /** Receives each whole record, and where in the file it starts. */
 export type OnRecord = (record: Uint8Array, offset: number) => void;
 
-/**
- * Checks a whole file. Yields the bytes that each read took; memory is one read (1 MiB) and one
- * record.
- */
-export function* checkLog(
-  file: FileHandle,
-  kernel: Kernel,
-  onRecord: OnRecord,
-): Generator<number, LogFileVerdict, undefined> {
+/** Checks a whole file. Memory is one read (1 MiB) and one record. */
+export function checkLog(file: FileHandle, kernel: Kernel, onRecord: OnRecord): LogFileVerdict {
   const walk = new LogWalk(kernel, onRecord);
   const fileBytes = file.size();
   const chunk = new Uint8Array(Math.min(fileBytes, blocksPerRead * blockBytes));
@@ -63,7 +56,6 @@ export function* checkLog(
       if (verdict.kind === 'damaged' || restIsZero(file, chunk, verdict, fileBytes)) return verdict;
       return { kind: 'damaged', offset: verdict.offset, why: 'zeros where a record starts' };
     }
-    yield length;
   }
   return walk.end();
 }
@@ -102,7 +94,9 @@ class LogWalk {
     this.#onRecord = onRecord;
   }
 
-  /** Checks a block (shorter than 32 KiB only at the end of the file); null when all of it holds. */
+  /**
+   * Checks a block (shorter than 32 KiB only at the end of the file); null when all of it holds.
+   */
   block(block: Uint8Array, start: number): BlockVerdict {
     const view = viewOf(block);
     let at = 0;

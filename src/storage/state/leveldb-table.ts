@@ -14,7 +14,7 @@
  * compared with its expected value.
  */
 import { type ByteReader, tryRead, viewOf } from '../../runtime/base/index.js';
-import { type FileHandle, readWhole } from '../../runtime/io/index.js';
+import { type FileHandle, readDamaged, readWhole } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { unmaskCrc } from './leveldb-log.js';
 import { snappyDecompress } from './snappy.js';
@@ -46,13 +46,13 @@ class TableDamage {
   }
 }
 
-/** Checks a whole table. Yields the bytes that each read took; memory is 1 MiB, or one block. */
-export function* checkTable(
+/** Checks a whole table. Memory is 1 MiB, or one block. */
+export function checkTable(
   file: FileHandle,
   kernel: Kernel,
   /** From the MANIFEST; the table's parity may follow. */
   fileBytes: number,
-): Generator<number, TableVerdict, undefined> {
+): TableVerdict {
   const handles = findBlocks(file, kernel, fileBytes);
   if (handles instanceof TableDamage) return damaged(handles);
   const gap = findGap(handles, fileBytes);
@@ -69,11 +69,21 @@ export function* checkTable(
     }
     const bad = checkRun(kernel, buffer, handles.slice(first, end));
     if (bad !== null) return damaged(bad);
-    yield length;
     first = end;
   }
-  yield footerBytes;
   return { kind: 'sound' };
+}
+
+/** Whether a table of this length ends as every table does. Reads 48 bytes. */
+export function hasFooter(file: FileHandle, tableBytes: number): boolean {
+  const footer = new Uint8Array(footerBytes);
+  const at = tableBytes - footerBytes;
+  return at >= 0 && readDamaged(file, footer, footerBytes, at) && hasMagic(footer);
+}
+
+function hasMagic(footer: Uint8Array): boolean {
+  const view = viewOf(footer);
+  return view.getUint32(40, true) === magicLow && view.getUint32(44, true) === magicHigh;
 }
 
 function damaged({ offset, why }: TableDamage): TableVerdict {
@@ -90,14 +100,12 @@ function findBlocks(
   if (footerAt < 0) return new TableDamage(0, 'the file is shorter than a footer');
   const footer = new Uint8Array(footerBytes);
   readWhole(file, footer, footerBytes, footerAt);
-  const view = viewOf(footer);
-  const magic = view.getUint32(40, true) === magicLow && view.getUint32(44, true) === magicHigh;
   const roots = tryRead(footer.subarray(0, 40), (reader) => {
     const found = { metaindex: readHandle(reader), index: readHandle(reader) };
     reader.zeros(reader.left);
     return found;
   });
-  if (!magic || roots === undefined) return new TableDamage(footerAt, 'the footer');
+  if (!hasMagic(footer) || roots === undefined) return new TableDamage(footerAt, 'the footer');
   const { metaindex, index } = roots;
   const handles: BlockHandle[] = [];
   for (const [handle, what] of [

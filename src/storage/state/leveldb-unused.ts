@@ -3,7 +3,7 @@
  * them only after it has written a table, for which they may leave no space.
  */
 import { codeOf } from '../../runtime/base/index.js';
-import { type FileSystem, readWhole } from '../../runtime/io/index.js';
+import { type FileSystem, readWhole, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { checkLog } from './leveldb-log.js';
 import { LevelDbVersion, type LiveTable } from './leveldb-version.js';
@@ -25,7 +25,8 @@ export function tablesIn(
   kernel: Kernel,
 ): FolderTables | null {
   try {
-    const version = readVersion(fileSystem, path, kernel);
+    const name = manifestName(fileSystem, path);
+    const version = name === undefined ? null : readVersion(fileSystem, `${path}/${name}`, kernel);
     if (version === null) return null;
     const numbers = version.tables();
     const names = fileSystem.list(path);
@@ -51,22 +52,20 @@ export function removeUnusedTables(fileSystem: FileSystem, path: string, kernel:
   if (tables?.isComplete === true) for (const table of tables.unused) fileSystem.unlink(table);
 }
 
-function readVersion(fileSystem: FileSystem, path: string, kernel: Kernel): LevelDbVersion | null {
-  const name = manifestName(fileSystem, path);
-  if (name === undefined) return null;
+/** Null for a damaged MANIFEST. Throws the system's errors. */
+export function readVersion(
+  fileSystem: FileSystem,
+  path: string,
+  kernel: Kernel,
+): LevelDbVersion | null {
   const version = new LevelDbVersion();
   let isKnown = true;
-  const manifest = fileSystem.open(`${path}/${name}`, { access: 'read' });
-  try {
-    const steps = checkLog(manifest, kernel, (record) => {
+  const verdict = withFile(fileSystem, path, { access: 'read' }, (manifest) =>
+    checkLog(manifest, kernel, (record) => {
       isKnown &&= version.apply(record) === null;
-    });
-    let step = steps.next();
-    while (step.done !== true) step = steps.next();
-    return isKnown && step.value.kind !== 'damaged' && version.missing() === null ? version : null;
-  } finally {
-    manifest.close();
-  }
+    }),
+  );
+  return isKnown && verdict.kind !== 'damaged' && version.missing() === null ? version : null;
 }
 
 function manifestName(fileSystem: FileSystem, path: string): string | undefined {

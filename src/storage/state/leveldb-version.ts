@@ -29,6 +29,7 @@ const knownTags: ReadonlySet<number> = new Set(Object.values(tags));
 const keyTrailerBytes = 8;
 
 export interface LiveTable {
+  readonly level: number;
   readonly number: number;
   readonly bytes: number;
   /** Its lowest and its highest key. */
@@ -107,7 +108,7 @@ export class LevelDbVersion {
         const table = { number: reader.varint(), bytes: reader.varint() };
         const first = reader.blob().subarray(0, -keyTrailerBytes);
         const last = reader.blob().subarray(0, -keyTrailerBytes);
-        added.push([`${level}:${table.number}`, { ...table, first, last }]);
+        added.push([`${level}:${table.number}`, { ...table, level, first, last }]);
         return null;
       }
       case tags.previousLog:

@@ -1,12 +1,13 @@
 /**
- * Writes a snapshot of the applied state: in a compute thread, from a handle of its own, so that
- * neither the main loop nor the state thread waits. The applied index is read from the same
+ * Copies or hashes all entries of the applied state: in a compute thread, from a handle of its own,
+ * so that neither the main loop nor the state thread waits. The applied index is read from the same
  * snapshot of the store as the records (one iterator serves both), so they always agree.
  */
 import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { FileSystem } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import { type Identity, SnapshotWriter, snapshotPath } from '../wal/index.js';
+import { type Identity, SnapshotWriter, StateHash, snapshotPath } from '../wal/index.js';
 import type { KeyValueSnapshot, KeyValueStore } from './key-value-store.js';
 import { metaKey, toUserKey, userKeysEnd } from './state-key.js';
 import {
@@ -31,6 +32,8 @@ export interface SnapshotTaskDeps {
   readonly wallMs: number;
   /** Called when the records that are written are fixed, whatever is applied from then on. */
   readonly begun?: () => void;
+  /** Called between reads once more than a small state was read; throwing aborts the work. */
+  readonly check?: () => void;
 }
 
 export interface WrittenSnapshot {
@@ -62,13 +65,33 @@ export async function writeStateSnapshot(deps: SnapshotTaskDeps): Promise<Writte
       createdMs: deps.wallMs,
       mayExpire: meta.format === expiringStateFormat,
     });
-    await copyRecords(state, writer, kernel);
+    await readRecords(state, writer, deps);
     const manifest = writer.finish();
     writer = null;
     const { index, entries, fileBytes: bytes, stateHash } = manifest;
     return { index, entries, bytes, path, stateHash };
   } finally {
     writer?.abort();
+    await state.close();
+  }
+}
+
+/** The hash that a copied snapshot would have, without the copy. */
+export async function hashState(
+  deps: Pick<SnapshotTaskDeps, 'store' | 'kernel' | 'begun' | 'check'>,
+): Promise<Pick<WrittenSnapshot, 'index' | 'stateHash'>> {
+  const { kernel } = deps;
+  const state = deps.store.snapshot();
+  deps.begun?.();
+  try {
+    const { appliedIndex: index } = await readMeta(state, kernel);
+    const hash = new StateHash();
+    const crcOf = (bytes: Uint8Array): number => kernel.crc32c(bytes, 0, bytes.length, 0);
+    const add: SnapshotWriter['add'] = (key, value, version) =>
+      hash.add(crcOf(key), key.length, crcOf(value), value.length, version);
+    await readRecords(state, { add }, deps);
+    return { index, stateHash: hash.value };
+  } finally {
     await state.close();
   }
 }
@@ -85,19 +108,21 @@ async function readMeta(state: KeyValueSnapshot, kernel: Kernel) {
   }
 }
 
-async function copyRecords(
+async function readRecords(
   state: KeyValueSnapshot,
-  writer: SnapshotWriter,
-  kernel: Kernel,
+  writer: Pick<SnapshotWriter, 'add'>,
+  { kernel, check }: Pick<SnapshotTaskDeps, 'kernel' | 'check'>,
 ): Promise<void> {
   const iterator = state.iterate({ lt: userKeysEnd });
   try {
-    for (;;) {
+    for (let bytes = 0; ; ) {
+      if (bytes > limits.smallStateBytesMax) check?.();
       const entries = await iterator.nextv(readAhead);
       if (entries.length === 0) return;
       for (const [stored, record] of entries) {
         const key = toUserKey(stored);
         checkCurrent(kernel, key, record);
+        bytes += stored.length + record.length;
         writer.add(key, valueBytes(record), recordVersion(record), kindOfRecord(record));
       }
     }

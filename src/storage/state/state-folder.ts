@@ -48,13 +48,21 @@ import {
 } from './state-record.js';
 import { BlobReference } from './stored-value.js';
 
-/** Where a state is built from: the entries of a snapshot, or nothing (index 0). */
-export interface RebuildSource {
+/** Where a state is built from: a snapshot, or no entries (index 0). */
+export type RebuildSource = CopiedSource | LinkedSource;
+
+interface CopiedSource {
   /** The last record that the entries contain, and its ballot; the log continues after it. */
   readonly index: number;
   readonly ballot: number;
   /** In the order of their keys, each key once. */
   entries(): Iterable<SnapshotEntry> | AsyncIterable<SnapshotEntry>;
+}
+
+interface LinkedSource {
+  readonly index: number;
+  /** Puts the snapshot's tables into the state's folder, and rebuilds those that `damage` names. */
+  restore(damage: string): void;
 }
 
 export interface StateFolderDeps {
@@ -197,10 +205,11 @@ function setAside({ stores, path }: StateFolderDeps): void {
 
 async function build(deps: StateFolderDeps, rebuilt: string | null): Promise<OpenedState> {
   const { source, clusterId } = deps;
+  if ('restore' in source) return { ...(await restore(source, deps)), rebuilt, wasDamaged: false };
   const store = await deps.stores.open(deps.path);
   try {
     await claim(store, deps);
-    const format = await fill(store, deps);
+    const format = await fill(store, source, deps);
     const { index: appliedIndex, ballot: appliedBallot } = source;
     const meta = { format, clusterId, appliedIndex, appliedBallot };
     const batch = store.batch();
@@ -213,12 +222,36 @@ async function build(deps: StateFolderDeps, rebuilt: string | null): Promise<Ope
   }
 }
 
+/** Throws THEMIS_SNAPSHOT_CORRUPT if the snapshot's tables are no usable state. */
+async function restore(
+  source: LinkedSource,
+  deps: StateFolderDeps,
+): Promise<Pick<OpenedState, 'store' | 'meta'>> {
+  let damage = deps.damage ?? '';
+  for (;;) {
+    source.restore(damage);
+    const found = await examine({ ...deps, isNew: false, damage: null });
+    if (found.kind === 'usable') return found;
+    const why = found.kind === 'unusable' ? found.why : 'it has no tables';
+    if (damage.includes(why)) {
+      const message = `The snapshot of ${source.index} cannot be used: ${why}`;
+      throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
+    }
+    // The open has met damage in a further table, which the next attempt rebuilds.
+    damage += why;
+  }
+}
+
 /**
  * Writes the source's entries; while one batch is written the next one fills. Returns the format
  * that these entries require.
  */
-async function fill(store: KeyValueStore, deps: StateFolderDeps): Promise<number> {
-  const { kernel, source, onProgress } = deps;
+async function fill(
+  store: KeyValueStore,
+  source: CopiedSource,
+  deps: StateFolderDeps,
+): Promise<number> {
+  const { kernel, onProgress } = deps;
   let [filling, other] = [store.batch(), store.batch()];
   let written: Promise<void> = Promise.resolve();
   let operations = 0;

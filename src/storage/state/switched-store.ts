@@ -2,9 +2,13 @@
  * A handle for reads whose store can be exchanged while it is used. An iterator or a snapshot stays
  * with the store that it was taken of, which is closed after the last of them.
  *
- * A store may be exchanged because it is damaged. A get that hits the damage is repeated on the new
- * store. An iterator ends with THEMIS_SNAPSHOT_EXPIRED, so that the new store is not treated as
- * damaged.
+ * A store may be exchanged because it is damaged. A read that meets the damage waits for that, and
+ * is then repeated:
+ *
+ *   a get         on the new store
+ *   an iterator   on the new store, if that has the same records (moved-iterator.ts)
+ *                 otherwise on its own, whose table may have been rebuilt in place. If not, it ends
+ *                 with THEMIS_SNAPSHOT_EXPIRED, so that the new store is not treated as damaged
  */
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import type {
@@ -14,7 +18,9 @@ import type {
   KeyValueIterator,
   KeyValueSnapshot,
   KeyValueStore,
+  StoreTables,
 } from './key-value-store.js';
+import { movedIterator } from './moved-iterator.js';
 import { nextPacked } from './packed-entries.js';
 
 /** A store, the count of its iterators and snapshots, and a callback for when that reaches 0. */
@@ -39,12 +45,26 @@ function closing(at: CountedStore, inner: { close(): Promise<void> }): () => Pro
   };
 }
 
+/** Exchanges that one read waits for: each rebuilds the tables that were met so far. */
+const repairsMax = 16;
+
 export class SwitchedStore implements KeyValueStore {
+  /** Called when a read meets damage; resolves when the store was exchanged, or cannot be. */
+  repair: (damage: ThemisError) => Promise<void> = async () => undefined;
   #current: CountedStore;
   readonly #closing = new Set<CountedStore>();
 
   constructor(store: KeyValueStore) {
     this.#current = counted(store);
+  }
+
+  /** Its reads wait for no repair. */
+  get current(): KeyValueStore {
+    return this.#current.store;
+  }
+
+  get tables(): StoreTables | undefined {
+    return this.#current.store.tables;
   }
 
   /** Reads use this store from now on; resolves when the one before is closed. */
@@ -88,7 +108,7 @@ export class SwitchedStore implements KeyValueStore {
   iterate(range: KeyRange): KeyValueIterator {
     const at = this.#current;
     const inner = at.store.iterate(range);
-    return this.#reading(at, inner, closing(at, inner));
+    return this.#reading(at, inner, null, closing(at, inner));
   }
 
   snapshot(): KeyValueSnapshot {
@@ -96,7 +116,7 @@ export class SwitchedStore implements KeyValueStore {
     const inner = at.store.snapshot();
     const iterate = (range: KeyRange): KeyValueIterator => {
       const iterator = inner.iterate(range);
-      return this.#reading(at, iterator, () => iterator.close());
+      return this.#reading(at, iterator, inner, () => iterator.close());
     };
     return { iterate, close: closing(at, inner) };
   }
@@ -114,7 +134,7 @@ export class SwitchedStore implements KeyValueStore {
   }
 
   countKeys(range: KeyRange, most: number): Promise<KeyCount> {
-    return this.#current.store.countKeys(range, most);
+    return this.#ask((store) => store.countKeys(range, most));
   }
 
   async close(): Promise<void> {
@@ -127,34 +147,48 @@ export class SwitchedStore implements KeyValueStore {
   }
 
   async #ask<T>(question: (store: KeyValueStore) => Promise<T>): Promise<T> {
-    const at = this.#current;
-    try {
-      return await question(at.store);
-    } catch (error) {
-      if (at === this.#current || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
-      return question(this.#current.store);
+    for (let repairs = 0; ; repairs++) {
+      const at = this.#current;
+      try {
+        return await question(at.store);
+      } catch (error) {
+        if (repairs === repairsMax || !(await this.#isReplaced(at, error))) throw error;
+      }
     }
   }
 
+  /** Waits for the repair, if the error is damage of the current store. */
+  async #isReplaced(at: CountedStore, error: unknown): Promise<boolean> {
+    if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) return false;
+    if (at === this.#current) await this.repair(error);
+    return at !== this.#current;
+  }
+
+  /** `snapshot` is the one that the iterator reads, if any. */
   #reading(
     at: CountedStore,
-    iterator: KeyValueIterator,
+    first: KeyValueIterator,
+    snapshot: KeyValueSnapshot | null,
     close: () => Promise<void>,
   ): KeyValueIterator {
-    const read = async <T>(next: () => Promise<T>): Promise<T> => {
-      try {
-        return await next();
-      } catch (error) {
-        if (at === this.#current || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
-        const message = `${error.message} It was rebuilt meanwhile; start the scan again.`;
-        throw new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message, error);
-      }
-    };
+    let iterator = first;
+    const read = <T>(next: () => Promise<T>): Promise<T> =>
+      next().catch(async (error: unknown) => {
+        if (iterator !== first || !(await this.#isReplaced(at, error))) throw error;
+        iterator = (snapshot && (await movedIterator(first, snapshot, this))) ?? first;
+        return iterator === first ? next().catch(expire) : next();
+      });
     return {
       nextv: (count) => read(() => iterator.nextv(count)),
       nextPacked: (count) => read(() => nextPacked(iterator, count)),
       peek: (count) => iterator.peek?.(count) ?? null,
-      close,
+      close: () => (iterator === first ? close() : iterator.close().then(close)),
     };
   }
+}
+
+function expire(error: unknown): never {
+  if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
+  const message = `${error.message} It was rebuilt meanwhile; start the scan again.`;
+  throw new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message, error);
 }

@@ -55,8 +55,10 @@ export interface LogWriterStatus {
   readonly spares: number;
   readonly ballast: 'kept' | 'released';
   readonly bytesInUse: number;
-  /** Streams that pin the oldest segment, once several segments are kept. */
+  /** Streams that pin the oldest sealed segment. */
   readonly pinning: readonly number[];
+  /** Streams that pin any sealed segment. */
+  readonly needing: readonly number[];
 }
 
 type WriterState =
@@ -352,6 +354,7 @@ export class LogWriter {
       ballast: this.#store.ballast,
       bytesInUse: this.#store.bytesInUse(),
       pinning: this.#sealed.pinning(),
+      needing: this.#sealed.needing(),
     };
   }
 

@@ -1,9 +1,6 @@
 /** The segments before the current one, and which streams still need them. */
 import type { SegmentExtent } from './log-tail.js';
 
-/** With fewer sealed segments, no stream is asked to truncate. */
-const unaskedMax = 2;
-
 export class SealedSegments {
   readonly #segments: SegmentExtent[];
   readonly #truncated = new Map<number, number>();
@@ -39,10 +36,15 @@ export class SealedSegments {
     this.#segments.shift();
   }
 
-  /** Streams that pin the oldest segment, once several segments are kept. */
+  /** Streams that pin the oldest segment. */
   pinning(): number[] {
     const oldest = this.#segments[0];
-    return oldest === undefined || this.count < unaskedMax ? [] : this.#needing(oldest);
+    return oldest === undefined ? [] : this.#needing(oldest);
+  }
+
+  /** Streams that need any of the segments. */
+  needing(): number[] {
+    return [...new Set(this.#segments.flatMap((segment) => this.#needing(segment)))];
   }
 
   #needing(segment: SegmentExtent): number[] {

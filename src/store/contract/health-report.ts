@@ -3,7 +3,7 @@
 import type { NodeRecord } from '../../protocols/metadata/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import type { NodeAnswer } from './node-report.js';
-import type { DeviceStatus, ReplicaStatus } from './status.js';
+import type { AuditProgress, DeviceStatus, ReplicaStatus } from './status.js';
 
 export type HealthReport = SingleReport | ClusterReport;
 
@@ -16,6 +16,7 @@ export interface SingleReport {
   readonly caveats: readonly string[];
   readonly devices: readonly DeviceStatus[];
   readonly values: readonly ShardHealthReport[];
+  readonly audit?: AuditProgress;
 }
 
 export interface ClusterReport {
@@ -55,6 +56,8 @@ export interface Health {
   readonly nodes: readonly NodeHealth[];
   readonly groups: readonly GroupHealth[];
   readonly activities: readonly Activity[];
+  /** In a cluster, the sum over all replicas. Absent where no node reports it. */
+  readonly audit?: AuditProgress;
 }
 
 export interface NodeHealth extends NodeRecord {

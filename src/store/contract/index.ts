@@ -126,6 +126,7 @@ export type {
   StoreStatus,
   ValueStat,
 } from './status.js';
+export { type AuditProgress, sumOfAudits } from './status.js';
 export { HoldingCursor, ListCursor, WaitingCursor } from './store-cursor.js';
 export type { KeyTotals, StoreContents, StoreSpace } from './store-space.js';
 export { type SourceOptions, StreamSource } from './stream-source.js';

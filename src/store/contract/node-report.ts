@@ -4,7 +4,7 @@ import type { NodeRecord } from '../../protocols/metadata/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import type { ArchiveStatus } from './archive-status.js';
 import type { OldestSnapshot } from './snapshot-leases.js';
-import type { ReplicaStatus } from './status.js';
+import type { AuditProgress, ReplicaStatus } from './status.js';
 
 export interface NodeReport {
   readonly kernel: string;
@@ -47,6 +47,7 @@ export interface NodeReport {
   readonly directory?: ReportedDirectory | undefined;
   /** Present while a shard is split. `keys`: those that this node has copied. */
   readonly split?: SplitReport | undefined;
+  readonly audit?: AuditProgress | undefined;
   /** Absent at a node without an archive. */
   readonly archive?: ArchiveStatus;
 }

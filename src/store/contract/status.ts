@@ -9,6 +9,28 @@ export interface StateRebuildReport {
   readonly from: string;
 }
 
+/** The background audit, which reads and repairs the files that an open leaves unread. */
+export interface AuditProgress {
+  /** False between two passes, and where the open has read everything. */
+  readonly isRunning: boolean;
+  /** Of the running pass, or of the last one. */
+  readonly checkedBytes: number;
+  readonly totalBytes: number;
+  /** Tables that their parity has repaired since the open, for a read or for the audit. */
+  readonly repairedTables: number;
+}
+
+export function sumOfAudits(audits: readonly AuditProgress[]): AuditProgress {
+  const sum = (field: Exclude<keyof AuditProgress, 'isRunning'>): number =>
+    audits.reduce((total, audit) => total + audit[field], 0);
+  return {
+    isRunning: audits.some(({ isRunning }) => isRunning),
+    checkedBytes: sum('checkedBytes'),
+    totalBytes: sum('totalBytes'),
+    repairedTables: sum('repairedTables'),
+  };
+}
+
 export interface RecoveryReport {
   /** Milliseconds from the start of open until the store could serve. */
   readonly durationMs: number;

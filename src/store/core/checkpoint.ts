@@ -1,8 +1,12 @@
 /**
- * Takes a snapshot of the state whenever the log has grown by `snapshotLogBytes` (or by the size of
- * the last snapshot, if that is more), keeps two, and truncates the log up to the older one.
- * Snapshots come sooner when the log takes a large part of the free space; on a full disk one is
- * kept.
+ * Takes a snapshot of the state whenever the log has grown by an interval, and truncates the log up
+ * to the oldest snapshot that is kept. backend/snapshot-tasks.ts chooses the kind.
+ *
+ *   kind    interval                                        kept
+ *   copy    the snapshot's size, and 64 MiB at least        two; one on a full disk
+ *   links   a sixteenth of the state, from 64 to 256 MiB    one; none while a full disk is relieved
+ *
+ * Intervals are shorter with a small `snapshotLogBytes`, and when little space is free.
  *
  * Order matters: the snapshot is verified and renamed, then the state is synced, then the log is
  * truncated. A crash at any point leaves more data than needed, never less. `shed` is the
@@ -10,8 +14,10 @@
  */
 import { isThemisError, MiB, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import type { SnapshotKind } from './backend/snapshot-tasks.js';
 
 export interface CheckpointResult {
+  readonly kind: SnapshotKind;
   readonly index: number;
   readonly bytes: number;
 }
@@ -20,10 +26,13 @@ export interface CheckpointOptions {
   readonly snapshotLogBytes: number;
   /** Snapshots on disk at open, newest first. */
   readonly snapshots: readonly CheckpointResult[];
-  /** Writes a snapshot of the applied state. */
-  readonly write: () => Promise<CheckpointResult>;
-  /** Removes all but the newest `kept` snapshots. */
-  readonly prune: (kept: number) => Promise<void>;
+  /** Writes a snapshot of the applied state; see SnapshotOrder. */
+  readonly write: (order: {
+    kind: SnapshotKind | undefined;
+    stop: Int32Array;
+  }) => Promise<CheckpointResult>;
+  /** Removes all but the newest `kept` snapshots of a kind. */
+  readonly prune: (kept: number, kind: SnapshotKind) => Promise<void>;
   /** Resolves when everything committed now is applied. */
   readonly whenApplied: () => Promise<void>;
   /** Makes the applied state durable; resolves with its durable index. */
@@ -44,11 +53,15 @@ export interface CheckpointOptions {
 
 /** Low space does not trigger a snapshot before the log has grown by this many bytes. */
 const spaceIntervalMin = 4 * MiB;
+/** The part of the free space that the log between two snapshots may have. */
+const spaceParts: Record<SnapshotKind, number> = { copy: 1 / 4, links: 1 / 32 };
 
 export class Checkpoint {
   readonly #options: CheckpointOptions;
   #snapshots: readonly CheckpointResult[];
-  #running: Promise<void> | null = null;
+  #running: Promise<unknown> | null = null;
+  /** Its word is set by `close`, which ends a long snapshot. */
+  readonly stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #failure: ThemisError | null = null;
   #closed = false;
   #shedding: Promise<void> | null = null;
@@ -57,6 +70,8 @@ export class Checkpoint {
   #isReplacementQueued = false;
   /** Bytes of log when the last snapshot was taken. */
   #takenAtBytes: number;
+  /** Commits since then. Each ends a batch, which takes whole blocks of the log's files. */
+  #commits = 0;
   /** Space that was left when a snapshot was last tried. */
   #triedAtSpace = 0;
 
@@ -81,6 +96,10 @@ export class Checkpoint {
     return this.#snapshots[0]?.index ?? 0;
   }
 
+  get newest(): CheckpointResult | undefined {
+    return this.#snapshots[0];
+  }
+
   /** Whether the log has grown since a snapshot was last tried. */
   get isBehind(): boolean {
     return this.#options.logBytes() > this.#takenAtBytes;
@@ -97,26 +116,31 @@ export class Checkpoint {
   isDue(intervals = 1): boolean {
     if (this.#running !== null) return false;
     if (this.#isUnprotected && this.#spaceLeft > 2 * this.#triedAtSpace) return true;
-    return this.#options.logBytes() - this.#takenAtBytes >= intervals * this.#interval();
+    const interval = this.#interval();
+    const paddedMax = Math.max(limits.snapshotIntervalBytesMax, interval);
+    if (this.#commits * limits.blockBytes >= intervals * paddedMax) return true;
+    return this.#options.logBytes() - this.#takenAtBytes >= intervals * interval;
   }
 
   /** Called after each commit. */
   committed(): void {
+    this.#commits++;
     if (!this.isDue()) return;
     if (this.#options.due === undefined) this.begin();
     else this.#options.due();
   }
 
   /** Starts a snapshot. A failure is stored for health(), and retried after another interval. */
-  begin(): void {
-    this.take().catch((error: unknown) => this.#failed(error));
+  begin(kind?: SnapshotKind): void {
+    this.take(kind).catch((error: unknown) => this.#failed(error));
   }
 
   /** Takes a snapshot, after the running one if there is any. */
-  async take(): Promise<void> {
+  async take(kind?: SnapshotKind): Promise<void> {
     return this.alone(() =>
-      this.#run().finally(() => {
+      this.#run(kind).finally(() => {
         this.#takenAtBytes = this.#options.logBytes();
+        this.#commits = 0;
         this.#triedAtSpace = Math.max(this.#spaceLeft, spaceIntervalMin);
       }),
     );
@@ -148,30 +172,48 @@ export class Checkpoint {
     this.begin();
   }
 
-  /** Runs `work` while no snapshot is written: a snapshot keeps old values from being compacted. */
-  async alone(work: () => Promise<void>): Promise<void> {
-    while (this.#running !== null)
-      await this.#running.catch((error: unknown) => this.#failed(error));
+  /**
+   * Within `alone`, before a compaction on a full disk: removes a linked snapshot, which would keep
+   * every table that the compaction replaces. Until the next snapshot only the tables' own parity
+   * protects the state.
+   */
+  async dropLinks(): Promise<void> {
+    if (this.newest?.kind !== 'links') return;
+    this.#shedIndex = Math.max(this.#shedIndex, this.index);
+    this.#snapshots = [];
+    await this.#options.prune(0, 'links');
+  }
+
+  /** Runs `work` while no snapshot is written or removed. */
+  async alone<T>(work: () => Promise<T>): Promise<T> {
+    while (this.#running !== null) await this.#running;
     if (this.#closed) {
       throw new ThemisError('THEMIS_CLOSED', 'The database is closing; no snapshot was taken.');
     }
-    this.#running = work().finally(() => {
+    const done = work().finally(() => {
       this.#running = null;
     });
-    return this.#running;
+    // The caller takes up the rejection.
+    this.#running = done.catch(() => undefined);
+    return done;
   }
 
-  /** Waits for a running snapshot; its error goes to `failure`. */
+  /** Aborts the snapshot of a large state, and waits for that of a small one. */
   async close(): Promise<void> {
     this.#closed = true;
+    Atomics.store(this.stop, 0, 1);
     await this.#shedding;
-    await this.#running?.catch((error: unknown) => this.#failed(error));
+    await this.#running;
   }
 
   #interval(): number {
-    const { snapshotLogBytes } = this.#options;
-    const logBytes = Math.min(snapshotLogBytes, Math.max(this.#spaceLeft / 4, spaceIntervalMin));
-    return Math.max(logBytes, this.#snapshots[0]?.bytes ?? 0);
+    const { kind = 'copy', bytes = 0 } = this.newest ?? {};
+    const { snapshotIntervalBytesMin: least, snapshotIntervalBytesMax: most } = limits;
+    const bySize = kind === 'copy' ? 0 : limits.snapshotIntervalPart * bytes;
+    const usual = Math.min(Math.max(least, bySize), most);
+    const bySpace = Math.max(spaceParts[kind] * this.#spaceLeft, spaceIntervalMin);
+    const interval = Math.min(usual, this.#options.snapshotLogBytes, bySpace);
+    return kind === 'copy' ? Math.max(interval, bytes) : interval;
   }
 
   get #isUnprotected(): boolean {
@@ -182,19 +224,21 @@ export class Checkpoint {
     return this.#options.spaceLeft?.() ?? Number.POSITIVE_INFINITY;
   }
 
-  async #run(): Promise<void> {
+  async #run(kind: SnapshotKind | undefined): Promise<void> {
     const options = this.#options;
     this.#isReplacementQueued = false;
     if (this.#isUnprotected && this.failure !== null && this.#snapshots.length > 0) {
       this.#snapshots = [];
-      await options.prune(0);
+      await options.prune(0, 'copy');
     }
     await options.whenApplied();
-    const written = await options.write();
-    const older = this.#snapshots.filter((snapshot) => snapshot.index < written.index);
-    const kept = this.#spaceLeft === 0 ? 1 : limits.snapshotsKept;
+    const written = await options.write({ kind, stop: this.stop });
+    const older = this.#snapshots.filter(
+      (one) => one.kind === written.kind && one.index < written.index,
+    );
+    const kept = written.kind === 'links' || this.#spaceLeft === 0 ? 1 : limits.snapshotsKept;
     this.#snapshots = [written, ...older].slice(0, kept);
-    await options.prune(kept);
+    await options.prune(kept, written.kind);
     const applied = await options.syncState();
     const oldest = this.#snapshots[kept - 1]?.index ?? 0;
     const needless = Math.min(oldest, applied);
@@ -204,6 +248,7 @@ export class Checkpoint {
   }
 
   #failed(error: unknown): void {
+    if (this.#closed && isThemisError(error, 'THEMIS_CLOSED')) return;
     const failure = isThemisError(error)
       ? error
       : new ThemisError('THEMIS_TASK_FAILED', `A snapshot failed: ${messageOf(error)}`, error);

@@ -6,7 +6,7 @@
 
 export type { Backend } from './backend/backend.js';
 export { type ClusterBackends, createClusterBackends } from './backend/backend-node.js';
-export type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
+export type { ComputeTarget } from './backend/compute-tasks.js';
 export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
 export {
@@ -39,13 +39,14 @@ export { defineMetrics, type EngineMetrics, type OperationKind } from './backend
 export { arenaText, register, scrapeOf, scrapeText } from './backend/metric-export.js';
 export { Metrics } from './backend/metrics.js';
 export { readingOnly } from './backend/read-only-backend.js';
+export { findSnapshots, type SnapshotKind, type SnapshotSurvey } from './backend/snapshot-tasks.js';
 export { StateClient } from './backend/state-client.js';
 export { findState } from './backend/state-copy.js';
 export { StateOpener } from './backend/state-opener.js';
 export { StateReader } from './backend/state-reader.js';
 export { type PreparedState, stateDirectory } from './backend/state-service.js';
 export { BlobCatalog } from './blob-catalog.js';
-export { Checkpoint, type CheckpointResult } from './checkpoint.js';
+export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './checkpoint.js';
 export { recordedClear } from './clear-event.js';
 export { Committer } from './committer.js';
 export { damageText } from './damage-verdict.js';
@@ -62,6 +63,7 @@ export { Observation } from './observation.js';
 export { openStore } from './open-store.js';
 export { ShardSpace } from './shard-space.js';
 export { freeSpace, SpaceRelief } from './space-relief.js';
+export { AuditPace, StateAudit } from './state-audit.js';
 export { Store } from './store.js';
 export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';

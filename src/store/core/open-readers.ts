@@ -67,17 +67,14 @@ function createStateReader(
 }
 
 export function createChangeReader(
-  { backend, options }: StoreOpening,
+  { backend }: StoreOpening,
   { log, report, setting }: Recovered,
 ): ReadChanges {
   const { directory } = setting;
-  const { segmentBytes, tail } = report;
-  const recoveredEnd = { position: tail.sequence * segmentBytes + tail.offset };
+  const { segmentBytes } = report;
   return async (place, range, upTo) => {
     // `upTo` is committed, so the log's position is past it.
-    const { position: limit } = options.readOnly
-      ? recoveredEnd
-      : await log.status<LogWriterStatus>();
+    const { position: limit } = await log.status<LogWriterStatus>();
     const query = { ...place, range, upTo, stream: commandStream };
     const page = await backend.compute('read-changes', {
       ...setting,

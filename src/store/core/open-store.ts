@@ -3,7 +3,7 @@
  *
  *   1  lock       one process at a time
  *   2  folder     read its identity, or create it
- *   3  prepare    list the snapshots, audit the state, open or rebuild it with the read handle
+ *   3  prepare    list the snapshots, check the state, open or rebuild it with the read handle
  *   4  log        superblock, recovery, ballot; records that the state lacks become the backlog
  *   5  decide     refuse if the log lost records that the state lacks
  *   6  serve      the state thread applies the backlog while reads begin
@@ -42,26 +42,27 @@ import {
 } from '../contract/index.js';
 import type { Backend, StartedLogClient } from './backend/backend.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
-import type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
+import type { ComputeTarget } from './backend/compute-tasks.js';
 import { CorruptionMarker } from './backend/corruption-marker.js';
 import { openFolder, prepareFolder } from './backend/folder.js';
 import { commandStream, type LogStart } from './backend/log-service.js';
 import { defineMetrics } from './backend/metric-catalog.js';
 import { createReadOnlyBackend } from './backend/read-only-backend.js';
-import { readOnlyError } from './backend/read-only-log.js';
+import type { SnapshotSurvey } from './backend/snapshot-tasks.js';
 import { StateOpener } from './backend/state-opener.js';
 import type { StateReader } from './backend/state-reader.js';
 import { StateRenewal } from './backend/state-renewal.js';
 import { stateDirectory } from './backend/state-service.js';
 import { BlobCatalog } from './blob-catalog.js';
 import { BlobLayer } from './blob-layer.js';
-import { Checkpoint } from './checkpoint.js';
+import type { Checkpoint } from './checkpoint.js';
 import type { Committer } from './committer.js';
 import { judgeLog } from './damage-verdict.js';
 import { relieveDisk } from './disk-relief.js';
 import { createExpiringCommitter } from './expiring-committer.js';
 import { Observation } from './observation.js';
 import { createChangeReader, createReader } from './open-readers.js';
+import { createAudit, createCheckpoint, cutLog } from './open-upkeep.js';
 import type { Recovered, StoreOpening } from './opening.js';
 import { ShardSpace } from './shard-space.js';
 import { Store } from './store.js';
@@ -155,6 +156,11 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
       return canStay ? renewal.replace(why, index, isWanted) : renewal.renew(why, index, isWanted);
     },
   );
+  readHandle.repair = async (damage) => {
+    marker.readFailed(damage);
+    await marker.settled();
+    await state.whenRestarted();
+  };
   renewal.onStalled = () => state.restartStalled();
   log.isStateFull = () => state.isStalled || state.interruption?.code === 'THEMIS_DISK_FULL';
   undo.add(() => state.close());
@@ -292,6 +298,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   const reader = createReader(opening, recovered, pending);
   const blobs = createBlobLayer(opening, recovered, reader);
   const checkpoint = createCheckpoint(opening, recovered);
+  const audit = createAudit(opening, recovered, checkpoint);
   relieveDisk(opening, recovered, { checkpoint, committer });
   const leases = createLeases(backend, options, metrics);
   const observation = createObservation(opening, recovered, {
@@ -324,12 +331,13 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
     committer,
     writer,
     checkpoint,
+    audit,
     expiries,
-    space: spaceOf(recovered, backend, liveSnapshots),
+    space: spaceOf(opening, recovered, checkpoint),
     observation,
     measured: observation.metrics,
     metrics,
-    dropHistory: () => log.dropHistory(),
+    dropHistory: () => cutLog(recovered, checkpoint),
     endLog,
     shutDown,
   });
@@ -395,9 +403,17 @@ function createObservation(
   });
 }
 
-function spaceOf(recovered: Recovered, { kernel }: Backend, liveSnapshots: LiveSnapshots) {
-  const { readHandle: store, state, replicated } = recovered;
-  return new ShardSpace({ store, kernel: kernel.kernel, state, log: replicated, liveSnapshots });
+function spaceOf({ backend, shared }: StoreOpening, recovered: Recovered, checkpoint: Checkpoint) {
+  const { readHandle: store, state, replicated: log } = recovered;
+  const { kernel } = backend.kernel;
+  return new ShardSpace({
+    store,
+    kernel,
+    state,
+    log,
+    checkpoint,
+    liveSnapshots: shared.liveSnapshots,
+  });
 }
 
 /** A value that fits no command of this log goes to the devices, whatever the options say. */
@@ -431,39 +447,6 @@ function createBlobLayer(
   });
   undo.add(() => blobs.close());
   return blobs;
-}
-
-function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoint {
-  const { backend, options, metrics } = opening;
-  const { state, log, replicated, survey, report, setting, renewal, marker } = recovered;
-  return new Checkpoint({
-    snapshotLogBytes: options.snapshotLogBytes,
-    snapshots: survey.snapshots,
-    loggedBytes: report.grownBytes,
-    logStart: report.firstIndex - 1,
-    whenApplied: () => state.whenApplied(replicated.committedIndex),
-    write: async () => {
-      if (options.readOnly) throw readOnlyError();
-      const wallMs = backend.clock.wallMs();
-      const snapshot = { ...setting, statePath: renewal.path, wallMs };
-      return backend.compute('write-snapshot', snapshot).catch((error: unknown) => {
-        if (snapshot.statePath === renewal.path) marker.readFailed(error);
-        throw error;
-      });
-    },
-    prune: async (kept) => {
-      await backend.compute('prune-snapshots', { ...setting, kept });
-    },
-    // A state that is ahead of the log after a power cut is refused at the next open.
-    syncState: async () => {
-      if (options.durability === 'buffered') await log.sync();
-      return state.sync();
-    },
-    truncateLog: (index) => log.truncate(commandStream, index),
-    logBytes: () => log.appendedBytes,
-    taken: () => metrics.snapshotsTaken.inc(),
-    spaceLeft: () => log.spaceLeft,
-  });
 }
 
 function recoveryReport(opening: StoreOpening, recovered: Recovered): RecoveryReport {

@@ -13,6 +13,7 @@ import {
 import type { KeyTotals, StoreContents, StoreSpace } from '../contract/index.js';
 import type { StateClient } from './backend/state-client.js';
 import { BlobCatalog } from './blob-catalog.js';
+import type { Checkpoint } from './checkpoint.js';
 
 export interface ShardSpaceDeps {
   /** The applied state. */
@@ -21,6 +22,7 @@ export interface ShardSpaceDeps {
   readonly state: Pick<StateClient, 'tryToApply' | 'unlessStalled' | 'whenApplied' | 'whenPruned'>;
   readonly log: { readonly committedIndex: number };
   readonly liveSnapshots: LiveSnapshots;
+  readonly checkpoint: Pick<Checkpoint, 'newest' | 'take'>;
 }
 
 /** Keys that are counted one by one, in about 50 ms. The rest is estimated from its size. */
@@ -50,7 +52,7 @@ export class ShardSpace implements StoreSpace {
   }
 
   async compact(start: Uint8Array, end: Uint8Array): Promise<void> {
-    const { store, state, log, liveSnapshots } = this.#deps;
+    const { store, state, log, liveSnapshots, checkpoint } = this.#deps;
     if (compareBytes(start, end) >= 0) return;
     await state.unlessStalled(state.whenApplied(log.committedIndex));
     await state.unlessStalled(state.whenPruned(liveSnapshots));
@@ -58,6 +60,8 @@ export class ShardSpace implements StoreSpace {
     for (const boundOf of [toStoredKey, historyBound, versionsKey]) {
       await store.compact(boundOf(start), boundOf(end));
     }
+    // A linked snapshot keeps the tables that were replaced.
+    if (checkpoint.newest?.kind === 'links') await state.unlessStalled(checkpoint.take());
   }
 
   async totals(): Promise<KeyTotals> {

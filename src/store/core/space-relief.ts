@@ -97,7 +97,7 @@ interface FreedState {
   readonly stepAfter: (key: Uint8Array) => Promise<CompactionStep>;
   /** Writes to the state, which shows whether LevelDB still accepts writes. */
   readonly syncState: () => Promise<unknown>;
-  readonly checkpoint: Pick<Checkpoint, 'alone' | 'take' | 'isBehind'>;
+  readonly checkpoint: Pick<Checkpoint, 'alone' | 'dropLinks' | 'take' | 'isBehind'>;
 }
 
 /**
@@ -109,6 +109,7 @@ export async function freeSpace(freed: FreedState): Promise<boolean> {
   await applied();
   let isComplete = false;
   await checkpoint.alone(async () => {
+    await checkpoint.dropLinks();
     isComplete = await compactInSteps(freed);
   });
   // A compaction that ran out of space ends without an error, and its tables fill the disk. The

@@ -12,6 +12,7 @@ import type { Checkpoint } from './checkpoint.js';
 import type { Committer } from './committer.js';
 import type { ExpirySweeper } from './expiry-sweeper.js';
 import type { Observation } from './observation.js';
+import type { StateAudit } from './state-audit.js';
 import type { ReadChanges } from './store-changes.js';
 
 export interface StoreDeps {
@@ -26,6 +27,7 @@ export interface StoreDeps {
   readonly committer: Committer;
   readonly writer: ValueWriter;
   readonly checkpoint: Checkpoint;
+  readonly audit: StateAudit;
   readonly expiries: ExpirySweeper;
   readonly space: StoreSpace;
   readonly observation: Pick<Observation, 'archive' | 'status'> & { readonly isFull?: boolean };

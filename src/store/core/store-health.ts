@@ -20,7 +20,7 @@ export function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
     findings.push('The drive is full, and puts are refused. Delete entries, or free space.');
   const { lastRebuild, recovery, kernel } = deps.observation.status();
   if (lastRebuild) findings.push(`The state was rebuilt: ${lastRebuild.why.replace(/\.?$/, '.')}`);
-  findings.push(...recovery.damages, ...deps.observation.archive.findings);
+  findings.push(...deps.audit.findings, ...recovery.damages, ...deps.observation.archive.findings);
   const { devices, reports: values, garbageFailure } = deps.blobs;
   if (garbageFailure !== null) {
     findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);
@@ -28,5 +28,13 @@ export function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   const caveats = caveatsOf(kernel.name, 'This store');
   if (deps.blobs.isReadOnly === true && values.length > 0) caveats.push(neverSurveyed);
   const isFailed = failure !== null || isFull;
-  return judge({ kind: 'single', isFailed, findings, caveats, devices, values });
+  return judge({
+    kind: 'single',
+    isFailed,
+    findings,
+    caveats,
+    devices,
+    values,
+    audit: deps.audit.progress,
+  });
 }

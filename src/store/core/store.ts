@@ -462,6 +462,7 @@ export class Store {
     const { writer, blobs, checkpoint, expiries, state, endLog, shutDown } = this.#deps;
     if (this.archive.running !== null) await this.archive.running.close();
     expiries.stop();
+    this.#deps.audit.close();
     this.watches.close();
     this.feed.close();
     this.arbitration.close();

@@ -225,10 +225,9 @@ async function withThreeLogs(): Promise<{ fs: MemoryFileSystem; logs: Map<string
 function writesOf(fs: MemoryFileSystem, log: string): Buffer[] {
   const writes: Buffer[] = [];
   const file = fs.open(`/db/${log}`, { access: 'read' });
-  const steps = checkLog(file, portableKernel, (record) => {
+  checkLog(file, portableKernel, (record) => {
     writes.push(Buffer.from(record));
   });
-  while (steps.next().done !== true);
   return writes;
 }
 
@@ -379,42 +378,15 @@ test('an unreadable disk is damage, other errors are thrown, files are closed', 
     damaged++;
   }
   assert.ok(damaged > 5);
-  const stopping = new FaultyFileSystem(sound);
-  const attempts = [
-    () =>
-      auditLevelDb(
-        new FaultyFileSystem(sound, { rules: [{ operation: 'open', error: 'EMFILE' }] }),
-        '/db',
-        portableKernel,
-      ),
-    () =>
-      auditLevelDb(stopping, '/db', portableKernel, {
-        onProgress: () => {
-          throw Object.assign(new TypeError('stop'), { code: 'STOP' });
-        },
-      }),
-  ];
-  for (const [i, attempt] of attempts.entries()) {
-    assert.throws(attempt, (error: unknown) => codeOf(error) === ['EMFILE', 'STOP'][i]);
-  }
+  const rules = [{ operation: 'read', nth: 3, error: 'ENOMEM' }] as const;
+  const stopping = new FaultyFileSystem(sound, { rules });
+  assert.throws(
+    () => auditLevelDb(stopping, '/db', portableKernel),
+    (error: unknown) => codeOf(error) === 'ENOMEM',
+  );
   const count = (operation: string) =>
     stopping.calls().filter((call) => call.operation === operation).length;
   assert.is(count('open'), count('close'));
-});
-
-test('progress and budget see every byte once', () => {
-  let spent = 0;
-  let last = 0;
-  const result = auditLevelDb(inMemory(plain), '/db', portableKernel, {
-    budget: (bytes) => {
-      spent += bytes;
-    },
-    onProgress: ({ bytes }) => {
-      assert.ok(bytes > last);
-      last = bytes;
-    },
-  });
-  assert.ok(result.kind === 'sound' && result.bytes === spent && result.bytes === last);
 });
 
 test.run();

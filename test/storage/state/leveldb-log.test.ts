@@ -19,12 +19,10 @@ function check(bytes: Uint8Array): {
   const file = fs.open('/log', { access: 'read-write', create: true });
   file.write(bytes, 0, bytes.length, 0);
   const records: Buffer[] = [];
-  const steps = checkLog(file, tableKernel, (record) => {
+  const verdict = checkLog(file, tableKernel, (record) => {
     records.push(Buffer.from(record));
   });
-  for (let step = steps.next(); ; step = steps.next()) {
-    if (step.done === true) return { verdict: step.value, records };
-  }
+  return { verdict, records };
 }
 
 /** Lengths around the ends of blocks, where fragments and padding meet. */

@@ -25,12 +25,14 @@ function check(bytes: Uint8Array): { readonly verdict: TableVerdict; readonly re
   const fs = new MemoryFileSystem();
   const file = fs.open('/table', { access: 'read-write', create: true });
   file.write(bytes, 0, bytes.length, 0);
-  const steps = checkTable(file, tableKernel, file.size());
   let read = 0;
-  for (let step = steps.next(); ; step = steps.next()) {
-    if (step.done === true) return { verdict: step.value, read };
-    read += step.value;
-  }
+  const readBytes = file.read.bind(file);
+  file.read = (...place) => {
+    const count = readBytes(...place);
+    read += count;
+    return count;
+  };
+  return { verdict: checkTable(file, tableKernel, file.size()), read };
 }
 
 const texts = Array.from({ length: 60 }, (_, i) => `${i * 7919}`.repeat(1 + (i % 30)));

@@ -29,7 +29,7 @@ function world(overrides: Partial<CheckpointOptions> = {}): World {
     whenApplied: () => step('applied'),
     write: async () => {
       await step('write');
-      return { index: made.index, bytes: made.bytes };
+      return { kind: 'copy', index: made.index, bytes: made.bytes };
     },
     prune: () => step('prune'),
     syncState: async () => {
@@ -70,7 +70,7 @@ test('the steps come in the order that a crash anywhere survives', async () => {
 });
 
 test('the log is truncated behind the older of two snapshots, never further', async () => {
-  const it = world({ snapshots: [{ index: 5, bytes: 100 }] });
+  const it = world({ snapshots: [{ kind: 'copy', index: 5, bytes: 100 }] });
   await it.checkpoint.take();
   assert.equal(it.steps.slice(-2), ['truncate 5', 'taken 10']);
   it.index = 20;
@@ -79,7 +79,7 @@ test('the log is truncated behind the older of two snapshots, never further', as
 });
 
 test('the log is not truncated past what is synced of the state', async () => {
-  const it = world({ snapshots: [{ index: 8, bytes: 100 }] });
+  const it = world({ snapshots: [{ kind: 'copy', index: 8, bytes: 100 }] });
   it.synced = 3;
   await it.checkpoint.take();
   assert.ok(it.steps.includes('truncate 3'));
@@ -89,7 +89,7 @@ test('the log is not truncated past what is synced of the state', async () => {
 });
 
 test('a second snapshot of the same index does not count as the older one', async () => {
-  const it = world({ snapshots: [{ index: 10, bytes: 100 }] });
+  const it = world({ snapshots: [{ kind: 'copy', index: 10, bytes: 100 }] });
   await it.checkpoint.take();
   assert.not(it.steps.some((name) => name.startsWith('truncate')));
 });
@@ -136,7 +136,7 @@ test('one that is wanted is taken at the next commit', async () => {
 
 test('a failure at any step is kept, truncates nothing, and the next try heals it', async () => {
   for (const name of ['applied', 'write', 'prune', 'sync']) {
-    const it = world({ snapshots: [{ index: 5, bytes: 100 }] });
+    const it = world({ snapshots: [{ kind: 'copy', index: 5, bytes: 100 }] });
     it.failAt = name;
     it.logBytes = 1000;
     it.checkpoint.committed();

@@ -44,6 +44,7 @@ function reportOf(overrides: Partial<LogReport> & { readonly batchNumber?: numbe
     records: 0,
     bytes: 0,
     backlog: null,
+    unreadBytes: 0,
     grownBytes: 0,
     replayFrom: null,
     ...rest,

@@ -73,7 +73,12 @@ async function fullState() {
       state: { compact },
       stepAfter: async (after) => nextCompactionStep({ ...query, after }, { fileSystem, kernel }),
       syncState: async () => undefined,
-      checkpoint: { alone: (work) => work(), take: async () => undefined, isBehind: false },
+      checkpoint: {
+        alone: (work) => work(),
+        take: async () => undefined,
+        dropLinks: async () => undefined,
+        isBehind: false,
+      },
     });
   };
   const remove = (every: number) =>

@@ -253,6 +253,7 @@ export class NodeObserver {
       directory: isStarting || owner !== undefined ? undefined : reportedDirectory(record.current),
       split: slots.report(),
       hasVersionFloors: true,
+      audit: engine?.node.audit,
       ...(archive && { archive }),
     };
   }

@@ -32,6 +32,8 @@ export interface GroupListener {
   snapshotProgress(from: MemberName, message: SnapshotProgress): void;
   /** The driver needs a snapshot of the state in order to truncate the log. */
   compactionWanted(): void;
+  /** The same, if a linked snapshot can be taken: it would shorten the next start. */
+  linksWanted?(): void;
   /** A quorum of the members has another state at this index. */
   stateDiverged(index: number): void;
   /** The replica has stopped after an error. */

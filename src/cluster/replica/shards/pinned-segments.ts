@@ -1,6 +1,6 @@
 /**
  * Frees old segments of a node's log. A group whose journal pins one writes its base again, or
- * takes a snapshot.
+ * takes a snapshot. A start reads all segments that are not freed.
  */
 import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -15,30 +15,41 @@ interface PinningGroups {
   readonly rebase: (group: number, bytesMax?: number) => void;
 }
 
+/** With no more segments than these, the current one included, no journal is written again. */
+const unaskedMax = 2;
+
 export function watchPinnedSegments(
-  { log, timers, logSegmentsMax = 0 }: ReplicaNodeOptions,
+  { log, timers, logSegmentsMax = 0, linkedSegmentsMax }: ReplicaNodeOptions,
   groups: PinningGroups,
 ): TimerHandle {
-  const unpin = ({ pinning, longSegments }: LogWriterStatus): void => {
-    for (const group of pinning) {
+  const unpin = ({ pinning, needing, segments, longSegments }: LogWriterStatus): void => {
+    const isLinking = longSegments > (linkedSegmentsMax ?? Number.POSITIVE_INFINITY);
+    if (!isLinking && segments <= unaskedMax) return;
+    // Journals that are written again must not fill the next segment by themselves.
+    const rebaseBytes = isLinking ? limits.linkingRebaseBytes / needing.length : undefined;
+    for (const group of isLinking ? needing : pinning) {
       const hosted = groups.hosted(group);
       if (hosted === undefined) continue;
-      const { appends } = hosted;
+      const { appends, listener } = hosted;
       // The copy would be paid from the reserve, and another program takes the space that it frees.
-      groups.rebase(group, log.isDry ? limits.dryRebaseBytesMax : undefined);
+      groups.rebase(group, log.isDry ? limits.dryRebaseBytesMax : rebaseBytes);
       // No append: the journal is too long to be written again, and must be shortened first.
-      const isTooLong = hosted.appends === appends && longSegments > logSegmentsMax;
-      if (isTooLong) hosted.listener.compactionWanted();
+      if (hosted.appends !== appends) continue;
+      if (isLinking) listener.linksWanted?.();
+      if (longSegments > logSegmentsMax && pinning.includes(group)) listener.compactionWanted();
     }
   };
   let checkedBytes = 0;
-  return timers.every(limits.pinnedPollMs, () => {
-    if (log.appendedBytes === checkedBytes) return;
-    checkedBytes = log.appendedBytes;
-    const checked = log.status<LogWriterStatus>().then(unpin);
-    // The log reports its failure to its own listener.
-    checked.catch((error: unknown) => {
-      if (!isThemisError(error)) throw error;
-    });
-  });
+  return timers.every(
+    linkedSegmentsMax === undefined ? limits.pinnedPollMs : limits.linkingPollMs,
+    () => {
+      if (log.appendedBytes === checkedBytes) return;
+      checkedBytes = log.appendedBytes;
+      const checked = log.status<LogWriterStatus>().then(unpin);
+      // The log reports its failure to its own listener.
+      checked.catch((error: unknown) => {
+        if (!isThemisError(error)) throw error;
+      });
+    },
+  );
 }

@@ -3,7 +3,12 @@
 import type { RecoveredGroup } from '../../../protocols/consensus/index.js';
 import type { SlotMap } from '../../../protocols/metadata/index.js';
 import type { TransactionPeer } from '../../../protocols/transaction/index.js';
-import type { Backend, ComputeTarget, EngineMetrics } from '../../../store/core/index.js';
+import type {
+  AuditPace,
+  Backend,
+  ComputeTarget,
+  EngineMetrics,
+} from '../../../store/core/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import type { ReadJournalChanges } from './group-changes.js';
 import type { NodeMemory } from './node-memory.js';
@@ -19,6 +24,7 @@ export interface ReplicaHostOptions<Host> {
   /** Shared by all replicas of the node. */
   readonly values: ClusterValues;
   readonly memory: NodeMemory;
+  readonly auditPace: AuditPace | null;
   /** Called when the membership, the role or the serving status has changed. */
   readonly changed: (host: Host) => void;
   /** Other shards, for cross-shard transactions. */

@@ -138,7 +138,7 @@ export class ReplicaHost implements GroupListener {
     const findings = this.#failure.findings(node, where);
     const snapshot = this.#replica?.checkpoint.failure ?? null;
     if (snapshot !== null) findings.push(`${where}: the last snapshot failed. ${snapshot.message}`);
-    return findings;
+    return [...findings, ...(this.#replica?.audit.findings ?? []).map((one) => `${where}: ${one}`)];
   }
 
   /**
@@ -219,6 +219,10 @@ export class ReplicaHost implements GroupListener {
     this.#replica?.checkpoint.committed();
   }
 
+  linksWanted(): void {
+    if (this.#replica !== null) this.#snapshots?.link();
+  }
+
   /** Deletes on a full disk need the space of the journal. */
   shedJournal(): void {
     const replica = this.#replica;
@@ -239,7 +243,7 @@ export class ReplicaHost implements GroupListener {
     this.#failure.cancelRetry();
     this.#transfers.close();
     await this.#changes.ended();
-    this.#snapshots?.close();
+    await this.#snapshots?.close();
     await this.#replica?.close();
     this.#replica = null;
   }
@@ -295,6 +299,7 @@ export class ReplicaHost implements GroupListener {
       ...this.#options,
       node: this.node,
       state,
+      opened: prepared.prepared.checked ?? {},
       checkpoint: (replica) => {
         this.#snapshots = new ReplicaSnapshots({
           ...this.#options,
@@ -330,8 +335,10 @@ export class ReplicaHost implements GroupListener {
   async #newestSnapshot(from: number): Promise<number> {
     const replica = this.#replica;
     if (replica === null) return 0;
-    if (replica.checkpoint.index < Math.max(from, 1)) await replica.checkpoint.take();
-    return replica.checkpoint.index;
+    const { checkpoint } = replica;
+    const isUsable = checkpoint.newest?.kind === 'copy' && checkpoint.index >= Math.max(from, 1);
+    if (!isUsable) await checkpoint.take('copy');
+    return checkpoint.index;
   }
 
   /**
@@ -445,7 +452,7 @@ export class ReplicaHost implements GroupListener {
   async #closeReplica(): Promise<void> {
     const before = this.#replica;
     this.#replica = null;
-    this.#snapshots?.close();
+    await this.#snapshots?.close();
     // A state that failed may fail to close, too; its failure is among the findings.
     await before?.close().catch(() => undefined);
   }

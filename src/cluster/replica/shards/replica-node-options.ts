@@ -42,6 +42,8 @@ export interface ReplicaNodeOptions {
   readonly journalWaitingBytesMax?: number;
   /** With more segments in the log, groups that pin old ones take a snapshot. Default 0. */
   readonly logSegmentsMax?: number;
+  /** The same for linked snapshots, which cost little. Absent where the node takes none. */
+  readonly linkedSegmentsMax?: number | undefined;
   /** Runs a task at the end of this tick. Default: a microtask. */
   readonly endOfTurn?: (task: () => void) => void;
   /** Counts the events of the groups. */

@@ -7,7 +7,9 @@
  *   every member   takes a snapshot of the state at exactly the mark, and sends its hash
  *   a member that differs from a quorum rebuilds its state (state-hashes.ts, replica-host.ts)
  *
- * Snapshots are hashed as they are written, so a comparison costs an entry and a few messages.
+ * Copies are hashed as they are written, so a comparison costs an entry and a few messages. Linked
+ * snapshots read no entry and need no mark: each member takes them by itself. At a mark it then
+ * only hashes its state, beside further snapshots.
  */
 
 import { type EntryBlock, markIn, splitAt, stateMark } from '../../../protocols/consensus/index.js';
@@ -16,11 +18,14 @@ import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import {
   type Backend,
   Checkpoint,
+  type CheckpointOptions,
   type CheckpointResult,
   type ComputeTarget,
   type EngineMetrics,
+  type SnapshotKind,
   type SnapshotSurvey,
   type StateClient,
+  stateDirectory,
 } from '../../../store/core/index.js';
 import type { NodeMemory } from './node-memory.js';
 import type { ReplicaNode } from './replica-node.js';
@@ -49,6 +54,8 @@ export interface ReplicaSnapshotsDeps {
 
 /** A follower waits one more snapshot interval for the leader's mark. */
 const followerIntervals = 2;
+/** Least log between two hashes of a linked state, as a multiple of its size on disk. */
+const hashedStates = 2;
 
 export class ReplicaSnapshots implements SnapshotTaker {
   readonly checkpoint: Checkpoint;
@@ -64,6 +71,11 @@ export class ReplicaSnapshots implements SnapshotTaker {
   #since: EntryBlock[] = [];
   /** Of that snapshot (see HeldState); null once `#since` is complete. */
   #begun: Int32Array | null = null;
+  /** The running hash of a linked state, and the bytes of log at the last mark. */
+  #hashing: Promise<void> | null = null;
+  #markedAtBytes = 0;
+  /** False once the folder has turned out to have no hard links. */
+  #canLink = true;
 
   constructor(deps: ReplicaSnapshotsDeps) {
     const { backend, log, state, setting, metrics, found, snapshotLogBytes } = deps;
@@ -75,18 +87,18 @@ export class ReplicaSnapshots implements SnapshotTaker {
       // The journal on disk may begin before its base in memory; `shed` leaves no snapshot.
       logStart: found.length === 0 ? deps.journalBase : 0,
       whenApplied: () => state.whenApplied(log.committedIndex),
-      write: () => this.#write(),
-      prune: async (kept) => {
-        await backend.compute('prune-snapshots', { ...setting, kept });
+      write: (order) => this.#write(order),
+      prune: async (kept, kind) => {
+        await backend.compute('prune-snapshots', { ...setting, kept, kind });
       },
       syncState: () => state.sync(),
       // `#compact` truncates the journal, up to the newest snapshot: other members hold copies.
       truncateLog: async () => undefined,
       logBytes: () => log.takenBytes,
-      taken: ({ index }) => {
+      taken: ({ index, kind }) => {
         metrics.snapshotsTaken.inc();
-        this.#compact(index);
-        deps.memory.snapshotTurns.ended();
+        this.#compact(index, kind);
+        if (kind === 'copy') deps.memory.snapshotTurns.ended();
       },
       spaceLeft: () => deps.node.room?.spaceLeft ?? Number.POSITIVE_INFINITY,
       due: () => this.#due(),
@@ -95,7 +107,8 @@ export class ReplicaSnapshots implements SnapshotTaker {
 
   get isBusy(): boolean {
     const { log } = this.#deps;
-    return this.checkpoint.isRunning || (log.ballot !== 0 && this.#markIndex > log.committedIndex);
+    const isMarked = log.ballot !== 0 && this.#markIndex > log.committedIndex;
+    return this.checkpoint.isRunning || this.#hashing !== null || isMarked;
   }
 
   retry(): void {
@@ -112,6 +125,16 @@ export class ReplicaSnapshots implements SnapshotTaker {
       this.#reached(mark, before);
       if (later.length > 0) this.#feed(later, index);
     }
+    if (this.#isLinked && this.#isMarkDue) this.#markSoon();
+  }
+
+  /** Begins a linked snapshot, so that the journal can be truncated. */
+  link(): void {
+    const { checkpoint } = this;
+    const isBehind = checkpoint.index < this.#deps.log.committedIndex;
+    // After a failure, the next snapshot waits for its interval.
+    const isFree = !checkpoint.isRunning && checkpoint.failure === null;
+    if (this.#canLink && isBehind && isFree) checkpoint.begin('links');
   }
 
   /**
@@ -131,9 +154,26 @@ export class ReplicaSnapshots implements SnapshotTaker {
     });
   }
 
-  close(): void {
+  /** Aborts a running hash, whose handle keeps the state's folder open. */
+  async close(): Promise<void> {
     this.#deps.memory.snapshotTurns.leave(this);
     this.#held?.release();
+    Atomics.store(this.checkpoint.stop, 0, 1);
+    await this.#hashing;
+  }
+
+  get #isLinked(): boolean {
+    return this.checkpoint.newest?.kind === 'links';
+  }
+
+  get #isMarkDue(): boolean {
+    if (!this.#isLinked) return this.checkpoint.isDue();
+    const { log, snapshotLogBytes } = this.#deps;
+    const interval = Math.max(
+      snapshotLogBytes,
+      hashedStates * (this.checkpoint.newest?.bytes ?? 0),
+    );
+    return this.#hashing === null && log.takenBytes - this.#markedAtBytes >= interval;
   }
 
   #feed(blocks: readonly EntryBlock[], index: number): void {
@@ -145,16 +185,21 @@ export class ReplicaSnapshots implements SnapshotTaker {
   }
 
   #due(): void {
-    const { log, backend, memory } = this.#deps;
-    if (log.ballot === 0) {
-      if (!this.checkpoint.isDue(followerIntervals) || !this.#hasTurn()) return;
+    const { log, memory } = this.#deps;
+    if (this.#isLinked) this.checkpoint.begin();
+    else if (log.ballot !== 0) this.#markSoon();
+    else if (this.checkpoint.isDue(followerIntervals) && this.#hasTurn()) {
       this.checkpoint.begin();
       memory.snapshotTurns.began(this);
-    } else if (!this.#isMarking && this.#markIndex < log.committedIndex) {
-      this.#isMarking = true;
-      // A replica accepts no proposal during a step.
-      backend.endOfTurn(() => this.#mark());
     }
+  }
+
+  #markSoon(): void {
+    const { log, backend } = this.#deps;
+    if (log.ballot === 0 || this.#isMarking || this.#markIndex >= log.committedIndex) return;
+    this.#isMarking = true;
+    // A replica accepts no proposal during a step.
+    backend.endOfTurn(() => this.#mark());
   }
 
   /** A group waits for other snapshots until its log has grown by half an interval. */
@@ -168,7 +213,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
   #mark(): void {
     const { node, group, log, memory } = this.#deps;
     this.#isMarking = false;
-    if (!node.isRunning || !this.checkpoint.isDue() || !this.#hasTurn()) return;
+    if (!node.isRunning || !this.#isMarkDue || !this.#hasTurn()) return;
     log.flush();
     // The flush may have used the space for proposals.
     if (log.ballot === 0) return;
@@ -179,10 +224,16 @@ export class ReplicaSnapshots implements SnapshotTaker {
   /** Called when the entries up to a mark, and no later ones, were passed to the log. */
   #reached(mark: number, blocks: readonly EntryBlock[]): void {
     const { log, state, backend } = this.#deps;
+    this.#markedAtBytes = log.takenBytes;
+    // With a full ring the state cannot stop at the mark; only the other members compare.
+    const canHold = log.committedIndex === mark && state.appliedIndex <= mark;
+    if (this.#isLinked) {
+      if (canHold) this.#hashing ??= this.#hash(mark);
+      return;
+    }
     // An open delivers old commits again.
     if (this.checkpoint.isRunning || this.checkpoint.index >= mark) return;
-    // With a full ring the state cannot stop at the mark; only the other members compare.
-    if (log.committedIndex === mark && state.appliedIndex <= mark) {
+    if (canHold) {
       this.#held = new HeldState(state, backend.timers);
       this.#since = blocks.slice(-1);
       this.#begun = this.#held.begun;
@@ -190,9 +241,33 @@ export class ReplicaSnapshots implements SnapshotTaker {
     this.checkpoint.begin();
   }
 
-  async #write(): Promise<CheckpointResult> {
+  /** Never rejects: a comparison that fails is left out. */
+  async #hash(mark: number): Promise<void> {
     const { backend, setting, node, group, state, memory } = this.#deps;
-    const held = this.#held?.isHeld === true ? this.#held : null;
+    const held = new HeldState(state, backend.timers);
+    const read = {
+      statePath: stateDirectory(setting.directory),
+      begun: held.begun,
+      stop: this.checkpoint.stop,
+    };
+    this.#held = held;
+    this.#waitsFromBytes = null;
+    try {
+      await state.whenApplied(mark);
+      const { index, stateHash } = await backend.compute('hash-state', { ...setting, ...read });
+      if (node.isRunning) node.stateHash(group, index, stateHash);
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) this.#deps.stateFailed(error);
+    } finally {
+      held.release();
+      this.#hashing = null;
+      memory.snapshotTurns.ended();
+    }
+  }
+
+  async #write(order: Parameters<CheckpointOptions['write']>[0]): Promise<CheckpointResult> {
+    const { backend, setting, node, group, state, memory } = this.#deps;
+    const held = this.#held?.isHeld === true && this.#hashing === null ? this.#held : null;
     const begun = held?.begun ?? new Int32Array(new SharedArrayBuffer(4));
     if (held === null) {
       const replica = node.isRunning ? node.replica(group) : undefined;
@@ -200,11 +275,21 @@ export class ReplicaSnapshots implements SnapshotTaker {
       this.#begun = begun;
     }
     const wallMs = backend.clock.wallMs();
-    const argument = { ...setting, wallMs, begun };
-    this.#waitsFromBytes = null;
-    memory.snapshotTurns.began(this);
+    const argument = {
+      ...setting,
+      ...order,
+      statePath: stateDirectory(setting.directory),
+      wallMs,
+      begun,
+    };
+    if (order.kind !== 'links') {
+      this.#waitsFromBytes = null;
+      memory.snapshotTurns.began(this);
+    }
     try {
       const written = await backend.compute('write-snapshot', argument);
+      if (written.kind === 'links') return written;
+      if (order.kind === 'links') this.#canLink = false;
       if (node.isRunning) node.stateHash(group, written.index, written.stateHash);
       return written;
     } catch (error) {
@@ -218,7 +303,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
   }
 
   /** The snapshot's last entry may have been evicted from memory while it was written. */
-  #compact(index: number): void {
+  #compact(index: number, kind: SnapshotKind): void {
     const { node, group, sessions } = this.#deps;
     const since = this.#since;
     this.#since = [];
@@ -230,7 +315,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
       return firstIndex - 1 <= index && index <= lastIndex;
     });
     const name = replica.nameAt(index) ?? block?.nameAt(index);
-    if (name !== undefined) node.compact(group, name, sessions());
+    if (name !== undefined) node.compact(group, name, sessions(), kind === 'links');
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type ExpirySweeper,
   type Observation,
   ShardSpace,
+  type StateAudit,
   StateReader,
   Store,
 } from '../../../store/core/index.js';
@@ -41,6 +42,7 @@ interface SharedWithStore {
   readonly values: ShardValues;
   readonly territory: ShardTerritory;
   readonly checkpoint: Checkpoint;
+  readonly audit: StateAudit;
   readonly expiries: ExpirySweeper;
   readonly confirm: () => Promise<unknown>;
 }
@@ -83,6 +85,7 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
     committer,
     writer,
     checkpoint,
+    audit: parts.audit,
     expiries,
     space: new ShardSpace({
       store,
@@ -90,6 +93,7 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
       state: client,
       log,
       liveSnapshots,
+      checkpoint,
     }),
     observation: { ...unobserved, archive: new ArchiveSlot(backend.events) },
     measured: null,

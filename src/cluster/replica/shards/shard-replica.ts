@@ -27,6 +27,7 @@ import {
   type WriteOperation,
 } from '../../../store/contract/index.js';
 import {
+  type AuditPace,
   type Backend,
   BlobCatalog,
   type Checkpoint,
@@ -38,6 +39,7 @@ import {
   freeSpace,
   isStateBroken,
   type OperationKind,
+  StateAudit,
   type Store,
   stateDirectory,
 } from '../../../store/core/index.js';
@@ -68,6 +70,9 @@ export interface ShardReplicaDeps {
   /** Shared by all replicas of the node. */
   readonly values: ClusterValues;
   readonly memory: NodeMemory;
+  readonly auditPace: AuditPace | null;
+  /** See StateAuditDeps. */
+  readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
   /** Of the group's committed entries. */
   readonly sessions: SessionTable;
   readonly commandBytesMax: number;
@@ -88,6 +93,7 @@ export class ShardReplica {
   readonly log: ShardLog;
   readonly store: Store;
   readonly checkpoint: Checkpoint;
+  readonly audit: StateAudit;
   readonly territory: ShardTerritory;
   readonly barriers: ReadBarriers;
   readonly #deps: ShardReplicaDeps;
@@ -138,6 +144,7 @@ export class ShardReplica {
     this.#expiries = expiries;
     this.#values = this.#createValues();
     this.checkpoint = deps.checkpoint(this);
+    this.audit = this.#createAudit();
     this.#reader = this.#createReader();
     this.territory = new ShardTerritory({
       backend,
@@ -158,11 +165,26 @@ export class ShardReplica {
       values: this.#values,
       territory: this.territory,
       checkpoint: this.checkpoint,
+      audit: this.audit,
       expiries,
       confirm: () => this.confirm(),
     });
     this.barriers = new ReadBarriers(this.log, committer, this.store, backend.timers);
     this.#listenToState();
+  }
+
+  #createAudit(): StateAudit {
+    const { backend, setting, state, auditPace: pace, opened } = this.#deps;
+    const statePath = stateDirectory(setting.directory);
+    return new StateAudit({
+      timers: backend.timers,
+      pace,
+      checkpoint: this.checkpoint,
+      step: (below) => backend.compute('audit-step', { ...setting, statePath, below }),
+      opened,
+      readRepairs: () => state.store.tables?.repairs ?? 0,
+      stateDamaged: (error) => this.stateFailed(error),
+    });
   }
 
   /** A failed state would end the store; a replica lets others serve until it is restored. */

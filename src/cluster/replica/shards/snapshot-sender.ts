@@ -17,6 +17,7 @@ import {
 import { codeOf, viewOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
+  type FileHandle,
   type FileSystem,
   readWhole,
   type TimerHandle,
@@ -33,7 +34,7 @@ export interface SnapshotSenderOptions {
   readonly fileSystem: FileSystem;
   readonly kernel: Kernel;
   readonly timers: Timers;
-  /** Index of the newest snapshot; takes one when there is none from this index on. */
+  /** Index of the newest copied snapshot; takes one when there is none from this index on. */
   readonly newest: (from: number) => Promise<number>;
   /** The encoded session table. */
   readonly sessions: () => Uint8Array;
@@ -44,6 +45,8 @@ interface Sending {
   /** The snapshot's last entry, which the log may evict meanwhile. */
   readonly name: EntryName;
   readonly head: Uint8Array;
+  /** Stays open, because the next snapshot removes its name. */
+  readonly file: FileHandle;
   readonly fileBytes: number;
   sentTo: number;
   /** Empty parts since the last one with bytes. */
@@ -99,8 +102,7 @@ export class SnapshotSender {
   }
 
   close(): void {
-    for (const { timer } of this.#sending.values()) timer?.cancel();
-    this.#sending.clear();
+    for (const to of [...this.#sending.keys()]) this.#release(to);
   }
 
   async #begin(to: number, from: number): Promise<void> {
@@ -115,8 +117,19 @@ export class SnapshotSender {
       return;
     }
     const head = headOf([encodeMembership(replica.membership, kernel), sessions()]);
+    const file = fileSystem.open(snapshotPath(directory, index), { access: 'read' });
     const fileBytes = found.bytes;
-    const sending = { to, name, head, fileBytes, sentTo: 0, questions: 0, stale: 0, timer: null };
+    const sending = {
+      to,
+      name,
+      head,
+      file,
+      fileBytes,
+      sentTo: 0,
+      questions: 0,
+      stale: 0,
+      timer: null,
+    };
     this.#sending.set(to, sending);
     this.#sendPart(sending);
   }
@@ -160,22 +173,13 @@ export class SnapshotSender {
     });
   }
 
-  /**
-   * The bytes of the head or of the file from `offset` on. Null if the file was pruned or cannot be
-   * read.
-   */
-  #read({ head, name, fileBytes }: Sending, offset: number): Uint8Array | null {
+  /** The bytes of the head or of the file from `offset` on. Null if the file cannot be read. */
+  #read({ head, file, fileBytes }: Sending, offset: number): Uint8Array | null {
     if (offset < head.length) return head.subarray(offset);
     const from = offset - head.length;
     const bytes = new Uint8Array(Math.min(limits.snapshotChunkBytes, fileBytes - from));
-    const { fileSystem, directory } = this.#options;
     try {
-      const file = fileSystem.open(snapshotPath(directory, name.index), { access: 'read' });
-      try {
-        readWhole(file, bytes, bytes.length, from);
-      } finally {
-        file.close();
-      }
+      readWhole(file, bytes, bytes.length, from);
       return bytes;
     } catch (error) {
       if (codeOf(error) === undefined) throw error;
@@ -183,9 +187,15 @@ export class SnapshotSender {
     }
   }
 
-  #end(to: number, installed: boolean): void {
-    this.#sending.get(to)?.timer?.cancel();
+  #release(to: number): void {
+    const sending = this.#sending.get(to);
     this.#sending.delete(to);
+    sending?.timer?.cancel();
+    sending?.file.close();
+  }
+
+  #end(to: number, installed: boolean): void {
+    this.#release(to);
     const node = this.#options.node();
     if (node.isRunning) node.snapshotEnded(this.#options.group, to, installed);
   }

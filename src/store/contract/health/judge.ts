@@ -16,6 +16,7 @@ import type {
   HealthReport,
   SingleReport,
 } from '../health-report.js';
+import { sumOfAudits } from '../status.js';
 import { clusterActivities, repairActivities } from './activities.js';
 import { blobFindings, parityOf, withoutParity } from './blob-findings.js';
 import { judgeGroups, usedGroups } from './group-health.js';
@@ -41,7 +42,14 @@ function verdictOf(isFailed: boolean, findings: readonly string[]): Health['verd
   return findings.length === 0 ? 'healthy' : 'degraded';
 }
 
-function judgeSingle({ isFailed, caveats, devices, values, ...report }: SingleReport): Health {
+function judgeSingle({
+  isFailed,
+  caveats,
+  devices,
+  values,
+  audit,
+  ...report
+}: SingleReport): Health {
   const findings = [...report.findings, ...blobFindings(devices, values)];
   const verdict = verdictOf(isFailed || sumOfReports(values).status === 'FAILED', findings);
   const sentence =
@@ -49,7 +57,7 @@ function judgeSingle({ isFailed, caveats, devices, values, ...report }: SingleRe
       ? 'Healthy; every check passed.'
       : `${capitalized(verdict)}: ${findings.join(' ')}`;
   const activities = repairActivities(values, []);
-  const facts = { findings, caveats, devices, shards: values };
+  const facts = { findings, caveats, devices, shards: values, ...(audit && { audit }) };
   return { verdict, sentence, mayFail: 0, ...facts, nodes: [], groups: [], activities };
 }
 
@@ -110,7 +118,13 @@ function judgeCluster(cluster: ClusterReport): Health {
       ...clusterActivities({ cluster, groups, nodes }),
       ...repairActivities(values, numbers),
     ],
+    ...auditOf(cluster),
   };
+}
+
+function auditOf({ nodes }: ClusterReport): Pick<Health, 'audit'> {
+  const audits = nodes.flatMap(({ report }) => report?.audit ?? []);
+  return audits.length === 0 ? {} : { audit: sumOfAudits(audits) };
 }
 
 function whyOf(nodes: Health['nodes'], conditions: readonly string[]): string[] {

@@ -33,7 +33,7 @@ import {
   deviceTaskDeps,
   runDeviceTaskOn,
 } from '../../../storage/device/index.js';
-import type { AuditResult, BlobReference, KeyValueStores } from '../../../storage/state/index.js';
+import type { BlobReference, CheckedState, KeyValueStores } from '../../../storage/state/index.js';
 import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/index.js';
 import type { Backend, RenewState, StateMemory } from './backend.js';
 import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.js';
@@ -46,7 +46,7 @@ import { type StateServe, serveState } from './state-service.js';
 
 /** Stores whose files can be checked before they are opened. */
 export type RepairableStores = KeyValueStores & {
-  repair(statePath: string): AuditResult;
+  repair(statePath: string): CheckedState;
 };
 
 export interface MemoryBackendOptions {
@@ -96,6 +96,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     fileSystem,
     stores,
     kernel,
+    tableFiles: null,
     repair: (statePath) => stores.repair(statePath),
   };
   let logDriver: LogInlineDriver | null = null;
@@ -108,6 +109,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     random,
     kernel: options.kernel,
     ...blobDepsOf(options),
+    repairsTables: false,
     computeQueued: 0,
     defer,
     endOfTurn: queueMicrotask,

@@ -34,7 +34,7 @@ import {
   workerUrls,
 } from '../../../runtime/pool/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device/index.js';
-import { openLevelStore } from '../../../storage/state/index.js';
+import { openLevelStore, tableFiles } from '../../../storage/state/index.js';
 import { createPreparationPool } from '../../../storage/wal/index.js';
 import type { Backend, StateMemory } from './backend.js';
 import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
@@ -120,6 +120,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     cacheBytes: options.cacheBytes,
     memory: options.memory ?? planMemory({ ...options, ringBytes: limits.ringBytes }),
     discard: loadDiscard(kernel),
+    repairsTables: tableFiles(kernel) !== null,
     openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options),
     startState: (serve, shared, renew) => {
       isOpening = false;

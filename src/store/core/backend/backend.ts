@@ -71,6 +71,8 @@ export interface Backend {
   readonly memory: MemoryPlan;
   /** Frees the pages of a view, if it can; its contents are undefined afterwards. */
   readonly discard: (bytes: Uint8Array) => void;
+  /** Tables have parity and snapshots can link them: on real files, with the addon. */
+  readonly repairsTables: boolean;
   /** Opens the handle that the main loop reads through; before `startState`. */
   openReadHandle(statePath: string): Promise<KeyValueStore>;
   /** Starts the loop that applies committed records to a prepared state. */

@@ -4,18 +4,14 @@
  * inline (backend-memory.ts).
  */
 
-import {
-  alignedBytes,
-  type FileSystem,
-  systemFailure,
-  unchangedFiles,
-} from '../../../runtime/io/index.js';
-import { type Kernel, loadFileSystem, loadKernel } from '../../../runtime/kernel/index.js';
+import { alignedBytes, systemFailure, unchangedFiles } from '../../../runtime/io/index.js';
+import { loadFileSystem } from '../../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../../runtime/pool/index.js';
 import { type BlobMessage, isBlobMessage, runBlobTask } from '../../../storage/blob/index.js';
 import {
-  type AuditResult,
+  type CheckedState,
   type CompactionStep,
+  checkState,
   type KeyOperation,
   type KeyValueStores,
   levelStores,
@@ -23,20 +19,14 @@ import {
   type ReopenSpace,
   removeUnusedTables,
   reopenSpace,
-  repairLevelDb,
   type StepQuery,
+  type TableDeps,
+  tableDeps,
   type WrittenSnapshot,
-  writeStateSnapshot,
 } from '../../../storage/state/index.js';
-import {
-  adoptSnapshot,
-  type Identity,
-  listSnapshots,
-  prepareSnapshots,
-  pruneSnapshots,
-  type SnapshotSetAside,
-} from '../../../storage/wal/index.js';
+import { adoptSnapshot, type Identity } from '../../../storage/wal/index.js';
 import { type PackedPage, packPage } from '../../contract/index.js';
+import { type AuditedStep, type AuditStep, auditStep } from './audit-step.js';
 import {
   readCorruptionMarker,
   removeCorruptionMarker,
@@ -46,6 +36,17 @@ import { type JournalQuery, readJournalChanges } from './journal-changes.js';
 import type { JournalFound } from './journal-recovery.js';
 import { type ChangeQuery, readChanges } from './log-changes.js';
 import { examineLog, type LogStart, stagingBytes } from './log-service.js';
+import {
+  pruneAll,
+  type SnapshotOrder,
+  type SnapshotPruning,
+  type SnapshotSurvey,
+  type StateRead,
+  surveySnapshots,
+  type TakenSnapshot,
+  takeHash,
+  takeSnapshot,
+} from './snapshot-tasks.js';
 import { adoptMovedState, copyState, type StateCopy } from './state-copy.js';
 import { findInLog, type LogQuery } from './state-reader.js';
 import { type RebuiltState, rebuildState, type StateRebuild } from './state-rebuild.js';
@@ -65,20 +66,6 @@ export interface ComputeTarget {
   readonly compression?: boolean;
 }
 
-export interface SnapshotSurvey {
-  /** Newest first. Headers and footers are verified; contents are verified on use. */
-  readonly snapshots: readonly { path: string; index: number; bytes: number }[];
-  readonly setAside: readonly SnapshotSetAside[];
-}
-
-export interface SnapshotArgument extends ComputeTarget {
-  readonly wallMs: number;
-  /** Folder of the state, if it has moved. */
-  readonly statePath?: string;
-  /** The task sets its first word to 1 once later writes cannot change the snapshot. */
-  readonly begun?: Int32Array;
-}
-
 export interface AdoptArgument extends ComputeTarget {
   /** Index of the received snapshot, which still has its partial name. */
   readonly index: number;
@@ -95,11 +82,6 @@ export interface RemoveArgument extends ComputeTarget {
   readonly statePath: string;
 }
 
-export interface PruneArgument extends ComputeTarget {
-  /** Number of newest snapshots to keep. */
-  readonly kept: number;
-}
-
 export interface MarkCorruptArgument extends ComputeTarget {
   readonly why: string;
   /** Also removes all snapshots, because they were taken of a wrong state. */
@@ -114,11 +96,16 @@ export interface JournalArgument extends LogStart, Pick<ComputeTarget, 'kernel'>
 
 /** Argument and result of every task. */
 export interface ComputeTasks {
-  'audit-state': { argument: ComputeTarget; result: AuditResult };
+  'audit-state': { argument: ComputeTarget; result: CheckedState };
+  'audit-step': { argument: ComputeTarget & AuditStep; result: AuditedStep };
   'survey-snapshots': { argument: ComputeTarget; result: SnapshotSurvey };
-  'write-snapshot': { argument: SnapshotArgument; result: WrittenSnapshot };
+  'write-snapshot': { argument: ComputeTarget & SnapshotOrder; result: TakenSnapshot };
+  'hash-state': {
+    argument: ComputeTarget & StateRead;
+    result: Pick<WrittenSnapshot, 'index' | 'stateHash'>;
+  };
   'adopt-snapshot': { argument: AdoptArgument; result: null };
-  'prune-snapshots': { argument: PruneArgument; result: null };
+  'prune-snapshots': { argument: ComputeTarget & SnapshotPruning; result: null };
   'plan-compaction': { argument: ComputeTarget & StepQuery; result: CompactionStep };
   'reopen-space': { argument: ComputeTarget & { readonly statePath: string }; result: ReopenSpace };
   'copy-state': { argument: CopyArgument; result: boolean };
@@ -137,12 +124,10 @@ export interface ComputeMessage {
   readonly argument: ComputeTasks[keyof ComputeTasks]['argument'];
 }
 
-export interface ComputeTaskDeps {
-  readonly fileSystem: FileSystem;
+export interface ComputeTaskDeps extends TableDeps {
   readonly stores: KeyValueStores;
-  readonly kernel: Kernel;
-  /** Audits the files of a state, and removes data that a power cut left after a gap. */
-  readonly repair: (statePath: string) => AuditResult;
+  /** Checks the files of a state, and removes data that a power cut left after a gap. */
+  readonly repair: (statePath: string) => CheckedState;
 }
 
 type ComputeTaskTable = {
@@ -154,25 +139,20 @@ type ComputeTaskTable = {
 
 const tasks: ComputeTaskTable = {
   'audit-state': auditState,
-  'mark-corrupt': ({ directory, identity, why, areSnapshotsWrong }, { fileSystem, kernel }) => {
-    writeCorruptionMarker(fileSystem, directory, why);
-    if (areSnapshotsWrong === true) {
-      const list = listSnapshots(fileSystem, directory, kernel, { verify: 'ends', identity });
-      pruneSnapshots(fileSystem, directory, list.valid, 0);
-    }
+  'audit-step': auditStep,
+  'mark-corrupt': (argument, deps) => {
+    writeCorruptionMarker(deps.fileSystem, argument.directory, argument.why);
+    if (argument.areSnapshotsWrong === true) pruneAll({ ...argument, kind: 'copy', kept: 0 }, deps);
     return null;
   },
-  'survey-snapshots': survey,
-  'write-snapshot': writeSnapshot,
+  'survey-snapshots': surveySnapshots,
+  'write-snapshot': takeSnapshot,
+  'hash-state': takeHash,
   'adopt-snapshot': ({ directory, identity, index }, { fileSystem, kernel }) => {
     adoptSnapshot(fileSystem, directory, index, kernel, identity);
     return null;
   },
-  'prune-snapshots': ({ directory, identity, kept }, { fileSystem, kernel }) => {
-    const list = listSnapshots(fileSystem, directory, kernel, { verify: 'ends', identity });
-    pruneSnapshots(fileSystem, directory, list.valid, kept);
-    return null;
-  },
+  'prune-snapshots': pruneAll,
   'plan-compaction': nextCompactionStep,
   'reopen-space': reopenSpace,
   'copy-state': copyState,
@@ -227,20 +207,16 @@ export async function runComputeTask(
 function nodeTaskDeps(target: Pick<ComputeTarget, 'kernel' | 'compression'>): ComputeTaskDeps {
   const { kernel: force, compression } = target;
   const fileSystem = loadFileSystem(force);
-  const { kernel } = loadKernel({ force });
-  return {
-    fileSystem,
-    stores: levelStores(fileSystem, force, { compression }),
-    kernel,
-    repair: (statePath) => repairLevelDb(fileSystem, statePath, kernel),
-  };
+  const deps = tableDeps(fileSystem, force);
+  const stores = levelStores(fileSystem, force, { compression });
+  return { ...deps, stores, repair: (statePath) => checkState(statePath, deps) };
 }
 
 /** A corruption marker counts as damage found by the audit. */
 function auditState(
   { directory }: ComputeTarget,
   { repair, fileSystem, kernel }: ComputeTaskDeps,
-): AuditResult {
+): CheckedState {
   adoptMovedState(fileSystem, directory);
   removeUnusedTables(fileSystem, stateDirectory(directory), kernel);
   const why = readCorruptionMarker(fileSystem, directory);
@@ -255,40 +231,4 @@ function changesStaging(): Uint8Array<SharedArrayBuffer> {
   const bytes = keptStaging?.deref() ?? alignedBytes(stagingBytes);
   keptStaging = new WeakRef(bytes);
   return bytes;
-}
-
-function survey(
-  { directory, identity }: ComputeTarget,
-  { fileSystem, kernel }: ComputeTaskDeps,
-): SnapshotSurvey {
-  prepareSnapshots(fileSystem, directory);
-  const list = listSnapshots(fileSystem, directory, kernel, { verify: 'ends', identity });
-  const snapshots = list.valid.map(({ path, manifest }) => ({
-    path,
-    index: manifest.index,
-    bytes: manifest.fileBytes,
-  }));
-  return { snapshots, setAside: list.setAside };
-}
-
-async function writeSnapshot(
-  argument: SnapshotArgument,
-  { fileSystem, stores, kernel }: ComputeTaskDeps,
-): Promise<WrittenSnapshot> {
-  const store = await stores.open(argument.statePath ?? stateDirectory(argument.directory));
-  try {
-    return await writeStateSnapshot({
-      store,
-      fileSystem,
-      kernel,
-      directory: argument.directory,
-      identity: argument.identity,
-      wallMs: argument.wallMs,
-      begun: () => {
-        if (argument.begun !== undefined) Atomics.store(argument.begun, 0, 1);
-      },
-    });
-  } finally {
-    await store.close();
-  }
 }

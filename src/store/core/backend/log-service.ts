@@ -95,6 +95,8 @@ export interface LogReport {
   readonly batchBytesMax: number;
   readonly records: number;
   readonly bytes: number;
+  /** Of the segments that recovery has skipped. */
+  readonly unreadBytes: number;
   /** Bytes of the records after the newest snapshot; estimated where recovery skipped them. */
   readonly grownBytes: number;
   /** The records that the state lacks, or null. */
@@ -243,6 +245,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     repairedBlocks: recovered.repaired.length,
     records: recovered.records,
     bytes: recovered.bytes,
+    unreadBytes: recovered.skipped.reduce((sum, { bytes }) => sum + bytes, 0),
     grownBytes: grownBytes + skippedBytesAfter(recovered, start.checkpointIndex ?? 0),
     backlog: reading.kind === 'commands' ? reading.builder.finish() : null,
     replayFrom,
@@ -317,7 +320,9 @@ function refusesLoss({ acceptLoss, journals }: LogStart): boolean {
   return !acceptLoss && journals === undefined;
 }
 
-/** The superblock keeps where the log begins and how far it has come, so that a loss is detected. */
+/**
+ * The superblock keeps where the log begins and how far it has come, so that a loss is detected.
+ */
 function positionKeeping(start: LogStart, { fileSystem, kernel }: LogFiles) {
   const reached = (position: number) => {
     raiseLogPosition(fileSystem, start.directory, kernel, position, start.identity);

@@ -78,11 +78,10 @@ export function createReadOnlyBackend(location: string, options: NodeBackendOpti
       requireSegments(fileSystem, start.directory);
       const staging = alignedBytes(Math.max(stagingBytes, start.segmentBytes ?? 0));
       const report = examineLog(start, { fileSystem, kernel: kernel.kernel, staging });
-      return { log: new ReadOnlyLog(ring), report };
+      return { log: new ReadOnlyLog(ring, report), report };
     },
     openReadHandle: inline.openReadHandle,
-    // No renewal: there is no folder to write a rebuilt state to.
-    startState: (start, shared) => inline.startState(start, shared),
+    startState: inline.startState,
     compute: inline.compute,
   };
 }

@@ -1,6 +1,7 @@
 /**
  * The state of a read-only store. LevelDB writes when it opens, so it opens a temporary folder with
- * links to the tables, which it never changes, and copies of the other files.
+ * links to the tables, which it never changes, and copies of the other files. A rebuilt state lies
+ * beside that.
  */
 import {
   type FileSystem,
@@ -8,11 +9,13 @@ import {
   nodeFileSystem,
   removeFolder,
   shadowFolder,
+  symbolicLinks,
 } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { levelStores, repairLevelDb } from '../../../storage/state/index.js';
+import { checkState, levelStores, restoreLinked, tableDeps } from '../../../storage/state/index.js';
 import type { RepairableStores } from './backend-memory.js';
 import { findState } from './state-copy.js';
+import { stateDirectory } from './state-service.js';
 
 export class ScratchState {
   readonly #files: FileSystem = nodeFileSystem();
@@ -28,24 +31,31 @@ export class ScratchState {
     this.#path = await makeTemporaryFolder();
     const source = findState(this.#files, directory);
     if (this.#files.stat(source) === null) return;
-    await shadowFolder(source, this.#path, (name) =>
-      /\.(?:ldb|sst)$/.test(name) ? 'link' : 'copy',
-    );
+    const copy = this.#copyOf(stateDirectory(directory));
+    this.#files.makeDirectory(copy);
+    await shadowFolder(source, copy, (name) => (/\.(?:ldb|sst)$/.test(name) ? 'link' : 'copy'));
   }
 
   async close(): Promise<void> {
     await removeFolder(this.#path);
   }
 
-  /** Maps every path to the copy; setting the state aside deletes the copy. */
+  /** Maps each folder of a state to one of the same name in the temporary folder. */
   get stores(): RepairableStores {
     const stores = levelStores(this.#files, this.#kernel.name);
+    const deps = { ...tableDeps(this.#files, this.#kernel.name), links: symbolicLinks };
     return {
-      open: () => stores.open(this.#path),
-      exists: () => stores.exists(this.#path),
-      rename: () => stores.remove(this.#path),
-      remove: () => stores.remove(this.#path),
-      repair: () => repairLevelDb(this.#files, this.#path, this.#kernel),
+      open: (path) => stores.open(this.#copyOf(path)),
+      exists: (path) => stores.exists(this.#copyOf(path)),
+      rename: (from, to) => stores.rename(this.#copyOf(from), this.#copyOf(to)),
+      remove: (path) => stores.remove(this.#copyOf(path)),
+      restore: (snapshot, path, damage) =>
+        restoreLinked(snapshot, this.#copyOf(path), damage, deps),
+      repair: (path) => checkState(this.#copyOf(path), deps),
     };
+  }
+
+  #copyOf(path: string): string {
+    return this.#path + path.slice(path.lastIndexOf('/'));
   }
 }

@@ -63,6 +63,7 @@ export class StateClient {
   readonly #syncs = new Map<number, AppliedWaiter>();
   /** End the waits of `unlessStalled`. */
   readonly #impatient = new Set<(error: ThemisError) => void>();
+  readonly #restartWaiters: (() => void)[] = [];
   #wasStalled = false;
   #isRestartStalled = false;
   #committedIndex: number;
@@ -187,6 +188,16 @@ export class StateClient {
     if (!this.#watching) this.#changed();
   }
 
+  /** Resolves when no restart is due or running, whatever its result, or when one lacks space. */
+  async whenRestarted(): Promise<void> {
+    while (this.#control.failed && this.#failure === null && !this.#isClosed && !this.isStalled) {
+      await new Promise<void>((resolve) => {
+        this.#restartWaiters.push(resolve);
+        if (!this.#watching) this.#changed();
+      });
+    }
+  }
+
   /** Applies nothing that is committed from now on, until `release`. */
   hold(): void {
     this.#isHeld = true;
@@ -283,7 +294,8 @@ export class StateClient {
       this.#watching = true;
       this.#restarting = this.#driver
         .failure()
-        .then((error) => this.#ended(this.#interruption ?? error));
+        .then((error) => this.#ended(this.#interruption ?? error))
+        .finally(() => this.#wakeRestartWaiters());
       return;
     }
     const position = this.#control.appliedPosition;
@@ -309,6 +321,7 @@ export class StateClient {
     if (!this.#wasStalled) return;
     for (const reject of this.#impatient) reject(noSpaceForState());
     this.#impatient.clear();
+    this.#wakeRestartWaiters();
     if (this.#isClosing) this.#rejectAll(noSpaceForState());
     if (!wasStalled) this.onStalled();
   }
@@ -353,6 +366,10 @@ export class StateClient {
         why = error;
       }
     }
+  }
+
+  #wakeRestartWaiters(): void {
+    for (const resolve of this.#restartWaiters.splice(0)) resolve();
   }
 
   #listen(driver: StateDriver): void {

@@ -6,11 +6,12 @@
  * that is set aside is examined and rebuilt without that handle.
  */
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import type { KeyValueStore } from '../../../storage/state/index.js';
+import type { CheckedState, KeyValueStore } from '../../../storage/state/index.js';
 import { missingText } from '../../../storage/wal/index.js';
 import type { Backend } from './backend.js';
-import type { ComputeTarget, SnapshotSurvey } from './compute-tasks.js';
+import type { ComputeTarget } from './compute-tasks.js';
 import type { LogReport } from './log-service.js';
+import type { SnapshotSurvey } from './snapshot-tasks.js';
 import { type PreparedState, stateDirectory } from './state-service.js';
 
 export class StateOpener {
@@ -34,6 +35,18 @@ export class StateOpener {
   async prepare(logStart: number, handle: 'now' | 'later' = 'now'): Promise<PreparedState> {
     await this.close();
     const audit = await this.#backend.compute('audit-state', this.#setting);
+    const prepared = await this.#prepareAfter(audit, logStart, handle);
+    // The tables of a linked snapshot are put back unread.
+    const linked = this.#snapshots.find(({ kind }) => kind === 'links');
+    const unreadBytes = (prepared.rebuilt === null ? audit.unreadBytes : linked?.bytes) ?? 0;
+    return { ...prepared, checked: { repairs: audit.repairs ?? 0, unreadBytes } };
+  }
+
+  async #prepareAfter(
+    audit: CheckedState,
+    logStart: number,
+    handle: 'now' | 'later',
+  ): Promise<PreparedState> {
     if (audit.kind === 'damaged') {
       return this.#run(logStart, `${audit.file} at ${audit.offset}: ${audit.why}`, 'closed');
     }

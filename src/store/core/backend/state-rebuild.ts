@@ -5,10 +5,11 @@
 import { ThemisError } from '../../../runtime/base/index.js';
 import { alignedBytes } from '../../../runtime/io/index.js';
 import { Applier, LiveSnapshots, LogReplay } from '../../../storage/state/index.js';
-import { type Identity, LogReader, listSnapshots } from '../../../storage/wal/index.js';
+import { type Identity, LogReader } from '../../../storage/wal/index.js';
 import { removeCorruptionMarker } from './corruption-marker.js';
 import { firstIndexIn, sequencesOf } from './log-changes.js';
 import { commandStream, stagingBytes } from './log-service.js';
+import { checkStop, findSnapshots, type StoredSnapshot } from './snapshot-tasks.js';
 import { copyingPath } from './state-copy.js';
 import type { LogPlace } from './state-reader.js';
 import { prepareState, type StateDeps } from './state-service.js';
@@ -21,6 +22,8 @@ export interface StateRebuild {
   /** Folder of the new state. */
   readonly to: string;
   readonly log: LogPlace;
+  /** The report of the damage. */
+  readonly damage: string;
   /** The last record that the damaged state had applied. */
   readonly appliedIndex: number;
   /** Versions that open snapshots read. */
@@ -54,12 +57,9 @@ export async function rebuildState(
   const { directory, to, stop } = rebuild;
   const { stores, fileSystem } = deps;
   const statePath = copyingPath(directory);
-  const checkStop = (): void => {
-    if (Atomics.load(stop, 0) !== 0) throw new ThemisError('THEMIS_CLOSED', 'The store closes.');
-  };
   for (const left of [statePath, to]) stores.remove(left);
   try {
-    const built = await buildIn(statePath, rebuild, { ...deps, checkStop });
+    const built = await buildIn(statePath, rebuild, { ...deps, checkStop: () => checkStop(stop) });
     stores.rename(statePath, to);
     fileSystem.syncDirectory(directory);
     removeCorruptionMarker(fileSystem, directory);
@@ -77,11 +77,11 @@ async function buildIn(
   rebuild: StateRebuild,
   deps: StateDeps & { readonly checkStop: () => void },
 ): Promise<RebuiltState> {
-  const { directory, identity, appliedIndex, versions } = rebuild;
+  const { directory, identity, appliedIndex, versions, damage } = rebuild;
   const starts = logStarts(rebuild.log, deps);
   const logStart = (starts.at(-1)?.firstIndex ?? appliedIndex + 1) - 1;
   const snapshots = snapshotsFor(rebuild, deps);
-  const prepare = { directory, identity, statePath, damage: null, logStart, snapshots };
+  const prepare = { directory, identity, statePath, damage, logStart, snapshots };
   const { meta } = await prepareState(prepare, deps);
   const live = new LiveSnapshots();
   for (const version of versions) live.acquire(version);
@@ -149,15 +149,10 @@ function logStarts(log: LogPlace, { fileSystem, kernel }: StateDeps): ReplayStar
 }
 
 /** Newest first, but snapshots that are no newer than any pinned version come before the others. */
-function snapshotsFor(
-  { directory, identity, appliedIndex, versions }: StateRebuild,
-  { fileSystem, kernel }: StateDeps,
-): { readonly path: string; readonly index: number }[] {
-  const { valid } = listSnapshots(fileSystem, directory, kernel, { verify: 'ends', identity });
+function snapshotsFor(rebuild: StateRebuild, deps: StateDeps): StoredSnapshot[] {
+  const { appliedIndex, versions } = rebuild;
   const [oldest = appliedIndex] = versions;
-  const found = valid
-    .map(({ path, manifest }) => ({ path, index: manifest.index }))
-    .filter(({ index }) => index <= appliedIndex);
+  const found = findSnapshots(rebuild, deps).snapshots.filter(({ index }) => index <= appliedIndex);
   return [
     ...found.filter(({ index }) => index <= oldest),
     ...found.filter(({ index }) => index > oldest),

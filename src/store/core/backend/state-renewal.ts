@@ -87,7 +87,7 @@ export class StateRenewal {
     const renewed = await this.#rebuild(why, appliedIndex, isWanted).catch(() => null);
     if (renewed !== null) return renewed;
     const { backend, handle } = this.#deps;
-    const meta = await readStateMeta(handle, backend.kernel.kernel);
+    const meta = await readStateMeta(handle.current, backend.kernel.kernel);
     if (typeof meta === 'string') throw why;
     return { statePath: this.path, meta };
   }
@@ -151,7 +151,8 @@ export class StateRenewal {
       // Snapshots opened from now on pin versions that the new state has yet to replace.
       const versions = liveSnapshots.versions().filter((version) => version < appliedIndex);
       const state = { ...setting, to: this.#nextPath, appliedIndex, versions, stop };
-      const built = await backend.compute('rebuild-state', { ...state, log: await findLog() });
+      const rebuild = { ...state, damage: why.message, log: await findLog() };
+      const built = await backend.compute('rebuild-state', rebuild);
       if (built === null) return null;
       const { from, firstVersion, historyRecords } = built;
       const renewed = await this.#moveOn(appliedIndex, () => {

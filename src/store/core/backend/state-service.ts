@@ -23,6 +23,7 @@ import {
   type OpenedState,
   openState,
   type RebuildSource,
+  readLinked,
   type StateControl,
   StateLoop,
   type StateMeta,
@@ -37,6 +38,7 @@ import {
   setSnapshotAside,
 } from '../../../storage/wal/index.js';
 import type { BatchLocation } from './needed-damage.js';
+import type { StoredSnapshot } from './snapshot-tasks.js';
 
 /** The folder of the applied state in a data folder. */
 export function stateDirectory(directory: string): string {
@@ -53,7 +55,7 @@ export interface StatePrepare {
   /** The log has the records after this index; 0 if it was not read yet. */
   readonly logStart: number;
   /** Newest first. */
-  readonly snapshots: readonly { readonly path: string; readonly index: number }[];
+  readonly snapshots: readonly StoredSnapshot[];
   /**
    * `open`: another handle has the state open, so it cannot be set aside; THEMIS_STATE_CORRUPT says
    * that it must be. `new`: the same, and nothing was written to it. Default: `closed`.
@@ -68,6 +70,8 @@ export interface PreparedState {
   readonly wasDamaged?: boolean;
   /** Snapshots that were moved aside because they failed their checks. */
   readonly setAside: readonly string[];
+  /** See CheckedState. */
+  readonly checked?: { readonly repairs: number; readonly unreadBytes: number };
 }
 
 export interface StateDeps {
@@ -83,7 +87,10 @@ export async function prepareState(start: StatePrepare, deps: StateDeps): Promis
   const setAside: string[] = [];
   let unusable: string | null = null;
   // The log cannot continue a snapshot that ends before the log begins.
-  const usable = start.snapshots.filter(({ index }) => index >= start.logStart);
+  // An earlier attempt may have set one aside.
+  const usable = start.snapshots.filter(
+    ({ index, path }) => index >= start.logStart && deps.fileSystem.stat(path) !== null,
+  );
   for (const snapshot of [...usable, null]) {
     try {
       const opened = await openFrom(start, deps, snapshot, (reason) => {
@@ -112,7 +119,7 @@ export async function prepareState(start: StatePrepare, deps: StateDeps): Promis
 async function openFrom(
   start: StatePrepare,
   deps: StateDeps,
-  snapshot: { readonly path: string; readonly index: number } | null,
+  snapshot: StoredSnapshot | null,
   onUnusable: (why: string) => void,
 ): Promise<OpenedState> {
   return openState({
@@ -136,9 +143,16 @@ async function openFrom(
 function lazySource(
   start: StatePrepare,
   deps: StateDeps,
-  snapshot: { readonly path: string; readonly index: number } | null,
+  snapshot: StoredSnapshot | null,
 ): RebuildSource {
   if (snapshot === null) return { index: 0, ballot: 0, entries: () => noEntries(start) };
+  if (snapshot.kind === 'links') {
+    const restore = (damage: string): void => {
+      const linked = readLinked(snapshot.path, start.identity, deps);
+      deps.stores.restore?.(linked, start.statePath, damage);
+    };
+    return { index: snapshot.index, restore };
+  }
   let reader: ReturnType<typeof openSnapshot> | null = null;
   const open = () => {
     reader ??= openSnapshot(deps.fileSystem, snapshot.path, deps.kernel, start.identity);

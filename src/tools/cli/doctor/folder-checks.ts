@@ -30,7 +30,6 @@ import { auditLevelDb } from '../../../storage/state/index.js';
 import {
   type Identity,
   type LogIdentity,
-  listSnapshots,
   readSuperblock,
   recoverLog,
   segmentBytesOf,
@@ -39,6 +38,7 @@ import {
   acquireFolderLock,
   acquireReadLock,
   type FolderLock,
+  findSnapshots,
   findState,
   openFolder,
 } from '../../../store/core/index.js';
@@ -324,8 +324,13 @@ function logFinding(
 function snapshotsFinding(check: Check, identity: Identity): Finding {
   const { folder, files, kernel } = check;
   if (files.stat(`${folder}/snapshots`) === null) return good('snapshots', 'none yet');
-  const { valid, setAside } = listSnapshots(files, folder, kernel.kernel, { identity });
-  const newest = valid[0]?.manifest.index;
+  const deps = { fileSystem: files, kernel: kernel.kernel };
+  const { snapshots: valid, setAside } = findSnapshots(
+    { directory: folder, identity },
+    deps,
+    'full',
+  );
+  const newest = valid[0]?.index;
   const text =
     newest === undefined
       ? 'none yet'
@@ -345,7 +350,8 @@ function stateFinding({ files, folder, kernel }: Check): Finding {
       return good('state', `${plural(audit.files, 'file')}, ${bytesText(audit.bytes)}`);
     case 'damaged': {
       const text = `damaged: ${audit.file} at ${audit.offset}: ${audit.why}`;
-      const advice = 'the next open rebuilds it from snapshot and log; check the disk';
+      const advice =
+        'once it is open, the store repairs it from parity, or from snapshot and log; check the disk';
       return fail('state', text, advice);
     }
   }

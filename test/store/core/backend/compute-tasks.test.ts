@@ -39,14 +39,14 @@ function world(found: AuditResult = { kind: 'absent' }): World {
     audited.push(path);
     return found;
   };
-  const around = { fileSystem, stores: new MemoryStores(), kernel, repair };
+  const around = { fileSystem, stores: new MemoryStores(), kernel, tableFiles: null, repair };
   const run: World['run'] = async (task, argument) =>
     outcomeValue(structuredClone(await runTask({ task, argument }, around)), task) as never;
   return { ...around, audited, run };
 }
 
 const empty = { statePath, damage: null, logStart: 0, snapshots: [] };
-const written = { ...setting, wallMs: 5 };
+const written = { ...setting, statePath, wallMs: 5 };
 
 test('an audit is of the folder of the state', async () => {
   const it = world({ kind: 'damaged', file: '1.ldb', offset: 5, why: 'crc' });
@@ -70,11 +70,12 @@ test('a snapshot is written of what the state has, surveyed, and pruned to two',
   await it.run('prepare-state', { ...setting, ...empty });
   assert.equal(await it.run('survey-snapshots', setting), { snapshots: [], setAside: [] });
   const first = await it.run('write-snapshot', written);
+  if (first.kind !== 'copy') return assert.unreachable('a store in memory has no tables');
   assert.equal([first.index, first.entries], [0, 0]);
   const { snapshots } = await it.run('survey-snapshots', setting);
-  assert.equal(snapshots, [{ path: first.path, index: 0, bytes: first.bytes }]);
+  assert.equal(snapshots, [{ kind: 'copy', path: first.path, index: 0, bytes: first.bytes }]);
   for (const index of [1, 2, 3]) writeSnapshot(it.fileSystem, index, entriesOf(index));
-  await it.run('prune-snapshots', { ...setting, kept: 2 });
+  await it.run('prune-snapshots', { ...setting, kind: 'copy', kept: 2 });
   const kept = (await it.run('survey-snapshots', setting)).snapshots;
   assert.equal(
     kept.map(({ index }) => index),

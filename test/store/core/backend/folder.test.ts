@@ -176,7 +176,7 @@ test('two different sound identities are refused, a newer format is named', () =
   assert.match(attempt(mixed), /^THEMIS_FOLDER_INVALID: .*two identities/);
 
   const block = sound.bytesOf(`${location}/identity`).slice(0, 4096);
-  viewOf(block).setUint32(8, 2, true);
+  viewOf(block).setUint32(8, 3, true);
   viewOf(block).setUint32(4092, tableKernel.crc32c(block, 0, 4092, 0), true);
   for (const copy of [0, 1]) {
     const newer = sound.clone();
@@ -257,6 +257,20 @@ test('a store without its identity is not taken for a stranger because of its ot
   for (const name of ['objectives', 'superblock'])
     write(fs, `${location}/${name}`, Buffer.from('x'));
   assert.match(attempt(fs), 'the file identity is missing');
+});
+
+test('a folder of the first version is raised, also where a crash has raised one copy', () => {
+  const sound = created();
+  const whole = sound.bytesOf(`${location}/identity`);
+  const block = whole.slice(0, 4096);
+  viewOf(block).setUint32(8, 1, true);
+  viewOf(block).setUint32(4092, tableKernel.crc32c(block, 0, 4092, 0), true);
+  for (const copies of [[0, 1], [0], [1]]) {
+    const older = sound.clone();
+    for (const copy of copies) older.overwrite(`${location}/identity`, block, copy * 4096);
+    assert.is(open(older).repaired, 0);
+    assert.equal(older.bytesOf(`${location}/identity`), whole);
+  }
 });
 
 test.run();

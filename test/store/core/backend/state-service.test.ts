@@ -1,4 +1,6 @@
-/** How the state is brought up: used as it is, rebuilt from the best snapshot there is, or refused. */
+/**
+ * How the state is brought up: used as it is, rebuilt from the best snapshot there is, or refused.
+ */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bufferOf, codeOf } from '../../../../src/runtime/base/index.js';
@@ -28,7 +30,9 @@ function folderWith(...indexes: number[]): MemoryFileSystem {
 }
 
 function prepareOf(overrides: Partial<StatePrepare>, ...indexes: number[]): StatePrepare {
-  const snapshots = indexes.map((index) => ({ path: snapshotPath(dir, index), index }));
+  const snapshots = indexes.map(
+    (index) => ({ kind: 'copy', path: snapshotPath(dir, index), index, bytes: 0 }) as const,
+  );
   const rest = { damage: null, logStart: 0, snapshots };
   return { directory: dir, statePath, identity, ...rest, ...overrides };
 }

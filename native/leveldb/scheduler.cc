@@ -1,0 +1,107 @@
+// A job may stand in the queues of both threads; the first one that reaches it runs it.
+#include "scheduler.h"
+
+#ifdef THEMIS_LEVELDB
+#include <pthread.h>
+#include <unistd.h>
+
+#include <mutex>
+
+#include "internals.h"
+
+namespace themis::store {
+
+// Outlives the folder while a queue or the sleeping thread refers to it.
+struct Scheduler::Shared {
+  std::mutex mutex;
+  enum class Phase { kOpening, kSleeping, kBegun } phase = Phase::kOpening;
+  // Of the job that waits; `run` is null for none.
+  void (*run)(void*) = nullptr;
+  void* db = nullptr;
+  uint64_t serial = 0;
+};
+
+namespace {
+
+using Shared = Scheduler::Shared;
+
+constexpr int kFirstMicroseconds = 500'000;
+
+struct Ticket {
+  const std::shared_ptr<Shared> shared;
+  const uint64_t serial;
+};
+
+void run_job(void* owned) {
+  const std::unique_ptr<Ticket> ticket(static_cast<Ticket*>(owned));
+  Shared& shared = *ticket->shared;
+  void (*run)(void*) = nullptr;
+  void* db = nullptr;
+  {
+    const std::lock_guard<std::mutex> lock(shared.mutex);
+    if (shared.serial == ticket->serial) std::swap(run, shared.run);
+    db = shared.db;
+  }
+  if (run != nullptr) run(db);
+}
+
+// Under the mutex.
+void enqueue(const std::shared_ptr<Shared>& shared, leveldb::Env& thread) {
+  if (shared->run != nullptr) thread.Schedule(run_job, new Ticket{shared, shared->serial});
+}
+
+void begin_now(const std::shared_ptr<Shared>& shared) {
+  if (shared->phase != Shared::Phase::kBegun) enqueue(shared, *leveldb::Env::Default());
+  shared->phase = Shared::Phase::kBegun;
+}
+
+void* begin_later(void* owned) {
+  const std::unique_ptr<Ticket> ticket(static_cast<Ticket*>(owned));
+  usleep(kFirstMicroseconds);
+  const std::lock_guard<std::mutex> lock(ticket->shared->mutex);
+  begin_now(ticket->shared);
+  return nullptr;
+}
+
+void begin_soon(const std::shared_ptr<Shared>& shared) {
+  shared->phase = Shared::Phase::kSleeping;
+  auto* const ticket = new Ticket{shared, 0};
+  pthread_t thread;
+  if (pthread_create(&thread, nullptr, begin_later, ticket) == 0) {
+    pthread_detach(thread);
+  } else {
+    delete ticket;
+    begin_now(shared);
+  }
+}
+
+}  // namespace
+
+Scheduler::Scheduler(leveldb::Env& flushing) : flushing_(flushing), shared_(new Shared) {}
+
+void Scheduler::schedule(void (*run)(void*), void* db) {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  shared_->run = run;
+  shared_->db = db;
+  shared_->serial += 1;
+  if (static_cast<DBImpl*>(db)->*full_memtable_member() != nullptr) {
+    enqueue(shared_, flushing_);
+  } else if (shared_->phase == Shared::Phase::kBegun) {
+    enqueue(shared_, *leveldb::Env::Default());
+  } else if (shared_->phase == Shared::Phase::kOpening) {
+    begin_soon(shared_);
+  }
+}
+
+void Scheduler::hurry() {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  enqueue(shared_, flushing_);
+}
+
+void Scheduler::begin() {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  begin_now(shared_);
+}
+
+}  // namespace themis::store
+#endif

@@ -1,0 +1,35 @@
+// Decides when and where the background work of one folder runs. LevelDB schedules one job at a
+// time, which writes the full memtable if there is one, and compacts otherwise.
+//
+//   a compaction     in the one thread for all folders, so that the disk needs space for one only;
+//                    not in the first half second, when it would slow the open
+//   a full memtable  in a second thread: writers wait for it, and must not wait for other folders
+#pragma once
+
+#include "leveldb.h"
+
+#ifdef THEMIS_LEVELDB
+#include <memory>
+
+namespace themis::store {
+
+class Scheduler {
+ public:
+  explicit Scheduler(leveldb::Env& flushing);
+
+  // LevelDB's call, under its lock.
+  void schedule(void (*run)(void*), void* db);
+  // Moves the job that waits, if any, to the thread for memtables.
+  void hurry();
+  // Ends the first half second.
+  void begin();
+
+  struct Shared;
+
+ private:
+  leveldb::Env& flushing_;
+  const std::shared_ptr<Shared> shared_;
+};
+
+}  // namespace themis::store
+#endif

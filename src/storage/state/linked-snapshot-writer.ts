@@ -1,0 +1,107 @@
+/** Takes a linked snapshot (linked-snapshot.ts) of a state that is in use. */
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { type FileLinks, stateSpaceOf } from '../../runtime/io/index.js';
+import type { Identity } from '../wal/index.js';
+import type { StoreTables } from './key-value-store.js';
+import type { LiveTable } from './leveldb-version.js';
+import {
+  type LinkedSnapshot,
+  linkedPaths,
+  linkedTables,
+  nextLinkedPath,
+  partialLinkedPath,
+  readLinked,
+  writeDescription,
+} from './linked-snapshot.js';
+import { metaKey } from './state-key.js';
+import { decodeMeta } from './state-record.js';
+import {
+  encodeGroup,
+  groupsOf,
+  parityBytesOf,
+  parityName,
+  type TableGroup,
+} from './table-groups.js';
+import { bytesOfTables, type TableDeps, tableName } from './table-repair.js';
+
+export interface LinkedWriterDeps extends TableDeps {
+  readonly tables: StoreTables;
+  readonly links: FileLinks;
+  /** The data folder, and the state's folder in it. */
+  readonly directory: string;
+  readonly statePath: string;
+  readonly identity: Identity;
+  /** Writes parity across the tables. */
+  readonly hasParity: boolean;
+  /** Called between reads; throwing aborts the snapshot. */
+  readonly check: () => void;
+}
+
+/**
+ * Null where the folder of snapshots cannot have links to the state. Throws THEMIS_STATE_CORRUPT,
+ * THEMIS_DISK_FULL and the system's errors; nothing remains then.
+ */
+export async function writeLinkedSnapshot(
+  deps: LinkedWriterDeps,
+): Promise<{ readonly index: number; readonly bytes: number } | null> {
+  const { fileSystem, links, directory } = deps;
+  const partial = partialLinkedPath(directory);
+  fileSystem.removeTree(partial);
+  fileSystem.makeDirectory(partial);
+  try {
+    if (!links.link(`${deps.statePath}/CURRENT`, `${partial}/trial`)) return null;
+    fileSystem.unlink(`${partial}/trial`);
+    const meta = decodeMeta(deps.kernel, await deps.tables.link(partial, metaKey));
+    const { appliedIndex: index, appliedBallot: ballot } = meta;
+    const tables = linkedTables(partial, deps);
+    const groups = deps.hasParity ? writeGroups(partial, tables, deps) : [];
+    writeDescription(partial, { ...deps.identity, index, ballot, groups }, deps);
+    fileSystem.syncDirectory(partial);
+    fileSystem.rename(partial, nextLinkedPath(fileSystem, directory, index));
+    fileSystem.syncDirectory(`${directory}/snapshots`);
+    return { index, bytes: bytesOfTables(tables) };
+  } finally {
+    fileSystem.removeTree(partial);
+  }
+}
+
+/** Takes over the groups of the snapshot before that are still whole, and encodes the rest. */
+function writeGroups(
+  folder: string,
+  tables: readonly LiveTable[],
+  deps: LinkedWriterDeps,
+): TableGroup[] {
+  const { fileSystem, links } = deps;
+  const { path = '', groups: before = [] } = previousOf(deps) ?? {};
+  // A rebuilt state gives old numbers to other tables.
+  const isShared = (name: string) => links.isSame(`${path}/${name}`, `${folder}/${name}`);
+  const kept = before.filter((group) => {
+    const parity = fileSystem.stat(`${path}/${parityName(group)}`);
+    return parity?.bytes === parityBytesOf(group) && group.tables.map(tableName).every(isShared);
+  });
+  for (const name of kept.map(parityName)) links.link(`${path}/${name}`, `${folder}/${name}`);
+  const grouped = new Set(kept.flatMap((group) => group.tables.map(({ number }) => number)));
+  const added = groupsOf(tables.filter(({ number }) => !grouped.has(number))).map((members) => {
+    requireSpace(folder, parityBytesOf({ tables: members }), deps);
+    return encodeGroup(folder, members, deps);
+  });
+  return [...kept, ...added];
+}
+
+function previousOf(deps: LinkedWriterDeps): LinkedSnapshot | null {
+  const [path] = linkedPaths(deps.fileSystem, deps.directory);
+  try {
+    return path === undefined ? null : readLinked(path, deps.identity, deps);
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) return null;
+    throw error;
+  }
+}
+
+/** The state's compactions need space, too. */
+function requireSpace(folder: string, bytes: number, { fileSystem }: LinkedWriterDeps): void {
+  const space = fileSystem.space(folder);
+  if (space.freeBytes - bytes >= stateSpaceOf(space) / 2) return;
+  const message = `There is no space for the snapshot ${folder}; free some on its disk.`;
+  throw new ThemisError('THEMIS_DISK_FULL', message);
+}

@@ -1,0 +1,133 @@
+/**
+ * A linked snapshot: the tables of the state at one index of the log, as hard links. It costs what
+ * has changed since the one before, and takes space only for tables that compaction has replaced.
+ *
+ *   snapshots/<16 hex digits of index>-<serial>.linked/
+ *     <number>.ldb      the tables, each with its own checksums and parity
+ *     MANIFEST-000001   LevelDB's list of them, with its checksums
+ *     <number>.parity   across tables (table-groups.ts); a replica has other nodes instead
+ *     description       a sealed block (sealed-block.ts) of any length:
+ *
+ *   offset  size  field
+ *        0     8  magic      "THEMISLS"
+ *        8     4  version    1
+ *       12     4  checksum   1 = CRC32C
+ *       16    16  clusterId
+ *       32    16  nodeId
+ *       48        JSON       { "index": 7, "ballot": 2, "group": 1, "groups": [
+ *                              { "tables": [{ "number": 5, "bytes": 900 }], "crc": 17 }] }
+ *  end - 4     4  CRC32C of everything before
+ *
+ * The serial tells snapshots of one index apart. Nothing can be torn: the folder has the ending
+ * `.partial` until all of it is synced, and again before it is removed.
+ */
+import { codeOf, ThemisError } from '../../runtime/base/index.js';
+import { type FileSystem, readSmallFile, writeSmallFile } from '../../runtime/io/index.js';
+import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
+import { checkIdentity, type Identity, identityBytes } from '../wal/index.js';
+import { readVersion } from './leveldb-unused.js';
+import type { LiveTable } from './leveldb-version.js';
+import type { TableGroup } from './table-groups.js';
+
+const format: BlockFormat = { magic: 'THEMISLS', version: 1 };
+const jsonAt = 48;
+const crcBytes = 4;
+const linkedName = /^[0-9a-f]{16}-(\d+)\.linked$/;
+
+export const linkedManifest = 'MANIFEST-000001';
+
+export interface LinkedDescription extends Identity {
+  /** The tables hold everything up to this record, and nothing after. */
+  readonly index: number;
+  readonly ballot: number;
+  readonly groups: readonly TableGroup[];
+}
+
+export interface LinkedSnapshot extends LinkedDescription {
+  readonly path: string;
+  readonly tables: readonly LiveTable[];
+}
+
+interface SnapshotFiles {
+  readonly fileSystem: FileSystem;
+  readonly kernel: Kernel;
+}
+
+/** The linked snapshots of a data folder, sound or not; the newest first. */
+export function linkedPaths(fileSystem: FileSystem, directory: string): string[] {
+  const folder = `${directory}/snapshots`;
+  const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
+  const linked = names.filter((name) => linkedName.test(name));
+  return linked.sort((a, b) => serialOf(b) - serialOf(a)).map((name) => `${folder}/${name}`);
+}
+
+export function nextLinkedPath(fileSystem: FileSystem, directory: string, index: number): string {
+  const [newest] = linkedPaths(fileSystem, directory);
+  const serial = newest === undefined ? 1 : serialOf(newest) + 1;
+  return `${directory}/snapshots/${index.toString(16).padStart(16, '0')}-${serial}.linked`;
+}
+
+/** The one folder that is being made or removed. */
+export function partialLinkedPath(directory: string): string {
+  return `${directory}/snapshots/linked.partial`;
+}
+
+export function removeLinked(fileSystem: FileSystem, directory: string, path: string): void {
+  const partial = partialLinkedPath(directory);
+  fileSystem.removeTree(partial);
+  fileSystem.rename(path, partial);
+  fileSystem.syncDirectory(`${directory}/snapshots`);
+  fileSystem.removeTree(partial);
+}
+
+export function writeDescription(
+  path: string,
+  { clusterId, nodeId, ...fields }: LinkedDescription,
+  { fileSystem, kernel }: SnapshotFiles,
+): void {
+  const json = Buffer.from(JSON.stringify(fields));
+  const block = Buffer.concat([Buffer.alloc(16), clusterId, nodeId, json, Buffer.alloc(crcBytes)]);
+  sealBlock(kernel, block, format);
+  writeSmallFile(fileSystem, `${path}/description`, block);
+}
+
+/**
+ * Reads the description and the MANIFEST, and no table. Throws THEMIS_SNAPSHOT_CORRUPT,
+ * THEMIS_FOLDER_FOREIGN and THEMIS_FORMAT_NEWER.
+ */
+export function readLinked(path: string, owner: Identity, files: SnapshotFiles): LinkedSnapshot {
+  const block = readSmallFile(files.fileSystem, `${path}/description`);
+  const seal =
+    block !== null && block.length > jsonAt ? checkSeal(files.kernel, block, format) : null;
+  if (seal?.kind === 'newer') {
+    const message = `${path} has format ${seal.version}; open it with the newer Themis.`;
+    throw new ThemisError('THEMIS_FORMAT_NEWER', message);
+  }
+  if (block === null || seal?.kind !== 'sound') throw linkedCorrupt(path, 'its description');
+  const description: LinkedDescription = {
+    ...JSON.parse(block.toString('utf8', jsonAt, block.length - crcBytes)),
+    clusterId: block.subarray(16, 16 + identityBytes),
+    nodeId: block.subarray(32, 32 + identityBytes),
+  };
+  checkIdentity(path, description, owner);
+  return { ...description, path, tables: linkedTables(path, files) };
+}
+
+/** Throws THEMIS_SNAPSHOT_CORRUPT. */
+export function linkedTables(path: string, { fileSystem, kernel }: SnapshotFiles): LiveTable[] {
+  try {
+    const version = readVersion(fileSystem, `${path}/${linkedManifest}`, kernel);
+    if (version !== null) return version.liveTables;
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT' && codeOf(error) !== 'EIO') throw error;
+  }
+  throw linkedCorrupt(path, 'its MANIFEST');
+}
+
+export function linkedCorrupt(path: string, what: string): ThemisError {
+  return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', `The snapshot ${path} is damaged: ${what}.`);
+}
+
+function serialOf(path: string): number {
+  return Number(linkedName.exec(path.slice(path.lastIndexOf('/') + 1))?.[1]);
+}

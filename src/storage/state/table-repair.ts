@@ -1,0 +1,74 @@
+/** Verifies one table, and repairs it where the parity in its file suffices. */
+import { codeOf, isThemisError } from '../../runtime/base/index.js';
+import { type FileHandle, type FileSystem, withFile } from '../../runtime/io/index.js';
+import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
+import { checkTable, hasFooter } from './leveldb-table.js';
+import type { LiveTable } from './leveldb-version.js';
+import { type TableFiles, tableFiles } from './table-files.js';
+
+export interface TableDeps {
+  readonly fileSystem: FileSystem;
+  readonly kernel: Kernel;
+  /** Null without the addon: tables are then verified, and never repaired. */
+  readonly tableFiles: TableFiles | null;
+}
+
+/** `kernel` is the forced one, if any. */
+export function tableDeps(fileSystem: FileSystem, kernel: string | undefined): TableDeps {
+  return {
+    fileSystem,
+    kernel: loadKernel({ force: kernel }).kernel,
+    tableFiles: tableFiles(kernel),
+  };
+}
+
+export type NamedTable = Pick<LiveTable, 'number' | 'bytes'>;
+
+export type TableFinding = 'sound' | 'repaired' | 'damaged';
+
+export function tableName({ number }: Pick<LiveTable, 'number'>): string {
+  return `${String(number).padStart(6, '0')}.ldb`;
+}
+
+export function bytesOfTables(tables: readonly NamedTable[]): number {
+  return tables.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+/** Finds a table that is missing, cut or overwritten, at the cost of one short read. */
+export function looksWhole(folder: string, table: NamedTable, { fileSystem }: TableDeps): boolean {
+  const path = `${folder}/${tableName(table)}`;
+  if (fileSystem.stat(path) === null) return false;
+  return withFile(fileSystem, path, { access: 'read' }, (file) => hasFooter(file, table.bytes));
+}
+
+/** Reads all of the table. One that is sound and lacks parity gets it, if it can be written. */
+export function repairTable(folder: string, table: NamedTable, deps: TableDeps): TableFinding {
+  const { fileSystem, tableFiles } = deps;
+  const path = `${folder}/${tableName(table)}`;
+  if ((fileSystem.stat(path)?.bytes ?? 0) < table.bytes) return 'damaged';
+  const condition = tableFiles?.repair(path) ?? 'without parity';
+  if (condition === 'repaired in memory') return 'repaired';
+  if (condition === 'sound' || condition === 'repaired') {
+    // The file of another table is sound by its own checksums.
+    return looksWhole(folder, table, deps) ? condition : 'damaged';
+  }
+  // The damage may lie in the parity alone.
+  if (!hasSoundBlocks(path, table, deps)) return 'damaged';
+  try {
+    tableFiles?.addParity(path, table.bytes);
+  } catch (error) {
+    // A full or read-only disk. The next pass of the audit tries again.
+    if (!isThemisError(error)) throw error;
+  }
+  return condition === 'beyond repair' ? 'repaired' : 'sound';
+}
+
+function hasSoundBlocks(path: string, { bytes }: NamedTable, deps: TableDeps): boolean {
+  try {
+    const check = (file: FileHandle) => checkTable(file, deps.kernel, bytes);
+    return withFile(deps.fileSystem, path, { access: 'read' }, check).kind === 'sound';
+  } catch (error) {
+    if (codeOf(error) === 'EIO') return false;
+    throw error;
+  }
+}

@@ -1,0 +1,188 @@
+/**
+ * The snapshots of a data folder, for compute threads. There are two kinds:
+ *
+ *   copy    all entries in one file (snapshot-file.ts): of a small state, for another node, and
+ *           where there is no addon or no hard links
+ *   links   the state's own tables (linked-snapshot.ts): of a large state
+ */
+import { codeOf, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { hardLinks } from '../../../runtime/io/index.js';
+import {
+  bytesOfTables,
+  hashState,
+  hasSoundParity,
+  type KeyValueStore,
+  type KeyValueStores,
+  linkedCorrupt,
+  linkedPaths,
+  parityName,
+  partialLinkedPath,
+  readLinked,
+  removeLinked,
+  type TableDeps,
+  tablesIn,
+  type WrittenSnapshot,
+  writeLinkedSnapshot,
+  writeStateSnapshot,
+} from '../../../storage/state/index.js';
+import {
+  type Identity,
+  listSnapshots,
+  prepareSnapshots,
+  pruneSnapshots,
+  type SnapshotSetAside,
+  setSnapshotAside,
+} from '../../../storage/wal/index.js';
+
+export type SnapshotKind = 'copy' | 'links';
+
+export interface StoredSnapshot {
+  readonly kind: SnapshotKind;
+  readonly path: string;
+  readonly index: number;
+  readonly bytes: number;
+}
+
+export interface SnapshotSurvey {
+  /** Newest first. Their descriptions are verified; contents are verified on use. */
+  readonly snapshots: readonly StoredSnapshot[];
+  readonly setAside: readonly SnapshotSetAside[];
+}
+
+export interface SnapshotOwner {
+  /** The data folder. */
+  readonly directory: string;
+  readonly identity: Identity;
+}
+
+/** Plain data. */
+export interface StateRead extends SnapshotOwner {
+  readonly statePath: string;
+  /** The task sets its first word to 1 once later writes cannot change the result. */
+  readonly begun?: Int32Array;
+  /** Its first word is set to 1 when the store closes; a long task then throws THEMIS_CLOSED. */
+  readonly stop?: Int32Array;
+}
+
+export interface SnapshotOrder extends StateRead {
+  readonly wallMs: number;
+  /** Default: by the size of the state. */
+  readonly kind?: SnapshotKind | undefined;
+}
+
+export type TakenSnapshot =
+  | ({ readonly kind: 'copy' } & WrittenSnapshot)
+  | { readonly kind: 'links'; readonly index: number; readonly bytes: number };
+
+export interface SnapshotPruning extends SnapshotOwner {
+  /** The newest snapshots of this kind stay, `kept` of them. */
+  readonly kind: SnapshotKind;
+  readonly kept: number;
+}
+
+type SnapshotFolderDeps = Pick<TableDeps, 'fileSystem' | 'kernel'>;
+type StateReadDeps = TableDeps & { readonly stores: KeyValueStores };
+
+/** For an open: removes what a crash has left first. */
+export function surveySnapshots(owner: SnapshotOwner, deps: SnapshotFolderDeps): SnapshotSurvey {
+  prepareSnapshots(deps.fileSystem, owner.directory);
+  deps.fileSystem.removeTree(partialLinkedPath(owner.directory));
+  return findSnapshots(owner, deps);
+}
+
+/**
+ * Moves damaged ones aside. `full` reads all of a copy, and the parity of a linked one. Throws
+ * THEMIS_FORMAT_NEWER and THEMIS_FOLDER_FOREIGN.
+ */
+export function findSnapshots(
+  { directory, identity }: SnapshotOwner,
+  deps: SnapshotFolderDeps,
+  verify: 'ends' | 'full' = 'ends',
+): SnapshotSurvey {
+  const { fileSystem, kernel } = deps;
+  const copies = listSnapshots(fileSystem, directory, kernel, { verify, identity });
+  const setAside = [...copies.setAside];
+  const snapshots = copies.valid.map(({ path, manifest }): StoredSnapshot => {
+    return { kind: 'copy', path, index: manifest.index, bytes: manifest.fileBytes };
+  });
+  for (const path of linkedPaths(fileSystem, directory)) {
+    try {
+      const { index, tables, groups } = readLinked(path, identity, deps);
+      const damaged = groups.find(
+        (group) => verify === 'full' && !hasSoundParity(path, group, deps),
+      );
+      if (damaged !== undefined) throw linkedCorrupt(path, parityName(damaged));
+      snapshots.push({ kind: 'links', path, index, bytes: bytesOfTables(tables) });
+    } catch (error) {
+      if (codeOf(error) !== 'THEMIS_SNAPSHOT_CORRUPT') throw error;
+      setAside.push({ path: setSnapshotAside(fileSystem, directory, path), why: messageOf(error) });
+    }
+  }
+  return { snapshots: snapshots.sort((a, b) => b.index - a.index), setAside };
+}
+
+export function pruneAll(pruning: SnapshotPruning, deps: SnapshotFolderDeps): null {
+  const { directory, identity, kind, kept } = pruning;
+  const { fileSystem, kernel } = deps;
+  const { valid } = listSnapshots(fileSystem, directory, kernel, { verify: 'ends', identity });
+  pruneSnapshots(fileSystem, directory, valid, kind === 'copy' ? kept : 0);
+  for (const path of linkedPaths(fileSystem, directory).slice(kind === 'links' ? kept : 0)) {
+    removeLinked(fileSystem, directory, path);
+  }
+  return null;
+}
+
+export function takeSnapshot(order: SnapshotOrder, deps: StateReadDeps): Promise<TakenSnapshot> {
+  return readingState(order, deps, async (store, hooks) => {
+    const { tables } = store;
+    if (tables !== undefined && (order.kind ?? kindFor(order.statePath, deps)) === 'links') {
+      // Other nodes have what a replica loses.
+      const hasParity = order.identity.group === undefined;
+      const linking = {
+        ...order,
+        ...deps,
+        tables,
+        links: hardLinks,
+        hasParity,
+        check: hooks.check,
+      };
+      const linked = await writeLinkedSnapshot(linking);
+      if (linked !== null) return { kind: 'links', ...linked };
+    }
+    return { kind: 'copy', ...(await writeStateSnapshot({ ...order, ...deps, store, ...hooks })) };
+  });
+}
+
+export function takeHash(read: StateRead, deps: StateReadDeps): ReturnType<typeof hashState> {
+  return readingState(read, deps, (store, hooks) => hashState({ ...deps, store, ...hooks }));
+}
+
+function kindFor(statePath: string, { fileSystem, kernel }: SnapshotFolderDeps): SnapshotKind {
+  const tables = tablesIn(fileSystem, statePath, kernel)?.live;
+  // A MANIFEST that is being replaced, as only that of a large state is, reads as none.
+  return tables !== undefined && bytesOfTables(tables) <= limits.smallStateBytesMax
+    ? 'copy'
+    : 'links';
+}
+
+async function readingState<T>(
+  { statePath, begun, stop }: StateRead,
+  { stores }: StateReadDeps,
+  read: (store: KeyValueStore, hooks: { begun(): void; check(): void }) => Promise<T>,
+): Promise<T> {
+  const store = await stores.open(statePath);
+  try {
+    return await read(store, {
+      begun: () => void (begun && Atomics.store(begun, 0, 1)),
+      check: () => checkStop(stop),
+    });
+  } finally {
+    await store.close();
+  }
+}
+
+export function checkStop(stop: Int32Array | undefined): void {
+  if (stop === undefined || Atomics.load(stop, 0) === 0) return;
+  throw new ThemisError('THEMIS_CLOSED', 'The database is closing; the work was aborted.');
+}

@@ -1,0 +1,191 @@
+/**
+ * A large state has no second copy. Still any one of its files may suffer anything while the store
+ * is closed: no call fails, and every value is the right one.
+ */
+import { randomBytes } from 'node:crypto';
+import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf, GiB, must } from '../../src/runtime/base/index.js';
+import { nodeFileSystem } from '../../src/runtime/io/index.js';
+import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
+import { findState } from '../../src/store/core/index.js';
+import { open } from '../fixtures/shipped.js';
+import { changeFile, rotTable, tablesOf, wreckTable } from '../fixtures/table-damage.js';
+import {
+  audited,
+  copyOf,
+  keyAt,
+  largeStore,
+  load,
+  readers,
+  records,
+  valueAt,
+} from './large-state.js';
+
+const hasAddon = loadLevelCalls(undefined) !== null;
+const sound = hasAddon ? await largeStore() : '';
+const fast = { scrubBytesPerSecond: GiB };
+const { iterator: scanAll, get: getAll } = readers;
+
+function testAddon(title: string, run: () => Promise<void>): void {
+  test(title, async () => (hasAddon ? run() : console.log(`skip: ${title}: needs the addon`)));
+}
+
+function snapshotIn(folder: string): string {
+  const name = readdirSync(join(folder, 'snapshots')).find((one) => one.endsWith('.linked'));
+  return join(folder, 'snapshots', must(name, 'a linked snapshot'));
+}
+
+const filesIn = (folder: string): string[] => readdirSync(folder).map((name) => join(folder, name));
+
+/** The largest table of the state, which its snapshot has too. */
+function sharedTable(folder: string): string {
+  const tables = tablesOf(findState(nodeFileSystem(), folder)).filter(
+    (path) => statSync(path).nlink > 1,
+  );
+  return must(tables.sort((a, b) => statSync(b).size - statSync(a).size)[0], 'a shared table');
+}
+
+const damages: Record<string, (path: string) => void> = {
+  'a flipped bit': (path) =>
+    changeFile(path, (bytes) => {
+      const at = bytes.length >> 1;
+      if (bytes.length > 0) bytes.writeUInt8(bytes.readUInt8(at) ^ 4, at);
+    }),
+  'noise in its middle third': (path) =>
+    changeFile(
+      path,
+      (bytes) => void randomBytes(bytes.length / 3).copy(bytes, (bytes.length / 3) | 0),
+    ),
+  'its second half cut off': (path) => truncateSync(path, statSync(path).size >> 1),
+  'no name': (path) => rmSync(path),
+};
+
+for (const [what, damage] of Object.entries(damages)) {
+  testAddon(`each file of state and snapshot with ${what}`, async () => {
+    const files = [...filesIn(join(sound, 'state')), ...filesIn(snapshotIn(sound))];
+    const used = files.filter((path) => !/\/(LOG|LOG\.old|LOCK)$/.test(path));
+    assert.ok(used.filter((path) => path.endsWith('.ldb')).length >= 5, used.join());
+    for (const [at, name] of used.map((path) => relative(sound, path)).entries()) {
+      const folder = copyOf(sound);
+      damage(join(folder, name));
+      // The second open meets what the first has repaired.
+      for (const turn of [at, at + 1]) {
+        const read = Object.values(readers)[turn % 3];
+        const db = await open(folder);
+        await read?.(db, records).catch((error) => assert.unreachable(`${name}: ${error}`));
+        await db.close();
+      }
+      rmSync(folder, { recursive: true });
+    }
+  });
+}
+
+for (const options of [{}, { readOnly: true }, { kernel: 'portable' }] as const) {
+  testAddon(`a lost state, and a destroyed table, with ${JSON.stringify(options)}`, async () => {
+    for (const destroy of [
+      (folder: string) => rmSync(join(folder, 'state'), { recursive: true }),
+      (folder: string) => truncateSync(sharedTable(folder)),
+      (folder: string) => wreckTable(sharedTable(folder)),
+      (folder: string) => rotTable(sharedTable(folder)),
+    ]) {
+      const folder = copyOf(sound);
+      destroy(folder);
+      const tables = () =>
+        Buffer.concat(tablesOf(snapshotIn(folder)).map((one) => readFileSync(one)));
+      const before = tables();
+      const db = await open(folder, options);
+      await scanAll?.(db, records).catch((error) => assert.unreachable(`${destroy}: ${error}`));
+      await db.close();
+      if ('readOnly' in options) assert.ok(tables().equals(before), 'nothing was written');
+    }
+  });
+}
+
+testAddon('rot costs no rebuild, not even for getSync, and health reports it', async () => {
+  const folder = copyOf(sound);
+  for (const table of tablesOf(join(folder, 'state'))) rotTable(table);
+  const db = await open(folder);
+  for (let number = 0; number < records; number++)
+    assert.is(db.getSync(keyAt(number)), valueAt(number));
+  const { verdict, findings, audit } = await db.health();
+  assert.is((await db.info()).stateRebuilds, 0);
+  assert.is(verdict, 'degraded');
+  assert.match(findings.join(), /repaired by parity/);
+  assert.ok(must(audit, 'the audit').repairedTables >= 2);
+  await db.close();
+});
+
+testAddon(
+  'the audit repairs what no call reads, so that later damage finds sound files',
+  async () => {
+    const parityOf = (folder: string) =>
+      must(
+        filesIn(snapshotIn(folder)).find((path) => path.endsWith('.parity')),
+        'parity',
+      );
+    const cases: [(folder: string) => void, RegExp][] = [
+      [(folder) => rotTable(sharedTable(folder)), /repaired by parity/],
+      [(folder) => wreckTable(sharedTable(folder)), /The state was rebuilt/],
+      [
+        (folder) => changeFile(parityOf(folder), (bytes) => bytes.fill(7, 0, 9)),
+        /parity is damaged/,
+      ],
+    ];
+    const run = async ([damage, finding]: (typeof cases)[number]): Promise<void> => {
+      const folder = copyOf(sound);
+      damage(folder);
+      const db = await open(folder, fast);
+      await audited(db);
+      while (!finding.test((await db.health()).findings.join())) await setTimeout(20);
+      await db.takeSnapshot();
+      await db.close();
+      truncateSync(sharedTable(folder));
+      const again = await open(folder);
+      await scanAll?.(again, records);
+      await again.close();
+    };
+    await Promise.all(cases.map(run));
+  },
+);
+
+testAddon('the audit goes on after a restart where it was', async () => {
+  const folder = copyOf(sound);
+  const afterFirstStep = async () => {
+    const db = await open(folder, { scrubBytesPerSecond: 64 * 1024 });
+    for (;;) {
+      const audit = must((await db.health()).audit, 'the audit');
+      if (audit.checkedBytes > 0) return db.close().then(() => audit);
+      await setTimeout(20);
+    }
+  };
+  const [first, second] = [await afterFirstStep(), await afterFirstStep()];
+  assert.ok(first.isRunning && first.checkedBytes < first.totalBytes, JSON.stringify(first));
+  assert.ok(second.checkedBytes > first.checkedBytes, JSON.stringify([first, second]));
+});
+
+testAddon('a snapshot after a rebuild protects the rebuilt state', async () => {
+  const folder = copyOf(sound);
+  for (let round = 0; round < 3; round++) {
+    wreckTable(sharedTable(folder));
+    const db = await open(folder, { snapshotLogBytes: 4 << 20 });
+    await getAll?.(db, records + 2_000 * round);
+    await load(db, records + 2_000 * round, records + 2_000 * (round + 1));
+    await db.takeSnapshot();
+    await db.close();
+  }
+});
+
+testAddon('two destroyed tables of one group are refused, and no file is deleted', async () => {
+  const folder = copyOf(sound);
+  const tables = tablesOf(join(folder, 'state')).filter((path) => statSync(path).nlink > 1);
+  for (const table of tables.slice(0, 2)) truncateSync(table, 1_000);
+  for (const _again of [1, 2])
+    assert.is(await open(folder).catch(codeOf), 'THEMIS_SNAPSHOT_CORRUPT');
+  assert.ok(tablesOf(join(folder, 'state.broken')).length >= tables.length);
+});
+
+test.run();
