@@ -1,7 +1,7 @@
 /**
  * Writes a lone record on the event loop (option `inlineCommit`), which saves two thread wake-ups.
  * It only appends a batch to the current segment, with the bytes that the log thread would write.
- * Rotation, marks, space and the handling of failures stay with the log thread.
+ * Rotation, padding, marks, space and failed writes stay with the log thread.
  */
 import { KiB, viewOf } from '../../runtime/base/index.js';
 import {
@@ -94,7 +94,7 @@ export class InlineCommit {
     const start = this.#ring.settle(durable);
     if (start === head || this.#ring.next(start) !== head) return false;
     const bytes = unitsBetween(start, head) * unitBytes;
-    const room = Math.min(batchBytesMax, tail.fileBytes - tail.offset);
+    const room = Math.min(batchBytesMax, tail.endOffset - tail.offset);
     if (batchBlockBytes(batchHeaderBytes + bytes) > room) return false;
     const segment = this.#segmentFor(tail);
     if (segment === null) return false;

@@ -192,7 +192,7 @@ export class LogWriter {
       syncedPosition: this.#syncedPosition,
       sequence: this.#sequence,
       offset: this.#offset,
-      fileBytes: this.#fileBytes,
+      endOffset: Math.min(this.#fileBytes, this.#store.pattern.writtenEnd),
       mode: syncModes.indexOf(this.#mode),
     };
   }

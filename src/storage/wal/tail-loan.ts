@@ -17,10 +17,10 @@ const fields = [
   'chain',
   'number',
   'syncedPosition',
-  // Its segment, its offset there, the size of that file, and the file's index in `syncModes`.
+  // Its segment, its offset there, the end of the zeros after it, and an index in `syncModes`.
   'sequence',
   'offset',
-  'fileBytes',
+  'endOffset',
   'mode',
   // The monotonic time at which the offer ends.
   'untilMs',

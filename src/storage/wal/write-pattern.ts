@@ -24,6 +24,11 @@ export class WritePattern {
     return this.#meanBytes >= bulkBytesMin;
   }
 
+  /** Offset in the current segment up to which a write changes no metadata. */
+  get writtenEnd(): number {
+    return this.#unwrittenFrom;
+  }
+
   /** Sets the kind of the blocks that the log writes next; only `allocated` ones are padded. */
   enter(blocks: 'written' | 'allocated'): void {
     this.#unwrittenFrom = blocks === 'written' ? Number.POSITIVE_INFINITY : 0;

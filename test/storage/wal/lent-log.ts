@@ -92,8 +92,8 @@ export class LentLog {
       await this.write(10);
       const before = this.inlineWrites;
       await this.write(10);
-      const { offset, fileBytes } = this.writer.tail;
-      if (this.inlineWrites > before && offset + 16 * KiB <= fileBytes) return;
+      const { offset, endOffset } = this.writer.tail;
+      if (this.inlineWrites > before && offset + 16 * KiB <= endOffset) return;
     }
     assert(false, 'a lone writer commits inline');
   }
