@@ -180,7 +180,7 @@ const rows = {
   snapshotLogBytes: {
     range: { kind: 'bytes', min: 64 * KiB, max: 1024 * GiB },
     default: limits.snapshotLogBytes,
-    help: 'log between two snapshots; watches reach this far back',
+    help: 'log that is kept for watches, and the most between two snapshots',
   },
   snapshotSecondsMax: {
     range: { kind: 'integer', min: 0, max: 366 * 24 * 3_600 },
@@ -220,7 +220,7 @@ const rows = {
   scrubBytesPerSecond: {
     range: { kind: 'bytes', min: 64 * KiB, max: 64 * GiB },
     default: limits.scrubBytesPerSecond,
-    help: 'how fast the scrub reads all large values again, a second',
+    help: 'how fast the scrub reads large values, and the audit the state, a second',
   },
   deviceThreads: {
     range: { kind: 'integer', min: 1, max: 64 },
