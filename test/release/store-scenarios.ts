@@ -60,7 +60,10 @@ export const storeScenarios: Readonly<Record<string, Scenario>> = {
   'backup: of four shards': (builds, root) => {
     return upgradeBackup(builds, root, { replicas: 3, shards: 4 });
   },
-  'command: reading a store with replicas does not migrate it': readWithoutMigration,
+  'command: reading a plain store does not migrate it': (builds, root) =>
+    readWithoutMigration(builds, root, {}),
+  'command: reading a store with replicas does not migrate it': (builds, root) =>
+    readWithoutMigration(builds, root, { replicas: 3 }),
   'command: on a store that the other build has open': async ({ release, current }, root) => {
     await useOpenStore(release, current, join(root, 'of-release'));
     await useOpenStore(current, release, join(root, 'of-current'));
@@ -141,10 +144,14 @@ export async function verifyCopy(application: Application, folder: string, ledge
   await application.run('verify', null, ledger);
 }
 
-async function readWithoutMigration({ release, current }: Builds, root: string): Promise<void> {
+async function readWithoutMigration(
+  { release, current }: Builds,
+  root: string,
+  options: ThemisOptions,
+) {
   const [folder, restored] = [join(root, 'store'), join(root, 'restored')];
   const old = new Application(release);
-  await old.run('open', folder, { replicas: 3 });
+  await old.run('open', folder, options);
   await old.run('fill');
   await command(release, 'put', 'greeting', 'hello', '--dir', folder);
   await old.run('close');
@@ -153,6 +160,8 @@ async function readWithoutMigration({ release, current }: Builds, root: string):
   await command(current, 'restore', folder, '--dir', restored);
   assert.equal(await command(current, 'get', 'greeting', '--dir', restored), 'hello');
   assert.equal(await command(release, 'get', 'greeting', '--dir', folder), 'hello');
+  await command(current, 'put', 'greeting', 'hello again', '--dir', folder);
+  await assert.rejects(command(release, 'get', 'greeting', '--dir', folder), /THEMIS_FORMAT_NEWER/);
 }
 
 async function useOpenStore(owner: Build, caller: Build, folder: string): Promise<void> {

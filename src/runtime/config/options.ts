@@ -109,7 +109,7 @@ export interface ThemisOptions {
   readonly segmentBytes?: number | undefined;
   /** Memory for writes that are not applied yet, in bytes; a power of two. Default 64 MiB. */
   readonly ringBytes?: number | undefined;
-  /** Bytes of log after which a snapshot is taken. Default 1 GiB. */
+  /** Bytes of log that are kept for watches, and the most between two snapshots. Default 1 GiB. */
   readonly snapshotLogBytes?: number | undefined;
   /**
    * Seconds after which an open snapshot, iterator or stream ends with THEMIS_SNAPSHOT_EXPIRED, so

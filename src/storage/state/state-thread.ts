@@ -67,6 +67,11 @@ export class StateLoop {
     }
   }
 
+  /** Whether further turns are due without a commit: the log's backlog takes one for each batch. */
+  get isReplaying(): boolean {
+    return this.#replay !== null;
+  }
+
   /** Does the pending work; false when the loop is to end. */
   async turn(): Promise<boolean> {
     const { control } = this.#deps;

@@ -11,6 +11,7 @@ export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
 export {
   auditFileName,
+  hasOlderVersion,
   identityIn,
   identityName,
   isEmptyFolder,

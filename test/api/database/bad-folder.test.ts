@@ -109,7 +109,7 @@ function makeNewer(folder: string): void {
   const bytes = fs.readFileSync(path);
   const { kernel } = loadKernel();
   for (const at of [0, 4096]) {
-    viewOf(bytes).setUint32(at + 8, 2, true);
+    viewOf(bytes).setUint32(at + 8, 3, true);
     viewOf(bytes).setUint32(at + 4092, kernel.crc32c(bytes, at, 4092, 0), true);
   }
   fs.writeFileSync(path, bytes);
@@ -261,7 +261,9 @@ function restore(folder: string): void {
   fs.cpSync(donor, folder, { recursive: true });
 }
 
-/** What a folder holds: names and bytes, but for LevelDB's own diary and the promises of a start. */
+/**
+ * What a folder holds: names and bytes, but for LevelDB's own diary and the promises of a start.
+ */
 function contentsOf(folder: string): string[] {
   const names = fs.readdirSync(folder, { recursive: true, encoding: 'utf8' }).sort();
   return names.filter((name) => /\.(wal|snapshot)$|^identity$/.test(name));

@@ -30,6 +30,7 @@ import { bufferOf, codeOf, readU64, viewOf, writeU64 } from '../../../runtime/ba
 import { limits } from '../../../runtime/config/index.js';
 import { type FileSystem, isIgnoredName } from '../../../runtime/io/index.js';
 import type { BlockFormat } from '../../../runtime/kernel/index.js';
+import { hasOlderVersion } from '../../../store/core/index.js';
 import { type ClusterPorts, readBlock, writeBlock } from '../../replica/index.js';
 
 const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 2 };
@@ -84,11 +85,15 @@ export function holdsCluster(fileSystem: FileSystem, location: string): boolean 
   return names.some((name) => isNodeName(name) && isUsed(`${location}/${name}`));
 }
 
-/** Whether an open that may write would migrate the folder, judging by file names. */
+/** Whether an open that may write would migrate the folder, of a plain store or with replicas. */
 export function needsMigration(fileSystem: FileSystem, location: string): boolean {
   try {
-    const nodes = fileSystem.list(location).filter(isNodeName);
-    return nodes.some((name) => fileSystem.stat(`${location}/${name}/${memberName}`) !== null);
+    const nodes = fileSystem
+      .list(location)
+      .filter(isNodeName)
+      .map((name) => `${location}/${name}`);
+    if (nodes.some((node) => fileSystem.stat(`${node}/${memberName}`) !== null)) return true;
+    return [location, ...nodes].some((folder) => hasOlderVersion(fileSystem, folder));
   } catch (error) {
     // The open reports a folder that cannot be read.
     if (codeOf(error) === undefined) throw error;

@@ -54,6 +54,7 @@ import {
   makeWithParents,
   parentOf,
   readDamaged,
+  readSmallFile,
   writeWhole,
 } from '../../../runtime/io/index.js';
 import {
@@ -182,6 +183,13 @@ export function identityIn(
   } finally {
     file.close();
   }
+}
+
+/** Whether an open that writes would raise the folder's version. Verifies nothing. */
+export function hasOlderVersion(fileSystem: FileSystem, location: string): boolean {
+  const path = `${location}/${identityName}`;
+  const bytes = fileSystem.stat(path)?.kind === 'file' ? readSmallFile(fileSystem, path) : null;
+  return bytes?.length === copies * limits.blockBytes && bytes.readUInt32LE(8) < format.version;
 }
 
 /** A folder may hold this before it has an identity. */

@@ -1,6 +1,6 @@
 /**
- * Drives the state in the calling thread, for tests and the simulator, with the same loop and
- * batches. The injected scheduler runs each turn of the loop.
+ * Drives the state in the calling thread, for read-only stores, tests and the simulator, with the
+ * same loop and batches. The injected scheduler runs each turn of the loop.
  */
 import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import type {
@@ -76,6 +76,7 @@ export class StateInlineDriver implements StateDriver {
         : new ThemisError('THEMIS_TASK_FAILED', `The state failed: ${messageOf(error)}`, error);
       control.publishFailure();
     }
+    if (loop.isReplaying) this.wake();
     const changed = this.#changed;
     this.#changed = null;
     changed?.();
