@@ -23,10 +23,11 @@ import type { TransactionPeer } from '../../protocols/transaction/index.js';
 import { assert, isThemisError, must, ThemisError, type Undo } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import { type Network, pause, systemFailure, type Transport } from '../../runtime/io/index.js';
+import { outcomeOf } from '../../runtime/pool/index.js';
 import type { CallMeter } from '../../runtime/slo/index.js';
 import type { MetricsArena } from '../../runtime/telemetry/index.js';
 import type { ShardRepair } from '../../storage/blob/index.js';
-import { giveUpSegments, type Log } from '../../storage/wal/index.js';
+import { giveUpSegments, type Log, type LogWriterStatus } from '../../storage/wal/index.js';
 import type { FragmentNode, ShardService } from '../../store/contract/index.js';
 import { type AuditProgress, sumOfAudits } from '../../store/contract/index.js';
 import {
@@ -327,7 +328,7 @@ export class ClusterNode {
       room: this.#createRoom(),
       keptBytesMax: keptBytesMaxOf(options),
       blockBytesMax: blockBytesMaxOf(this.report),
-      ...segmentLimitsOf(this.report, backend.repairsTables ? this.hosts.length : null),
+      ...this.#segmentLimits,
       observer: this.replication,
       endOfTurn: (task) => backend.endOfTurn(task),
       failed: (error) => {
@@ -369,6 +370,31 @@ export class ClusterNode {
     } finally {
       await this.#undo.run();
     }
+  }
+
+  /**
+   * Before an orderly stop: frees the full segments of the log, which the next start would read.
+   * Never rejects, since it only saves work.
+   */
+  async shortenLog(): Promise<void> {
+    const node = this.#replicaNode;
+    if (node?.isRunning !== true || this.#log.isFull) return;
+    const { linkedSegmentsMax = Number.POSITIVE_INFINITY } = this.#segmentLimits;
+    await outcomeOf(async () => {
+      const { longSegments, needing } = await this.#log.status<LogWriterStatus>();
+      const shorten = async (group: number): Promise<void> => {
+        await this.hosts[group]?.shortenJournal();
+        await node.whenJournalled(group);
+      };
+      if (longSegments > linkedSegmentsMax) await Promise.all(needing.map(shorten));
+    });
+  }
+
+  get #segmentLimits() {
+    return segmentLimitsOf(
+      this.report,
+      this.#options.backend.repairsTables ? this.hosts.length : null,
+    );
   }
 
   /** One state after the other, since each needs space before it frees some. */

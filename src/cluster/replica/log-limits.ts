@@ -1,6 +1,7 @@
 /** How much of the log of a group fits into memory, a command and a record. */
 import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { LogReport } from '../../store/core/index.js';
+import type { ReplicaNodeOptions } from './shards/replica-node-options.js';
 
 /** For members that lag by less than two snapshots. */
 export function keptBytesMaxOf({ snapshotLogBytes, segmentBytes }: ValidatedOptions): number {
@@ -35,7 +36,10 @@ export function groupSnapshotLogBytesMax(groups: number): number {
 }
 
 /** See ReplicaNodeOptions. `groups` is null where snapshots cannot be links. */
-export function segmentLimitsOf({ segmentBytes }: LogReport, groups: number | null) {
+export function segmentLimitsOf(
+  { segmentBytes }: LogReport,
+  groups: number | null,
+): Pick<ReplicaNodeOptions, 'logSegmentsMax' | 'linkedSegmentsMax'> {
   const segmentsOf = (bytes: number): number =>
     Math.ceil(bytes / Math.min(segmentBytes, limits.segmentFileBytes));
   const logSegmentsMax = segmentsOf(limits.groupsSnapshotLogBytes);

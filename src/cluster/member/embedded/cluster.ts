@@ -152,8 +152,9 @@ export class Cluster {
     for (const result of stopped) if (result.status === 'rejected') throw result.reason;
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     for (const leader of this.leaders) leader.close();
+    await Promise.all(this.#members.map((member) => member?.storage?.shortenLog()));
     return this.stopNodes();
   }
 }

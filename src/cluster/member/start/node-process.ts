@@ -231,6 +231,7 @@ export class NodeProcess implements RunningNode {
     await this.#deps.environment.archiver?.flush();
     await Promise.all([this.#engine?.resign(), this.#failover.announce()]);
     await this.#calls.answered();
+    await this.#engine?.node.shortenLog();
   }
 
   stop(): Promise<void> {

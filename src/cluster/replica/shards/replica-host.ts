@@ -223,6 +223,12 @@ export class ReplicaHost implements GroupListener {
     if (this.#replica !== null) this.#snapshots?.link();
   }
 
+  /** Takes a snapshot where those are links, and so cost little. */
+  async shortenJournal(): Promise<void> {
+    const checkpoint = this.#replica?.checkpoint;
+    if (checkpoint?.newest?.kind === 'links') await checkpoint.take('links');
+  }
+
   /** Deletes on a full disk need the space of the journal. */
   shedJournal(): void {
     const replica = this.#replica;
