@@ -8,6 +8,7 @@ import { cutDrives, type WritersName } from './drive-cuts.js';
 const cases: readonly (readonly [FileSystemKind, WritersName, cuts: number])[] = [
   ['ext4', 'logs', 2],
   ['ext4', 'full', 2],
+  ['ext4', 'links', 4],
   ['xfs', 'logs', 1],
   ['btrfs', 'replicas', 1],
 ];

@@ -22,6 +22,9 @@ type Writers = Pick<LedgerJob, 'options' | 'lanes' | 'valueBytes' | 'window' | '
 /** The log is truncated all the time. */
 const options = { segmentBytes: 4 * MiB, snapshotLogBytes: 64 * KiB } as const;
 const inLog = { lanes: 64, valueBytes: 4000, window: 10 } as const;
+/** A state of 10 MB, whose snapshots are links. */
+const large = { lanes: 32, valueBytes: 32_000, window: 10 } as const;
+const largeOptions = { ...options, snapshotLogBytes: 2 * MiB } as const;
 /** Logs of LevelDB. */
 const logs = 'state/\\d+\\.log$';
 
@@ -29,6 +32,8 @@ const logs = 'state/\\d+\\.log$';
 const writers = {
   logs: { options, ...inLog, stopAt: logs },
   snapshots: { options, ...inLog, stopAt: 'snapshots/' },
+  links: { options: largeOptions, ...large, stopAt: 'snapshots/' },
+  'replica links': { options: { ...largeOptions, replicas: 1 }, ...large, stopAt: 'snapshots/' },
   default: { options: {}, ...inLog, stopAt: logs },
   replicas: { options: { ...options, replicas: 3 }, ...inLog, stopAt: logs },
   devices: { options, lanes: 8, valueBytes: MiB, window: 2, stopAt: 'volumes/' },

@@ -8,11 +8,11 @@ import { join, relative } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { open } from '../../src/index.js';
 import { codeOf, GiB, must } from '../../src/runtime/base/index.js';
 import { nodeFileSystem } from '../../src/runtime/io/index.js';
 import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
 import { findState } from '../../src/store/core/index.js';
-import { open } from '../fixtures/shipped.js';
 import { changeFile, rotTable, tablesOf, wreckTable } from '../fixtures/table-damage.js';
 import {
   audited,
@@ -31,6 +31,7 @@ const fast = { scrubBytesPerSecond: GiB };
 const { iterator: scanAll, get: getAll } = readers;
 
 function testAddon(title: string, run: () => Promise<void>): void {
+  if (!title.includes(process.argv[2] ?? '')) return;
   test(title, async () => (hasAddon ? run() : console.log(`skip: ${title}: needs the addon`)));
 }
 
@@ -174,6 +175,9 @@ testAddon('a snapshot after a rebuild protects the rebuilt state', async () => {
     const db = await open(folder, { snapshotLogBytes: 4 << 20 });
     await getAll?.(db, records + 2_000 * round);
     await load(db, records + 2_000 * round, records + 2_000 * (round + 1));
+    // Replaces some tables of a group, and leaves others.
+    await load(db, 0, 10);
+    await db.compactRange(keyAt(0), keyAt(1));
     await db.takeSnapshot();
     await db.close();
   }

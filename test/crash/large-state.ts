@@ -3,8 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { createCipheriv } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import type { Themis, ThemisOptions } from '../../src/index.js';
-import { open } from '../fixtures/shipped.js';
+import { open, type Themis, type ThemisOptions } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const valueBytes = 2_000;

@@ -1,6 +1,7 @@
 /** The bugs that are planted, each with the test that must catch it. Files are compiled ones. */
 import { placeBugs } from './place-bugs.js';
 import { readBugs } from './read-bugs.js';
+import { repairBugs } from './repair-bugs.js';
 import type { PlantedBug } from './run-planted.js';
 
 const powerCuts = 'test/crash/engine-power-cuts.test.js';
@@ -174,6 +175,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   ...placeBugs,
   ...readBugs,
+  ...repairBugs,
   {
     name: 'a batch whose write failed is published as durable',
     file: 'src/storage/wal/log-loop.js',

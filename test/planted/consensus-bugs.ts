@@ -185,8 +185,8 @@ const state: readonly SimulatedBug[] = [
 /** Of the driver and of the log below it. */
 const driver: readonly SimulatedBug[] = [
   bug('what the log writes stays in the cache', 'storage/wal/sync-mode.js', [
-    `{ access: 'read-write', sync: mode }`,
-    `{ access: 'read-write' }`,
+    `...(isSyncedByFlag(mode) && { sync: mode }),`,
+    '',
   ]),
   bug('time is what the wall clock says', 'cluster/replica/shards/replica-node.js', [
     `this.#node.step(event, this.#options.clock.monotonicMs(), effects);`,

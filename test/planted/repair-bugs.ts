@@ -1,0 +1,43 @@
+/** Bugs in the repair of a large state. */
+import type { PlantedBug } from './run-planted.js';
+
+const damage = 'test/crash/large-state-damage.test.js';
+
+export const repairBugs: readonly PlantedBug[] = [
+  {
+    name: 'the parity across tables leaves out the last word of each',
+    file: 'src/storage/state/table-groups.js',
+    find: 'addWords(sum, read, words);',
+    replace: 'addWords(sum, read, words - 1);',
+    test: damage,
+    filter: 'a destroyed table, with {}',
+    expects: 'a lost state, and a destroyed table',
+  },
+  {
+    name: 'a snapshot takes over the parity of tables that were replaced',
+    file: 'src/storage/state/linked-snapshot-writer.js',
+    find: 'group.tables.map(tableName).every(isShared)',
+    replace: 'group.tables.map(tableName).some(isShared)',
+    test: damage,
+    filter: 'a snapshot after a rebuild',
+    expects: 'a snapshot after a rebuild protects the rebuilt state',
+  },
+  {
+    name: 'a read that meets damage does not wait for the repair',
+    file: 'src/storage/state/switched-store.js',
+    find: 'await this.repair(error);',
+    replace: ';',
+    test: damage,
+    filter: 'a destroyed table, with {}',
+    expects: 'a lost state, and a destroyed table',
+  },
+  {
+    name: 'the audit starts over after each restart',
+    file: 'src/store/core/backend/audit-step.js',
+    find: 'step.below ?? readNote(step, deps)',
+    replace: 'step.below ?? Number.MAX_SAFE_INTEGER',
+    test: damage,
+    filter: 'the audit goes on',
+    expects: 'the audit goes on after a restart',
+  },
+];
