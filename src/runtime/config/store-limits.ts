@@ -19,10 +19,8 @@ export const commandBytesMax = 17 * MiB;
 export const ringBytes = 64 * MiB;
 /** Bound of the part of a ring that records of usual length use; it matters in small containers. */
 export const ringWindowBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 1 * GiB });
-/**
- * A plain store's window is this share of its ring. It bounds what an open replays after a crash.
- */
-export const plainWindowShare = 1 / 4;
+/** A plain store's ring is this many windows. One window bounds what an open replays. */
+export const plainRingWindows = 4;
 /** Memory of writes that wait for room in the ring; further writes are refused. */
 export const writersWaitingBytesMax = shareOfMemory(1 / 16, { least: 16 * MiB, most: 1 * GiB });
 /** Overhead of a waiting write on top of its command: objects and promises. */
@@ -100,10 +98,10 @@ export const snapshotsKept = 2;
  */
 export const smallStateBytesMax = 4 * MiB;
 /**
- * Log between two snapshots, as a part of the state's size and at least and at most. A linked
+ * The log between two snapshots: the state's size divided by this, within two bounds. A linked
  * snapshot keeps the tables that compactions replace meanwhile: up to eight times that log.
  */
-export const snapshotIntervalPart = 1 / 16;
+export const snapshotIntervalsPerState = 16;
 export const snapshotIntervalBytesMin = 64 * MiB;
 export const snapshotIntervalBytesMax = 256 * MiB;
 /** Tables of a linked snapshot that share one file of parity. */

@@ -163,7 +163,7 @@ export class Checkpoint {
 
   async #shed(index: number, truncate: () => boolean | Promise<boolean>): Promise<void> {
     await this.#options.whenApplied();
-    if ((await this.#options.syncState()) < index || !(await truncate())) return;
+    if ((await this.#options.syncState()) < index || this.#closed || !(await truncate())) return;
     this.#shedIndex = index;
     if (this.#closed || !this.#isUnprotected) return;
     this.#failure = unprotected();
@@ -181,6 +181,8 @@ export class Checkpoint {
     if (this.newest?.kind !== 'links') return;
     this.#shedIndex = Math.max(this.#shedIndex, this.index);
     this.#snapshots = [];
+    this.#failure = unprotected();
+    this.want();
     await this.#options.prune(0, 'links');
   }
 
@@ -209,7 +211,7 @@ export class Checkpoint {
   #interval(): number {
     const { kind = 'copy', bytes = 0 } = this.newest ?? {};
     const { snapshotIntervalBytesMin: least, snapshotIntervalBytesMax: most } = limits;
-    const bySize = kind === 'copy' ? 0 : limits.snapshotIntervalPart * bytes;
+    const bySize = kind === 'copy' ? 0 : bytes / limits.snapshotIntervalsPerState;
     const usual = Math.min(Math.max(least, bySize), most);
     const bySpace = Math.max(spaceParts[kind] * this.#spaceLeft, spaceIntervalMin);
     const interval = Math.min(usual, this.#options.snapshotLogBytes, bySpace);

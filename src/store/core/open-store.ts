@@ -269,7 +269,7 @@ async function startLog(
     shared,
   );
   undo.add(() => started.log.close());
-  const windowBytes = Math.min(limits.ringWindowBytes, limits.plainWindowShare * options.ringBytes);
+  const windowBytes = Math.min(limits.ringWindowBytes, options.ringBytes / limits.plainRingWindows);
   started.log.limitMemory(windowBytes, backend.discard);
   return started;
 }
