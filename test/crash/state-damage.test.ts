@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../src/index.js';
 import { codeOf, MiB, messageOf, must, ThemisError } from '../../src/runtime/base/index.js';
 import { seededRandom } from '../../src/runtime/io/index.js';
+import { tablesOf, wreckTable } from '../fixtures/table-damage.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { location, newMachine, statePath } from './memory-machine.js';
 import { StoreWorkload } from './store-workload.js';
@@ -54,13 +55,13 @@ function flipBit(path: string | undefined, offset: number): void {
   closeSync(file);
 }
 
-/** A store whose tables have a flipped bit that nothing has read yet, and writes to merge with it. */
+/** A store whose tables have unread damage beyond their parity, and writes to merge with it. */
 async function damagedStore(folder: string) {
   const db = await open(folder, options);
   const writer = new Writer(db);
   await writer.writeAll();
   await db.compactRange(first, last);
-  for (const table of filesIn(join(folder, 'state'), '.ldb')) flipBit(table, 100);
+  for (const table of tablesOf(join(folder, 'state'))) wreckTable(table, 0.01);
   return { db, writer };
 }
 
@@ -68,7 +69,7 @@ async function contentsOf(db: Themis): Promise<Map<string, string>> {
   return new Map(await db.iterator().all());
 }
 
-test('a flipped bit that a compaction meets is healed while the store is written', async () => {
+test('damage that a compaction meets is healed while the store is written', async () => {
   const folder = temporaryFolder();
   const { db, writer } = await damagedStore(folder);
   const snapshot = db.snapshot();

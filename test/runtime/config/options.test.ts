@@ -50,6 +50,7 @@ test('absent options have the defaults of the table, and the result is frozen', 
     snapshotLogBytes: 1024 * MiB,
     metricsHost: '127.0.0.1',
     tracing: false,
+    compression: true,
   });
   assert.ok(Object.isFrozen(options));
   assert.equal(validateOptions('/data', { kernel: undefined, metricsPort: undefined }), options);

@@ -68,7 +68,9 @@ test('of a damaged backup everything is restored, or nothing and a reason', asyn
     const report = restore(damaged, restored);
     const result = await report.then(() => 'ok', codeOf);
     assert.equal(stampsOf(damaged), before, `${hit}: the backup is only read`);
-    if (name.source.startsWith('^state')) assert.match(`${(await report).findings}`, 'rebuilt');
+    if (name.source.startsWith('^state')) {
+      assert.match(`${(await report).findings}`, damage === flip ? 'by parity' : 'rebuilt');
+    }
     assert.is(result, outcome, `${hit}`);
     assert.is(fs.existsSync(restored), outcome === 'ok', `${hit}`);
     if (outcome === 'ok') await assertWhole(restored);

@@ -1,5 +1,5 @@
 /** Sizes, counts and compaction of a store, whole and in parts. */
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import * as path from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'uvu';
@@ -7,14 +7,14 @@ import * as assert from 'uvu/assert';
 import { open } from '../../../src/api/database/index.js';
 import { KiB } from '../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../src/runtime/config/index.js';
+import { tableBytesOf } from '../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const root = temporaryFolder();
 /** So that LevelDB cannot make it smaller. */
 const randomValue = () => Array.from({ length: 40 }, () => Math.random().toString(36)).join('');
-const value = randomValue();
 const count = 1_000;
-const bytes = count * value.length;
+const bytes = count * randomValue().length;
 
 for (const [name, options] of Object.entries({
   'a store': {},
@@ -24,8 +24,8 @@ for (const [name, options] of Object.entries({
     const db = await open(path.join(root, name), options);
     const logs = db.sublevel('logs');
     const keys = Array.from({ length: count }, (_, i) => `k${i}`);
-    await Promise.all(keys.map((key) => db.put(key, value + key)));
-    await Promise.all(keys.slice(0, 500).map((key) => logs.put(key, value + key)));
+    await Promise.all(keys.map((key) => db.put(key, randomValue())));
+    await Promise.all(keys.slice(0, 500).map((key) => logs.put(key, randomValue())));
     await db.compactRange('', '~');
     const size = await db.approximateSize('k', 'l');
     assert.ok(size > bytes / 2 && size < bytes * 2, `${size} of ${bytes}`);
@@ -48,7 +48,7 @@ for (const [name, options] of Object.entries({
     const tableBytes = (): number =>
       readdirSync(folder, { recursive: true, encoding: 'utf8' })
         .filter((file) => file.endsWith('.ldb'))
-        .reduce((sum, file) => sum + statSync(path.join(folder, file)).size, 0);
+        .reduce((sum, file) => sum + tableBytesOf(readFileSync(path.join(folder, file))), 0);
     await Promise.all(Array.from({ length: count }, (_, i) => db.put(`k${i}`, randomValue())));
     const snapshot = db.snapshot();
     await db.get('k0', { snapshot });

@@ -39,7 +39,7 @@ test('without a snapshot, or on a node that stopped, it comes to nothing', async
   }
 });
 
-test('sending comes to nothing when newer snapshots take the place of the sent one', async () => {
+test('sending goes on when a newer snapshot takes the place of the sent one', async () => {
   const directory = '/s';
   const files = new MemoryFileSystem();
   for (const path of [directory, `${directory}/snapshots`]) files.makeDirectory(path);
@@ -76,7 +76,7 @@ test('sending comes to nothing when newer snapshots take the place of the sent o
   replica.nameAt = () => null;
   const progress = { type: 'snapshotProgress', group: 1, index: 7, receivedBytes: 90 } as const;
   sender.progress({ node: 2, incarnation: 1 }, { ...progress, installed: false });
-  assert.equal([said, ended], [[0], [false]]);
+  assert.equal([said, ended], [[0, 90], []]);
   sender.close();
 });
 
