@@ -1,11 +1,13 @@
 /**
- * Act 3: bits rot in the applied state and in the newest snapshot. Act 4: while clients read, one
+ * Act 3: a bit rots in a table of the state, then a table is deleted. Act 4: while clients read, one
  * device is deleted and bits rot on another; then an empty folder takes the place of the first.
  */
 import { join, relative } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
 import { inLanes, must, ThemisError } from '../../../runtime/base/index.js';
 import type { FileSystem, RandomStream } from '../../../runtime/io/index.js';
+import { portableKernel } from '../../../runtime/kernel/index.js';
+import { tableName, tablesIn } from '../../../storage/state/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
 import { throwIfAborted } from '../common/with-store.js';
 import { bytesText, countText, durationText, plural } from '../text/units-text.js';
@@ -13,32 +15,46 @@ import { byteValues } from './ledger.js';
 import { now, onStore, type Scene, say, waitFor } from './scene.js';
 
 export async function rotAct(scene: Scene) {
-  const { context, folder, ledger } = scene;
+  const { context, folder } = scene;
   const { fileSystem, random } = context.environment;
-  // Twice: the store recovers from the older snapshot when the newer one is damaged.
   await onStore(scene, async (store) => {
-    await store.takeSnapshot();
-    await store.put('demo/snapshots', 'two');
-    ledger.acknowledged('demo/snapshots', Buffer.from('two'));
+    await store.compactRange('', '\uffff');
     await store.takeSnapshot();
   });
-  const tables = filesLike(fileSystem, join(folder, 'state'), /^\d+\.(?:ldb|sst|log)$/);
-  const largest = tables.toSorted((a, b) => b.bytes - a.bytes)[0];
-  // Their names are their indexes in hexadecimal: the newest is the last.
-  const newest = filesLike(fileSystem, join(folder, 'snapshots'), /\.snapshot$/).at(-1);
-  const victims = [must(largest, 'a table of the state'), must(newest, 'a snapshot')];
-  const stream = random(scene.seed).stream('rot');
-  // The first half of a table is data; its index and footer lie at the end.
-  for (const { path, bytes } of victims) flipBit(fileSystem, path, 0, bytes / 2, stream);
-  const names = victims.map(({ path }) => relative(folder, path)).join(' and ');
-  await say(scene, `   flipped a bit in ${names}`);
+  const rotten = largestTable(scene);
+  flipBit(fileSystem, rotten.path, 0, rotten.bytes, random(scene.seed).stream('rot'));
+  const first = await survive(scene, `flipped a bit in ${relative(folder, rotten.path)}`);
+  const lost = largestTable(scene);
+  fileSystem.unlink(lost.path);
+  const second = await survive(scene, `deleted ${relative(folder, lost.path)}`);
+  return {
+    damages: 2,
+    noticed: Number(first.isNoticed) + Number(second.isNoticed),
+    verifiedBytes: first.verifiedBytes + second.verifiedBytes,
+  };
+}
+
+/** `bytes` leaves out the parity at the end of its file. */
+function largestTable({ context, folder }: Scene) {
+  const state = join(folder, 'state');
+  const tables = tablesIn(context.environment.fileSystem, state, portableKernel)?.live ?? [];
+  const table = must(tables.toSorted((a, b) => b.bytes - a.bytes)[0], 'a table of the state');
+  return { path: join(state, tableName(table)), bytes: table.bytes };
+}
+
+/** Opens the damaged store, and compares all that it has acknowledged. */
+function survive(scene: Scene, damage: string) {
   return onStore(scene, async (store) => {
-    const { rebuilt, setAside } = (await store.info()).recovery;
-    const verifiedBytes = await ledger.verify(store, context.signal);
-    const noticed = (rebuilt === null ? 0 : 1) + Math.min(1, setAside.length);
-    const found = `${noticed} of ${victims.length} noticed and repaired by the next open`;
-    await say(scene, `   ${found}; nothing is lost`);
-    return { damages: victims.length, noticed, verifiedBytes };
+    const verifiedBytes = await scene.ledger.verify(store, scene.context.signal);
+    const isRebuilt = (await store.info()).recovery.rebuilt !== null;
+    const isRepaired = async () => ((await store.health()).audit?.repairedTables ?? 0) > 0;
+    const isAuditing = async () => (await store.health()).audit?.isRunning === true;
+    // If no read has met the bit, the audit does.
+    await waitFor(scene, async () => isRebuilt || (await isRepaired()) || !(await isAuditing()));
+    const isNoticed = isRebuilt || (await isRepaired());
+    const repair = isRebuilt ? 'rebuilt from the snapshot' : 'repaired by parity';
+    await say(scene, `   ${damage}: ${isNoticed ? repair : 'not noticed'}; nothing is lost`);
+    return { isNoticed, verifiedBytes };
   });
 }
 

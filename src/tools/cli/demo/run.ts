@@ -68,7 +68,7 @@ async function perform(scene: Scene, source: string, folder: string | null): Pro
   const store = await onStore(scene, (opened) => storeAct(scene, opened, source));
   await title('2. Kill the writing process with kill -9');
   const crash = await crashAct(scene);
-  await title('3. Flip bits on the disk');
+  await title('3. Damage files on the disk');
   const rot = await rotAct(scene);
   await title('4. Lose a device while clients read');
   const heal = await onStore(scene, (opened) => healAct(scene, opened));
