@@ -50,11 +50,12 @@ async function missing(store: ClusterStore, count: number): Promise<string[]> {
   return keys.filter((key, i) => String(values[i]) !== `v-${key}`);
 }
 
-/** A closed cluster with keys k0 to k(count - 1). */
+/** A closed cluster with keys k0 to k(count - 1) on every node. */
 async function closedCluster(count: number): Promise<string> {
   const location = temporaryFolder();
   const store = await openIn(location);
   await fill(store, 0, count);
+  await whole(store);
   await store.close();
   return location;
 }
