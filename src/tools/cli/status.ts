@@ -25,9 +25,9 @@ interface StatusReport {
 export async function run(context: CommandContext): Promise<Answer> {
   const found = await readStore(context, async (store) => {
     await surveyed(store);
-    const [status, health] = [await store.info(), await store.health()];
-    // An unhealthy store may be unable to count.
+    // First, so that health has the damage that keeps a store from counting.
     const contents = await store.contents().catch(() => null);
+    const [status, health] = [await store.info(), await store.health()];
     return { status, health, contents };
   });
   const { status, health, contents } = found;

@@ -351,7 +351,7 @@ function stateFinding({ files, folder, kernel }: Check): Finding {
     case 'damaged': {
       const text = `damaged: ${audit.file} at ${audit.offset}: ${audit.why}`;
       const advice =
-        'once it is open, the store repairs it from parity, or from snapshot and log; check the disk';
+        'an open store repairs it if parity, or snapshot and log, suffice; check the disk';
       return fail('state', text, advice);
     }
   }

@@ -1,7 +1,7 @@
 /** Devices of large values, in words and tables. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { must } from '../../../runtime/base/index.js';
+import { isThemisError, must } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
 import { escapedLine } from './escapes.js';
@@ -96,10 +96,13 @@ function painted(state: DeviceStatus['state'], text: string, style: Style): stri
 
 /**
  * Resolves when the survey of the devices has ended. Repairs that it starts continue afterwards.
+ * A store that is only read has no survey, and its health says so.
  */
 export async function surveyed(store: Themis): Promise<void> {
   if ((await store.devices()).length === 0) return;
   await new Promise<void>((resolve, reject) => {
     store.repair({ onProgress: () => resolve() }).then(() => resolve(), reject);
+  }).catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_READ_ONLY')) throw error;
   });
 }
