@@ -42,6 +42,13 @@ struct Layout {
         stripes((data_pages + kDataRows - 1) / kDataRows),
         pages(data_pages + kParityRows * stripes) {}
 
+  // The length of a file determines its layout, so damage in its end costs no parity.
+  static Layout of_file(uint64_t file_bytes) {
+    const uint64_t all_pages = (file_bytes - sizeof(End)) / (kPageBytes + sizeof(uint32_t));
+    const uint64_t parity_pages = kParityRows * ((all_pages + kRows - 1) / kRows);
+    return Layout((all_pages - std::min(all_pages, parity_pages)) * kPageBytes);
+  }
+
   uint64_t page_at(size_t row, uint64_t stripe) const {
     if (row >= kDataRows) return data_pages + (row - kDataRows) * stripes + stripe;
     const uint64_t page = row * stripes + stripe;
@@ -124,7 +131,7 @@ void multiply(const kernel::CodingPlan& plan, std::string& rows, size_t length) 
                    false);
 }
 
-// A table whose checksums of pages are intact.
+// A table and the checksums of its pages. A damaged checksum counts as damage of its page.
 class CheckedTable {
  public:
   CheckedTable(int descriptor, const Layout& layout, const std::vector<uint32_t>& crcs)
@@ -160,8 +167,9 @@ class CheckedTable {
     if (!missing.empty()) multiply(plan_for(missing), rows, kPageBytes);
     for (const uint8_t row : missing) {
       const uint64_t page = layout_.page_at(row, stripe);
-      if (!is_sound(page, &rows[row * kPageBytes])) return false;
-      rebuilt[page].assign(&rows[row * kPageBytes], kPageBytes);
+      const char* const bytes = &rows[row * kPageBytes];
+      if (is_sound(page, bytes)) rebuilt[page].assign(bytes, kPageBytes);
+      else if (!is_stored(page, bytes)) return false;
     }
     return true;
   }
@@ -174,6 +182,10 @@ class CheckedTable {
   bool is_sound(uint64_t page, const char* bytes) const {
     return crc_of(bytes, kPageBytes) == crcs_[page];
   }
+  bool is_stored(uint64_t page, const char* bytes) const {
+    std::string stored(kPageBytes, '\0');
+    return read_pages(page, 1, stored.data()) && std::memcmp(stored.data(), bytes, kPageBytes) == 0;
+  }
   bool read_sound(uint64_t page, char* target) const {
     return read_pages(page, 1, target) && is_sound(page, target);
   }
@@ -183,23 +195,14 @@ class CheckedTable {
   const std::vector<uint32_t>& crcs_;
 };
 
-// The length of the table; 0 unless the file ends with intact checksums.
-uint64_t read_checksums(int descriptor, std::vector<uint32_t>& crcs) {
-  const off_t file_bytes = lseek(descriptor, 0, SEEK_END);
-  End end;
-  if (file_bytes < static_cast<off_t>(sizeof end)) return 0;
-  const auto size = static_cast<uint64_t>(file_bytes);
-  char* const end_bytes = reinterpret_cast<char*>(&end);
-  if (read_at(descriptor, end_bytes, sizeof end, size - sizeof end) != sizeof end) return 0;
-  if (std::memcmp(end.magic, kEnd.magic, sizeof end.magic) != 0) return 0;
-  if (end.version != kEnd.version || end.table_bytes > size) return 0;
-  const Layout layout(end.table_bytes);
-  if (layout.file_bytes() != size) return 0;
+// Whether the checksums and the end are intact. What cannot be read stays zero.
+bool read_checksums(int descriptor, const Layout& layout, std::vector<uint32_t>& crcs) {
   crcs.resize(layout.pages);
-  const auto bytes = static_cast<ssize_t>(crcs.size() * sizeof(uint32_t));
-  char* const target = reinterpret_cast<char*>(crcs.data());
-  if (read_at(descriptor, target, bytes, layout.pages * kPageBytes) != bytes) return 0;
-  return crc_of_end(crcs, end) == end.crc ? end.table_bytes : 0;
+  End end = {};
+  read_at(descriptor, reinterpret_cast<char*>(crcs.data()), crcs.size() * sizeof(uint32_t),
+          layout.pages * kPageBytes);
+  read_at(descriptor, reinterpret_cast<char*>(&end), sizeof end, layout.file_bytes() - sizeof end);
+  return end.version == kEnd.version && crc_of_end(crcs, end) == end.crc;
 }
 
 // Whole pages, so that the system reads no bad sector in order to write it.
@@ -276,15 +279,20 @@ bool append_parity(int descriptor, uint64_t table_bytes) {
 }
 
 TableCondition repair_table(int descriptor, const std::string& name, Pages& rebuilt) {
+  const off_t file_bytes = lseek(descriptor, 0, SEEK_END);
+  if (file_bytes <= static_cast<off_t>(kPageBytes)) return TableCondition::kWithoutParity;
+  const Layout layout = Layout::of_file(static_cast<uint64_t>(file_bytes));
+  if (layout.file_bytes() != static_cast<uint64_t>(file_bytes)) {
+    return TableCondition::kWithoutParity;
+  }
   std::vector<uint32_t> crcs;
-  const uint64_t table_bytes = read_checksums(descriptor, crcs);
-  if (table_bytes == 0) return TableCondition::kWithoutParity;
-  const Layout layout(table_bytes);
+  const bool is_intact = read_checksums(descriptor, layout, crcs);
   const CheckedTable table(descriptor, layout, crcs);
   for (const uint64_t stripe : table.damaged_stripes()) {
-    if (!table.rebuild(stripe, rebuilt)) return TableCondition::kBeyondRepair;
+    if (table.rebuild(stripe, rebuilt)) continue;
+    return is_intact ? TableCondition::kBeyondRepair : TableCondition::kWithoutParity;
   }
-  if (rebuilt.empty()) return TableCondition::kSound;
+  if (rebuilt.empty()) return is_intact ? TableCondition::kSound : TableCondition::kWithoutParity;
   return write_pages(name, rebuilt) ? TableCondition::kRepaired : TableCondition::kRepairedInMemory;
 }
 

@@ -100,6 +100,24 @@ testAddon('every kind of read repairs any four pages, and any run of a sixteenth
   }
 });
 
+testAddon('a flipped bit in the checksums or in the end costs no parity', async () => {
+  for (const count of [1, 250, 1_500]) {
+    const { table, sound } = await folderOf(count);
+    const files = must(tableFiles(undefined), 'the addon');
+    // The checksums of the four last pages, and the end.
+    for (let back = 1; back <= 40; back += 3) {
+      rotTable(table);
+      changeFile(table, (bytes) => {
+        bytes.writeUInt8(bytes.readUInt8(bytes.length - back) ^ 8, bytes.length - back);
+      });
+      assert.is(files.repair(table), 'repaired', `${back} bytes from the end`);
+      assert.is(files.repair(table), 'without parity');
+      files.addParity(table, tableBytesOf(sound));
+      assert.ok(readFileSync(table).equals(sound), 'the file is as it was written');
+    }
+  }
+});
+
 testAddon('a compaction repairs the table that it reads', async () => {
   const { folder, table } = await folderOf(250);
   rotTable(table);
