@@ -114,7 +114,10 @@ Status link_tables(const Store& store, const std::string& target, const std::str
     for (const FileMetaData* file : files) {
       const std::string from = leveldb::TableFileName(store.path(), file->number);
       if (link(from.c_str(), leveldb::TableFileName(target, file->number).c_str()) != 0) {
-        return Status::IOError(from, strerror(errno));
+        const int error = errno;
+        const bool is_lost = error == ENOENT && access(from.c_str(), F_OK) != 0;
+        return is_lost ? Status::Corruption(from, "it is missing")
+                       : Status::IOError(from, strerror(error));
       }
       edit.AddFile(level, file->number, file->file_size, file->smallest, file->largest);
     }

@@ -106,6 +106,18 @@ for (const options of [{}, { readOnly: true }, { kernel: 'portable' }] as const)
   });
 }
 
+testAddon('a table that is deleted while it is open comes back at the next snapshot', async () => {
+  const folder = copyOf(sound);
+  const db = await open(folder);
+  await scanAll?.(db, records);
+  rmSync(sharedTable(folder));
+  await db.takeSnapshot().catch((error) => assert.is(codeOf(error), 'THEMIS_STATE_CORRUPT'));
+  while ((await db.info()).stateRebuilds === 0) await setTimeout(20);
+  await db.takeSnapshot();
+  await scanAll?.(db, records);
+  await db.close();
+});
+
 testAddon('rot costs no rebuild, not even for getSync, and health reports it', async () => {
   const folder = copyOf(sound);
   for (const table of tablesOf(join(folder, 'state'))) rotTable(table);
