@@ -1,7 +1,7 @@
 /**
  * Replicas whose states are large: their snapshots are links, and other nodes are their spare copy.
  */
-import { readdirSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
@@ -21,6 +21,7 @@ const shardOf = (folder: string, node: number) => join(folder, `node-${node}/sha
 const stateOf = (folder: string, node: number) => join(shardOf(folder, node), 'state');
 
 function testAddon(title: string, run: () => Promise<void>): void {
+  if (!title.includes(process.argv[2] ?? '')) return;
   test(title, async () => (hasAddon ? run() : console.log(`skip: ${title}: needs the addon`)));
 }
 
@@ -71,6 +72,22 @@ for (const [name, read] of Object.entries(readers)) {
     await db.close();
   });
 }
+
+testAddon('a start with a destroyed table costs a node that replica alone', async () => {
+  const folder = copyOf(await largeStore({ replicas: 3, shards: 2 }));
+  for (const node of [1, 2]) {
+    const state = join(folder, `node-${node}/shards/group-${node}/state`);
+    for (const table of tablesOf(state)) truncateSync(table);
+  }
+  // The first open may end before the snapshots have arrived.
+  await (await open(folder)).close();
+  const db = await open(folder);
+  await readAll(db);
+  while (/being restored/.test((await db.health()).findings.join())) await setTimeout(20);
+  await whenAllCount(db);
+  await db.close();
+  for (const node of nodes) assert.not.ok(existsSync(join(folder, `node-${node}/lost`)));
+});
 
 testAddon('a node that lost its folder gets a copy, while links replace the snapshot', async () => {
   const folder = copyOf(sound);

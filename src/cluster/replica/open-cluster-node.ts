@@ -37,7 +37,12 @@ import { portsOf } from './sealed-file.js';
 import { NodeMemory } from './shards/node-memory.js';
 import { hasEntries, ReplicaHost } from './shards/replica-host.js';
 import type { ReplicaHostOptions } from './shards/replica-host-options.js';
-import { makeFolder, type PreparedReplica, prepareReplicaState } from './shards/replica-state.js';
+import {
+  lacksTable,
+  makeFolder,
+  type PreparedReplica,
+  prepareReplicaState,
+} from './shards/replica-state.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
 
@@ -93,8 +98,13 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     if (found === null) refuseMissingState(setting, journal);
     // If the log begins after the state's applied index, a snapshot covers the gap.
     const isWhole = found && found.prepared.meta.appliedIndex >= (journal?.baseIndex ?? 0);
+    const awaitsPeer =
+      found !== null &&
+      journal !== undefined &&
+      journal.membership.members.length > 1 &&
+      lacksTable(backend, found, journal.baseIndex);
     const whole =
-      found === null || isWhole || journal === undefined || !hasEntries(journal)
+      found === null || isWhole || awaitsPeer || journal === undefined || !hasEntries(journal)
         ? found
         : await prepareReplicaState(backend, setting, journal.baseIndex);
     return createHost(options, shared, { setting, prepared: whole }, group, { log, report });

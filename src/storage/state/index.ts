@@ -62,6 +62,7 @@ export { type AuditResult, auditLevelDb, repairLevelDb } from './leveldb-audit.j
 export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
 export { removeUnusedTables, tablesIn } from './leveldb-unused.js';
 export {
+  hasLinkedAside,
   type LinkedSnapshot,
   linkedCorrupt,
   linkedPaths,

@@ -61,6 +61,15 @@ export function linkedPaths(fileSystem: FileSystem, directory: string): string[]
   return linked.sort((a, b) => serialOf(b) - serialOf(a)).map((name) => `${folder}/${name}`);
 }
 
+/** Whether a linked snapshot of this data folder was set aside as damaged. */
+export function hasLinkedAside(fileSystem: FileSystem, directory: string): boolean {
+  const folder = `${directory}/aside`;
+  return (
+    fileSystem.stat(folder) !== null &&
+    fileSystem.list(folder).some((name) => linkedName.test(name))
+  );
+}
+
 export function nextLinkedPath(fileSystem: FileSystem, directory: string, index: number): string {
   const [newest] = linkedPaths(fileSystem, directory);
   const serial = newest === undefined ? 1 : serialOf(newest) + 1;

@@ -28,7 +28,12 @@ import type { GroupListener } from './group-listener.js';
 import type { ReplicaHostOptions } from './replica-host-options.js';
 import type { ReplicaNode } from './replica-node.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';
-import { openReplicaState, type PreparedReplica, prepareReplicaState } from './replica-state.js';
+import {
+  lacksTable,
+  openReplicaState,
+  type PreparedReplica,
+  prepareReplicaState,
+} from './replica-state.js';
 import { ShardReplica } from './shard-replica.js';
 import type { InstalledSnapshot } from './snapshot-receiver.js';
 import { SnapshotTransfers } from './snapshot-transfers.js';
@@ -158,7 +163,9 @@ export class ReplicaHost implements GroupListener {
     await this.#changes.take(async () => {
       if (this.#isClosed || this.isDormant) return;
       const prepared = this.#prepared ?? (await this.#prepare(recovered.baseIndex));
-      this.#replica = await this.#open(prepared);
+      if (lacksTable(this.backend, prepared, recovered.baseIndex)) {
+        this.#failure.restoreFailed(entryTruncated(prepared.prepared.meta.appliedIndex + 1));
+      } else this.#replica = await this.#open(prepared);
     });
     const requireRunning = (): void => {
       if (this.#isClosed || !node.isRunning) throw stoppedError();
@@ -167,6 +174,7 @@ export class ReplicaHost implements GroupListener {
     return () => {
       requireRunning();
       node.addGroup({ group: this.group, recovered, listener: this, records });
+      if (this.#failure.isActive) this.#stopServing();
     };
   }
 

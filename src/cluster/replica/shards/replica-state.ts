@@ -2,7 +2,12 @@
  * Opens the state of a replica with the opener and the state thread of a plain store. The thread
  * applies the shard's ring; the main loop reads through a handle of its own.
  */
-import { type KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
+import {
+  hasLinkedAside,
+  type KeyValueStore,
+  LiveSnapshots,
+  StateControl,
+} from '../../../storage/state/index.js';
 import {
   type Backend,
   type ComputeTarget,
@@ -35,6 +40,18 @@ export async function prepareReplicaState(
   const survey = await backend.compute('survey-snapshots', setting);
   const prepared = await new StateOpener(backend, setting, survey).prepare(logStart, 'later');
   return { setting, survey, prepared };
+}
+
+/**
+ * Whether the state ends before its journal begins, after a table of it was destroyed. A replica
+ * keeps no parity across tables, so only another member can restore it.
+ */
+export function lacksTable(
+  { fileSystem }: Backend,
+  { setting, prepared }: PreparedReplica,
+  journalBase: number,
+): boolean {
+  return prepared.meta.appliedIndex < journalBase && hasLinkedAside(fileSystem, setting.directory);
 }
 
 /** An open state whose loop is running. */

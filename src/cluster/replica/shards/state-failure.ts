@@ -120,7 +120,10 @@ export class StateFailure {
         `Node ${node}: its drive has no space for the state. Free some; it then goes on.`,
       );
     } else if (this.#error !== null) {
-      const why = this.#error.message;
+      const isPeerAsked = this.#error.code === 'THEMIS_SNAPSHOT_CORRUPT';
+      const why = isPeerAsked
+        ? 'It needs a snapshot from another replica, or a backup.'
+        : this.#error.message;
       findings.push(`${where}: the state cannot serve and is being restored. ${why}`);
     }
     return findings;
