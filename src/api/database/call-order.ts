@@ -6,7 +6,7 @@
  * goes before everything that waits for that update, which rules out deadlocks.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { ThemisError } from '../../runtime/base/index.js';
+import { Deferred, ThemisError } from '../../runtime/base/index.js';
 
 /** Names of keys, or `all` for an iterator. */
 type CallKeys = readonly string[] | 'all';
@@ -67,10 +67,7 @@ export class CallOrder {
     const blocked = dependentsOf(owners);
     const queues = names.map((name) => this.#queues.get(name) ?? []);
     if (kind === 'write') for (const queue of queues) checkNoCycle(queue, blocked, owners);
-    let end = (): void => undefined;
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: ended, resolve: end } = new Deferred();
     const dependents = owners.slice(0, 1);
     const call: PendingCall = {
       order: this,

@@ -1,5 +1,6 @@
 /** Counts the calls that Themis adds to those of abstract-level. */
 
+import { Deferred } from '../../runtime/base/index.js';
 import { kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 
@@ -19,10 +20,7 @@ export async function* streamedRead(
   { calls = unmeasured }: CountingStore,
   chunks: AsyncGenerator<Buffer, void, undefined>,
 ): AsyncGenerator<Buffer, void, undefined> {
-  let fail = (_error: unknown): void => undefined;
-  const failure = new Promise<never>((_, reject) => {
-    fail = reject;
-  });
+  const { promise: failure, reject: fail } = new Deferred<never>();
   calls.count(kinds.read, failure).catch(() => undefined); // The reader gets the error.
   try {
     yield* chunks;

@@ -2,6 +2,7 @@
 import {
   assert,
   bufferOf,
+  Deferred,
   isThemisError,
   messageOf,
   ThemisError,
@@ -24,7 +25,7 @@ export class RelayedPort implements FramePort {
   #isOpen = false;
   #isEnded = false;
   readonly #newerCalls = new RefusedCalls(refusalByFirstRelay);
-  #resumed: { readonly promise: Promise<void>; readonly resolve: () => void } | null = null;
+  #resumed: Deferred | null = null;
   listener = noListener;
 
   /** `caller`: the connection to the relaying node. Throws when that has ended. */
@@ -61,12 +62,7 @@ export class RelayedPort implements FramePort {
   }
 
   pause(): void {
-    if (this.#resumed !== null) return;
-    let resolve = nothing;
-    const promise = new Promise<void>((done) => {
-      resolve = done;
-    });
-    this.#resumed = { promise, resolve };
+    this.#resumed ??= new Deferred();
   }
 
   resume(): void {

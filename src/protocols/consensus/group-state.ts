@@ -2,7 +2,7 @@
  * State that the roles of one replica share: the log, the journal, the promise, the commit index,
  * and the memberships in the log. All changes to them are made here.
  */
-import { assert } from '../../runtime/base/index.js';
+import { assert, lowerBound } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -301,15 +301,8 @@ export class GroupState {
   #firstOther(block: EntryBlock, end: number): number | null {
     const isSame = (index: number) => this.log.nameAt(index)?.chain === block.nameAt(index).chain;
     if (isSame(end)) return null;
-    let low = block.firstIndex;
-    let high = end;
-    // Equal chain values: equal logs up to there.
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if (isSame(middle)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    // Equal chain values mean equal logs up to that index.
+    return lowerBound(block.firstIndex, end, isSame);
   }
 
   /** Merges a block that begins in a hole; returns its remainder, or null. */

@@ -3,6 +3,8 @@
  * that never change, each more than twice as long as the next newer one. So a cursor sees the
  * writes as of its creation without a copy, and a write is merged a logarithmic number of times.
  */
+
+import { lowerBound } from '../../runtime/base/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
 import { isAboveRange, isBelowRange, isInRange } from './common/key-span.js';
 
@@ -99,13 +101,7 @@ export class OwnCursor {
 
 /** The place from which on `isPast` holds; the run's length if it never does. */
 function firstOf(run: SortedRun, isPast: (name: string) => boolean): number {
-  let [from, to] = [0, run.length];
-  while (from < to) {
-    const middle = (from + to) >>> 1;
-    if (isPast((run[middle] as OwnEntry).name)) to = middle;
-    else from = middle + 1;
-  }
-  return from;
+  return lowerBound(0, run.length, (at) => !isPast((run[at] as OwnEntry).name));
 }
 
 function merged(older: SortedRun, newer: SortedRun): SortedRun {

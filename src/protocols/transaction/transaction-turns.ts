@@ -4,7 +4,7 @@
  * for its end, and so do first attempts before they commit there. A turn enters all of its keys at
  * once, so there is no deadlock, and expires after a timeout.
  */
-import { KeyOrder } from '../../runtime/base/index.js';
+import { Deferred, KeyOrder } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 
@@ -28,10 +28,7 @@ export class TransactionTurns {
   /** Resolves when it is this transaction's turn, with the function that ends it. */
   async take(names: readonly string[]): Promise<() => void> {
     const before = this.#order.before(names);
-    let end: () => void = () => undefined;
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: ended, resolve: end } = new Deferred();
     this.#order.enter(names, ended);
     await before;
     const timer = this.#timers.after(limits.transactionTurnMs, end);

@@ -17,6 +17,7 @@ export {
   viewOf,
   writeU64,
 } from './bytes.js';
+export { Deferred } from './deferred.js';
 export {
   codeOf,
   type ErrorCode,
@@ -35,6 +36,7 @@ export { groupBy } from './group-by.js';
 export { inLanes } from './in-lanes.js';
 export { isoTimeOf } from './iso-time.js';
 export { KeyOrder } from './key-order.js';
+export { lowerBound } from './lower-bound.js';
 export { SerialQueue } from './serial-queue.js';
 export { Undo } from './undo.js';
 export { alignUp, GiB, KiB, MiB } from './units.js';

@@ -11,7 +11,7 @@
  */
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
-import { messageOf, must, ThemisError } from '../base/index.js';
+import { Deferred, messageOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { whyNoThreads } from '../io/index.js';
 import { LoadingThreads } from './loading-threads.js';
@@ -61,8 +61,7 @@ export class ResidentThread implements ThreadPart {
   readonly #requests = new Map<number, PendingRequest>();
   readonly #worker: Worker;
   /** Rejects when the thread exits unexpectedly. */
-  readonly #exited: Promise<never>;
-  #rejectExited: (exitError: ThemisError) => void = () => undefined;
+  readonly #exited = new Deferred<never>();
   readonly #loading = new LoadingThreads();
   readonly #parts = new Map<number, ResidentPart>();
   #nextId = 1;
@@ -91,11 +90,6 @@ export class ResidentThread implements ThreadPart {
     this.#piscina.on('error', (error: unknown) => this.#handleExit(messageOf(error)));
     port1.on('message', (message: ThreadAnswer | PartEvent) => this.#receive(message));
     port1.unref();
-    this.#exited = new Promise((_, reject) => {
-      this.#rejectExited = reject;
-    });
-    // The thread may exit while no task awaits this promise; `onExit` reports that.
-    this.#exited.catch(() => undefined);
     this.#worker = must(this.#piscina.threads[0], 'piscina starts the least number of threads');
     this.#loading.watch([this.#worker]);
     this.#worker.once('exit', (code: number) => this.#handleExit(`exit code ${code}`));
@@ -128,7 +122,7 @@ export class ResidentThread implements ThreadPart {
     try {
       const started = this.#piscina.run({ argument, port }, { transferList: [port] });
       // piscina never settles a task whose thread exited before it was ready.
-      outcome = await Promise.race([started, this.#exited]);
+      outcome = await Promise.race([started, this.#exited.promise]);
     } catch (error) {
       throw this.#handleExit(messageOf(error));
     }
@@ -194,7 +188,7 @@ export class ResidentThread implements ThreadPart {
     if (this.#closing) return exitError;
     this.#exitError = exitError;
     this.#rejectAll(exitError);
-    this.#rejectExited(exitError);
+    this.#exited.reject(exitError);
     this.#onExit?.(exitError);
     for (const part of this.#parts.values()) part.onExit(exitError);
     return exitError;

@@ -8,6 +8,8 @@
  *
  * A write of the interval changes the page in place, so that it never has to be read again.
  */
+
+import { lowerBound } from '../../runtime/base/index.js';
 import { intervalBetween, type KeyInterval } from './key-interval.js';
 import type { KeyValueEntry } from './key-value-store.js';
 import { currentHeaderBytes, expiryAt, kindOfRecord, storedValue } from './state-record.js';
@@ -147,14 +149,7 @@ export class RangePage {
 
   /** Index of the first record whose key is not below this one. */
   #indexOf(key: Uint8Array): number {
-    let low = 0;
-    let high = this.records;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#compareAt(middle, key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return lowerBound(0, this.records, (at) => this.#compareAt(at, key) < 0);
   }
 
   #compareAt(at: number, key: Uint8Array): number {

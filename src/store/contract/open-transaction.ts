@@ -6,7 +6,7 @@ import {
   type TransactionBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { isThemisError, type ThemisError } from '../../runtime/base/index.js';
+import { Deferred, isThemisError, type ThemisError } from '../../runtime/base/index.js';
 import type { LeaderTransaction, ShardTransactions } from './shard-transactions.js';
 
 export class OpenTransaction {
@@ -18,7 +18,7 @@ export class OpenTransaction {
   /** Null until the callback reads or writes. */
   #opened: LeaderTransaction | null = null;
   #failure: ThemisError | null = null;
-  #reject: (error: ThemisError) => void = () => undefined;
+  readonly #failed = new Deferred<never>();
 
   constructor(
     transactions: ShardTransactions,
@@ -28,10 +28,7 @@ export class OpenTransaction {
     this.#transactions = transactions;
     this.#budget = budget;
     this.#protocol = protocol;
-    this.failed = new Promise<never>((_, reject) => {
-      this.#reject = reject;
-    });
-    this.failed.catch(() => undefined); // Callbacks race with it, and may be faster.
+    this.failed = this.#failed.promise;
   }
 
   get failure(): ThemisError | null {
@@ -41,7 +38,7 @@ export class OpenTransaction {
   /** Ends the transaction, unless it is over. */
   fail(error: ThemisError): void {
     this.#failure ??= error;
-    this.#reject(error);
+    this.#failed.reject(error);
   }
 
   /** Calls the leader; the first call begins the transaction there. */

@@ -1,4 +1,5 @@
 /** The list of a page's commands, in one array: it costs no object for each of them. */
+import { lowerBound } from '../../runtime/base/index.js';
 
 export interface PageCommand {
   readonly version: number;
@@ -39,13 +40,7 @@ export class PageCommands implements Iterable<PageCommand> {
 
   /** How many have this version or an earlier one. */
   countUpTo(version: number): number {
-    let [low, high] = [0, this.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.versionAt(middle) <= version) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return lowerBound(0, this.length, (at) => this.versionAt(at) <= version);
   }
 
   *[Symbol.iterator](): Iterator<PageCommand> {

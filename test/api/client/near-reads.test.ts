@@ -4,11 +4,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import { NearReads } from '../../../src/api/client/near-reads.js';
-import { Deferred } from '../../../src/cluster/member/deferred.js';
 import type { RunningNode } from '../../../src/cluster/member/index.js';
 import { ShardLeader, VersionProofs } from '../../../src/cluster/router/index.js';
 import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js';
-import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
+import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.js';
 import {
   type Clock,
   holdProcess,

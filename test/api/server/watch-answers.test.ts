@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { watchAnswers } from '../../../src/api/server/watch-answers.js';
 import { WatchedLeaders } from '../../../src/api/server/watched-leaders.js';
-import { Deferred } from '../../../src/cluster/member/deferred.js';
+import { Deferred } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { ChangeStream } from '../../../src/store/contract/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';

@@ -3,11 +3,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClientStore } from '../../../src/api/client/client-store.js';
-import { Deferred } from '../../../src/cluster/member/deferred.js';
 import { NodeEngine } from '../../../src/cluster/replica/index.js';
 import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
 import { type Attempt, defaultBudget } from '../../../src/protocols/transaction/index.js';
-import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
+import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { isProbeKey } from '../../../src/storage/state/index.js';
 import type { ChangeStream } from '../../../src/store/contract/index.js';
 import { clientOf } from '../../api/server/client-of.js';

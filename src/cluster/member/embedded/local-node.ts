@@ -1,10 +1,10 @@
 /** One node of an embedded cluster: the node of `themis node`, and the stage of its start. */
 
 import { type ConsensusTiming, consensusTiming } from '../../../protocols/consensus/index.js';
+import { Deferred } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { NodeReport } from '../../../store/contract/index.js';
 import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../replica/index.js';
-import { Deferred } from '../deferred.js';
 import type { NodeEnvironment, NodeOwner } from '../node-links.js';
 import type { NodeProcess } from '../start/node-process.js';
 import { startNodeOn } from '../start/start-node-on.js';

@@ -9,6 +9,7 @@
 
 import type { NodeMembership } from '../../../protocols/metadata/index.js';
 import {
+  Deferred,
   isThemisError,
   messageOf,
   type ThemisError,
@@ -31,7 +32,6 @@ import {
   requireMovable,
   setAside,
 } from '../../replica/index.js';
-import { Deferred } from '../deferred.js';
 import { newestStarts } from '../directory/handshake.js';
 import { MemoryLinks } from '../memory-links.js';
 import { majorityLost, recoverNodes } from '../start/recover-nodes.js';

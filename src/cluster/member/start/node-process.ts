@@ -8,7 +8,7 @@ import type {
   NodeMembership,
   NodeRecord,
 } from '../../../protocols/metadata/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, ThemisError, Deferred } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventFile } from '../../../runtime/events/index.js';
 import { type FramePort, type Network, packageVersion } from '../../../runtime/io/index.js';
@@ -22,7 +22,6 @@ import {
   type NodeFolder,
   type ReplicaSummary,
 } from '../../replica/index.js';
-import { Deferred } from '../deferred.js';
 import { DirectoryLeader } from '../directory/directory-leader.js';
 import { Gossip } from '../directory/gossip.js';
 import { isReplaced, merged, replaced } from '../directory/handshake.js';

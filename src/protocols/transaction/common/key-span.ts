@@ -2,7 +2,7 @@
  * Keys as latin1 strings (names), and spans of them. Names sort like the bytes and work as keys of
  * maps and sets.
  */
-import { bufferOf } from '../../../runtime/base/index.js';
+import { bufferOf, lowerBound } from '../../../runtime/base/index.js';
 import { type Codec, fields, orNull } from '../../../runtime/codec/index.js';
 import type { KeyRange } from '../../../storage/state/index.js';
 
@@ -76,13 +76,8 @@ export function joined(spans: readonly KeySpan[]): KeySpan[] {
 
 /** Whether one of the spans, as `joined` gives them, has the key. */
 export function isInSpans(name: string, spans: readonly KeySpan[]): boolean {
-  let [from, to] = [0, spans.length];
-  while (from < to) {
-    const middle = (from + to) >>> 1;
-    if ((spans[middle] as KeySpan).low <= name) from = middle + 1;
-    else to = middle;
-  }
-  const span = spans[from - 1];
+  const after = lowerBound(0, spans.length, (at) => (spans[at] as KeySpan).low <= name);
+  const span = spans[after - 1];
   return span !== undefined && isInSpan(name, span);
 }
 

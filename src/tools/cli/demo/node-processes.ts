@@ -1,7 +1,7 @@
 /** Nodes of a cluster as processes of this command line: on loopback, with mutual TLS. */
 
 import { join } from 'node:path';
-import { inLanes, must } from '../../../runtime/base/index.js';
+import { Deferred, inLanes, must } from '../../../runtime/base/index.js';
 import { freePorts } from '../../chaos/index.js';
 import type { CommandContext } from '../common/command.js';
 import { settingWords } from '../common/settings.js';
@@ -74,10 +74,7 @@ export class NodeProcesses {
     const place = ['--dir', dir, '--listen', address, '--http', http, '--zone', zone];
     const peers = ['--peers', this.endpoints.join(','), '--certs', this.certificates];
     const options = ['--log', 'json', ...settingWords(settings, nodeEngineFlags)];
-    let serves = (): void => undefined;
-    const ready = new Promise<void>((resolve) => {
-      serves = resolve;
-    });
+    const { promise: ready, resolve: serves } = new Deferred();
     const child = new Child(this.#context, ['node', ...place, ...peers, ...options], (line) => {
       if (JSON.parse(line).event === 'ready') serves();
     });

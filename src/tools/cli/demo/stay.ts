@@ -1,4 +1,6 @@
 /** The end of the demo: its nodes serve a light load, with a console, until a signal. */
+
+import { Deferred } from '../../../runtime/base/index.js';
 import { settingWords } from '../common/settings.js';
 import { untilSignal, useOpened } from '../common/with-store.js';
 import { consolePortFlag } from '../console/commands.js';
@@ -19,10 +21,7 @@ export async function stay(scene: Scene, nodes: NodeProcesses): Promise<void> {
     'json',
     ...settingWords(context.settings, [consolePortFlag]),
   ];
-  let announce: (url: string) => void;
-  const first = new Promise<string>((resolve) => {
-    announce = resolve;
-  });
+  let { promise: first, resolve: announce } = new Deferred<string>();
   const server = new Child(context, words, (line) => {
     const { url } = JSON.parse(line);
     if (url === undefined) return;

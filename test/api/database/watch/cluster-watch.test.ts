@@ -2,11 +2,10 @@
 // real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Deferred } from '../../../../src/cluster/member/deferred.js';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { writeBlind } from '../../../../src/cluster/router/routed-transactions.js';
 import { slotOf } from '../../../../src/protocols/metadata/index.js';
-import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
+import { codeOf, MiB, must, Deferred } from '../../../../src/runtime/base/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import type { ChangeStream } from '../../../../src/store/contract/index.js';
