@@ -6,6 +6,7 @@ import {
   ThemisError,
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import { maySucceed } from '../../runtime/io/index.js';
 import type { CallOutcome } from './breaker.js';
 
 /** Redirects come from a healthy peer. Only a router can find the right one. */
@@ -22,8 +23,7 @@ export function outcomeOf(error: unknown, isAborted: boolean, tookMs: number): C
 
 /** A read may be retried whether or not the peer executed it. */
 export function isRepeatable(error: unknown): boolean {
-  if (!isThemisError(error) || redirects.has(error.code)) return false;
-  return error.retryable || errorCodes[error.code].outcome === 'unknown';
+  return isThemisError(error) && !redirects.has(error.code) && maySucceed(error);
 }
 
 /** The error for the caller when no retry is left. A read never has an unknown outcome. */

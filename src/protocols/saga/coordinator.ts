@@ -9,7 +9,7 @@
  */
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, Timers } from '../../runtime/io/index.js';
+import { type Clock, type Timers, isOutage } from '../../runtime/io/index.js';
 import type { Closing } from './closing.js';
 import {
   type AnyStep,
@@ -19,7 +19,7 @@ import {
 } from './definition.js';
 import { advance, type CalledState, isCalled, type SagaEvent, type StepPlan } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
-import { isOutage, repeat, retryDelayMs } from './repeat.js';
+import { repeat, retryDelayMs } from './repeat.js';
 import type { SagaDatabase } from './saga-database.js';
 import type { SagaMeter } from './saga-metrics.js';
 import {
@@ -223,7 +223,7 @@ export class Coordinator<Tx> {
         records.put(openKey(called.id), encodeRecord({ ...record, effects }, change));
         return result;
       }, options);
-    return repeat(this.#deps.closing, attempt, (error) => !hasWorkFailed && isOutage(error));
+    return repeat(this.#deps.closing, attempt, (error) => !hasWorkFailed && isOutage(error, 'step'));
   }
 
   /** Null when another process has taken the saga over. */

@@ -74,7 +74,7 @@ export type { Random, RandomStream } from './random.js';
 export { systemRandom } from './random-node.js';
 export { seededRandom } from './random-seeded.js';
 export { atEndOfTick, queueMicrotask, setImmediate } from './real-timers.js';
-export { retryDelayMs, throughOutages } from './retry.js';
+export { isOutage, maySucceed, retryDelayMs, retrying, throughOutages } from './retry.js';
 export { RunDeadline, runTimers } from './run-deadline.js';
 export { findProgram, type ProgramEnd, programAt, type RunProgram } from './run-program.js';
 export { peerOf, SilentSockets } from './silent-sockets.js';

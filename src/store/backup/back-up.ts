@@ -5,14 +5,7 @@
  */
 import { isThemisError, ThemisError, untilAborted } from '../../runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
-import {
-  type Clock,
-  type FileSystem,
-  heldPause,
-  holdProcess,
-  systemFailure,
-  type Timers,
-} from '../../runtime/io/index.js';
+import { type Clock, type FileSystem, heldPause, holdProcess, systemFailure, type Timers, retrying } from '../../runtime/io/index.js';
 import {
   type BlobReference,
   belongsToData,
@@ -86,17 +79,14 @@ export async function backUp(
 ): Promise<BackupReport> {
   const { clock, timers } = ports;
   const beganMs = clock.monotonicMs();
-  for (let copies = 1; ; copies++) {
-    try {
-      const progress = await backUpOnce(ports, source, target, options);
-      return { ...progress, folder: target.folder, durationMs: clock.monotonicMs() - beganMs };
-    } catch (error) {
-      if (copies === copiesMax || !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
-      const paused = heldPause({ timers, hold: holdProcess }, retryMs);
-      // The next copy throws the error of a signal.
-      await (options.signal ? untilAborted(options.signal, paused).catch(() => undefined) : paused);
-    }
-  }
+  const copy = () => backUpOnce(ports, source, target, options);
+  const progress = await retrying(copy, async (error, copies) => {
+    if (copies === copiesMax || !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+    const paused = heldPause({ timers, hold: holdProcess }, retryMs);
+    // After an abort, the next copy throws the signal's error.
+    await (options.signal ? untilAborted(options.signal, paused).catch(() => undefined) : paused);
+  });
+  return { ...progress, folder: target.folder, durationMs: clock.monotonicMs() - beganMs };
 }
 
 async function backUpOnce(

@@ -16,7 +16,7 @@ export { type BackupReport, backUp, HeldSource, restoreToFolder } from './back-u
 export { refuseUnfinishedCopy, refuseUrl } from './backup-place.js';
 export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
-export { isOutage, type OutageDeps, repeated } from './outages.js';
+export { type OutageDeps, repeated } from './outages.js';
 export { type BackupOptions, type BackupProgress, Pace } from './pace.js';
 export {
   type BeforeFinish,

@@ -11,7 +11,7 @@ import {
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
 import { isThemisError, SerialQueue } from '../../runtime/base/index.js';
-import { type Clock, pause, type TimerHandle, type Timers } from '../../runtime/io/index.js';
+import { type Clock, pause, type TimerHandle, type Timers, retrying } from '../../runtime/io/index.js';
 import {
   decodeRestore,
   type PublicStore,
@@ -76,14 +76,11 @@ export class RestoreClaim {
   }
 
   /** Writes a batch of one shard. Throws THEMIS_RESTORE_RUNNING after a takeover. */
-  async write(operations: readonly TransactionOperation[]): Promise<void> {
-    for (let commits = 1; ; commits++) {
-      try {
-        return await this.#fences.write(operations);
-      } catch (error) {
-        if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN') || commits === commitsMax) throw error;
-      }
-    }
+  write(operations: readonly TransactionOperation[]): Promise<void> {
+    const commit = () => this.#fences.write(operations);
+    return retrying(commit, (error, commits) => {
+      if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN') || commits === commitsMax) throw error;
+    });
   }
 
   /** Throws THEMIS_RESTORE_RUNNING after a takeover. */

@@ -3,6 +3,7 @@
 import type { NodeRecord } from '../../../protocols/metadata/index.js';
 import { errorCodes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import { retrying } from '../../../runtime/io/index.js';
 import type { NodeIdentity } from '../../session/index.js';
 import { MetadataServiceDefinition, type Shard } from '../generated/themis/v1/metadata.js';
 import { ShardingServiceDefinition, type StatusResponse } from '../generated/themis/v1/sharding.js';
@@ -41,19 +42,16 @@ export async function clusterAt(
 ): Promise<KnownCluster> {
   const channel = client.shared(address);
   let [failures, refusals] = [0, 0];
-  for (;;) {
-    try {
-      return await clusterOf(channel);
-    } catch (error) {
-      if (!isSole || !isThemisError(error)) throw error;
-      const isRepeated =
-        error.code === 'THEMIS_UNAUTHENTICATED'
-          ? ++refusals < limits.refusedTriesMax
-          : errorCodes[error.code].retryable && ++failures < limits.balancedTriesMax;
-      if (!isRepeated) throw error;
-      channel.close();
-    }
-  }
+  const ask = () => clusterOf(channel);
+  return retrying(ask, (error) => {
+    if (!isSole || !isThemisError(error)) throw error;
+    const isRepeated =
+      error.code === 'THEMIS_UNAUTHENTICATED'
+        ? ++refusals < limits.refusedTriesMax
+        : errorCodes[error.code].retryable && ++failures < limits.balancedTriesMax;
+    if (!isRepeated) throw error;
+    channel.close();
+  });
 }
 
 export function statusOf(channel: RpcChannel): Promise<StatusResponse> {

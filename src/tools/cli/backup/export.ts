@@ -2,13 +2,13 @@
 
 import { readStoppedNode, storeOf } from '../../../api/database/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
+import { isOutage } from '../../../runtime/io/index.js';
 import { chunksOfKey } from '../../../storage/blob/index.js';
 import { BlobReference, type KeyRange, readBy, userRange } from '../../../storage/state/index.js';
 import {
   type CopiedStore,
   EntryReader,
   HeldSource,
-  isOutage,
   type RestoreSource,
   repeated,
   sourceOfStore,
@@ -120,7 +120,7 @@ class Exporter {
         part = Buffer.from(chunk);
       }
     } catch (error) {
-      if (!isBegun || !isOutage(error)) throw error;
+      if (!isBegun || !isOutage(error, 'copy')) throw error;
       // A new snapshot may have another value under the key.
       const message = `The export broke off within a large value (${error.message}). Repeat it.`;
       throw new ThemisError('THEMIS_IO', message, error);
