@@ -6,16 +6,14 @@ import { Deadline, type PeerCalls } from '../../network/resilience/index.js';
 import type { RemoteShard } from '../../network/session/index.js';
 import { isThemisError, must } from '../../runtime/base/index.js';
 import { type BalancerName, limits } from '../../runtime/config/index.js';
-import type { Clock, Random } from '../../runtime/io/index.js';
+import type { Runtime } from '../../runtime/io/index.js';
 import type { ClusterDescription } from './cluster-tracker.js';
 
-export interface NearReadsDeps {
+export interface NearReadsDeps extends Pick<Runtime, 'clock' | 'random'> {
   readonly maxStalenessMs: number;
   readonly balancer: BalancerName;
   /** Replicas there come first; null for a client without a zone. */
   readonly zone: string | null;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly calls: PeerCalls;
 }
 

@@ -3,12 +3,10 @@
  * plus the client's monotonic time since. Times to live count from it: nodes expire the values.
  */
 import { limits } from '../../runtime/config/index.js';
-import { type Clock, pause, type Timers } from '../../runtime/io/index.js';
+import { pause, type Timing } from '../../runtime/io/index.js';
 import type { RemoteClock } from '../../store/contract/index.js';
 
-export interface NodeClockDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
+export interface NodeClockDeps extends Timing {
   /** Asks each node for its wall time. */
   readonly ask: () => readonly Promise<number>[];
 }

@@ -14,19 +14,16 @@ import {
 import { CallAttempt, Deadline, type PeerCalls } from '../../network/resilience/index.js';
 import { hostPortOf, isLoopback, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { type BalancerName, limits } from '../../runtime/config/index.js';
-import { type Clock, type Random, type Timers, within } from '../../runtime/io/index.js';
+import { type Runtime, within } from '../../runtime/io/index.js';
 import type { ClusterDescription } from './cluster-tracker.js';
 
-export interface NodeFinderDeps extends ResolverDeps {
+export interface NodeFinderDeps extends ResolverDeps, Omit<Runtime, 'hold'> {
   /** Addresses of nodes, or one source of them (discovery/resolver-of.ts). */
   readonly places: readonly string[];
   readonly balancer: BalancerName;
   /** Nodes in this zone come first; null for a client without a zone. */
   readonly zone: string | null;
   readonly isEncrypted: boolean;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
   readonly peers: PeerCalls;
   readonly ask: (address: string, signal: AbortSignal) => Promise<ClusterDescription>;
 }

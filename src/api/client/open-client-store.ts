@@ -6,21 +6,7 @@ import { clusterOf, type Dial, identityOf, RpcClient } from '../../network/rpc/i
 import { CertificateFolder } from '../../network/security/index.js';
 import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import {
-  type Clock,
-  holdProcess,
-  nodeBackgroundFiles,
-  nodeClock,
-  nodeJsonCalls,
-  nodeTimers,
-  pause,
-  type Random,
-  runTimers,
-  systemNames,
-  systemRandom,
-  type Timers,
-  within,
-} from '../../runtime/io/index.js';
+import { holdProcess, nodeBackgroundFiles, nodeClock, nodeJsonCalls, nodeTimers, pause, runTimers, systemNames, systemRandom, within, type Runtime } from '../../runtime/io/index.js';
 import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
 import { ClientStore } from './client-store.js';
@@ -29,13 +15,8 @@ import type { ConnectOptions } from './connect-options.js';
 import { checkLoopback, isSilence, NodeFinder } from './node-finder.js';
 
 /** The clock, files and names that a client uses. */
-export interface ClientMachine extends ResolverDeps {
+export interface ClientMachine extends ResolverDeps, Runtime {
   readonly kernel: Kernel;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
   /** Default: sockets of this machine. */
   readonly dial?: Dial;
 }

@@ -14,17 +14,13 @@ import {
 import { groupOf } from '../../protocols/metadata/index.js';
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, FramePort, Timers } from '../../runtime/io/index.js';
+import type { FramePort, Runtime } from '../../runtime/io/index.js';
 import type { ClusterTracker } from './cluster-tracker.js';
 import type { NearReplica } from './near-reads.js';
 import type { SessionMetrics } from './session-metrics.js';
 
-export interface RemoteNodesDeps {
+export interface RemoteNodesDeps extends Omit<Runtime, 'random'> {
   readonly view: Pick<ClusterTracker, 'newest' | 'refresh'>;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
   /** The addresses that were given to `connect`, or that its source lists now. */
   readonly given: () => readonly string[];
   /** A session with the node at an address; it ends with an error when there is none. */

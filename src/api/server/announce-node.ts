@@ -5,11 +5,9 @@ import {
   EtcdAnnouncement,
   type EtcdDeps,
 } from '../../network/discovery/index.js';
+import type { Runtime } from '../../runtime/io/index.js';
 
-export interface AnnounceDeps extends EtcdDeps {
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
-}
+export interface AnnounceDeps extends EtcdDeps, Pick<Runtime, 'hold'> {}
 
 /** The node serves without etcd; only the end of its stop waits for it, within a timeout. */
 export class AnnouncedNode implements RunningNode {

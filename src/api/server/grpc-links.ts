@@ -31,12 +31,11 @@ import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
 import type {
   BackgroundFiles,
-  Clock,
   ConnectionBounds,
   FramePort,
   Network,
   ServeBytes,
-  Timers,
+  Timing,
 } from '../../runtime/io/index.js';
 import { type Counter, type Gauge, MetricsArena } from '../../runtime/telemetry/index.js';
 import { arenaText } from '../../store/core/index.js';
@@ -46,14 +45,12 @@ import type { NodeAdminDeps } from './node-admin.js';
 import { dataHandlers } from './sharding-handlers.js';
 import { transactionHandlers } from './transaction-handlers.js';
 
-export interface GrpcLinksOptions {
+export interface GrpcLinksOptions extends Timing {
   /** Where administrative calls are logged. */
   readonly auditPath: string;
   /** Null: plaintext. */
   readonly certificates: string | null;
   readonly callFailed: (failure: CallFailure) => void;
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly files: BackgroundFiles;
   readonly events?: EventRecorder;
   /** Default: those of a process with ample file descriptors. */

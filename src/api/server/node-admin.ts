@@ -6,20 +6,18 @@ import { certifiedPeer, followCertificates, serverTls } from '../../network/rpc/
 import { type AuditEntry, type CertificateFolder, rolesFor } from '../../network/security/index.js';
 import { hostPortOf, isLoopback, ThemisError } from '../../runtime/base/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
-import type { Clock, HttpApi, Timers } from '../../runtime/io/index.js';
+import type { HttpApi, Timers, Timing } from '../../runtime/io/index.js';
 import { listSagas } from '../database/index.js';
 import { AdminApi, type AdminCaller } from './admin-api/admin-api.js';
 import type { AdminNode } from './admin-api/admin-node.js';
 
-export interface NodeAdminDeps {
+export interface NodeAdminDeps extends Timing {
   readonly node: NodeProcess;
   readonly store: NodeHandlers['store'];
   /** Null: plaintext. */
   readonly certificates: CertificateFolder | null;
   readonly audit: (entry: AuditEntry) => void;
   readonly events: EventRecorder;
-  readonly clock: Clock;
-  readonly timers: Timers;
 }
 
 /** `httpHost`: the host that the HTTP server listens on. */

@@ -9,7 +9,7 @@ import type {
   NodeStart,
 } from '../../protocols/metadata/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
-import type { Clock, FramePort, Network, Random, Timers } from '../../runtime/io/index.js';
+import type { FramePort, Network, Runtime } from '../../runtime/io/index.js';
 import type { KindNumber } from '../../runtime/slo/index.js';
 import type { Archiver } from '../../store/backup/index.js';
 import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../replica/index.js';
@@ -68,12 +68,9 @@ export interface NodeLinks {
 /** The server holds the event loop, so calls need no hold of their own. */
 export const heldByServer = (): (() => void) => () => undefined;
 
-export interface NodeEnvironment {
+export interface NodeEnvironment extends Omit<Runtime, 'hold'> {
   readonly links: NodeLinks;
   readonly machine: NodeMachine;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
   readonly events: EventLog;
   /** Whether the node keeps its events in its folder, and collects the reports of the others. */
   readonly isObserved?: boolean;

@@ -6,13 +6,12 @@ import {
 } from '../../runtime/config/index.js';
 import {
   type BackgroundFiles,
-  type Clock,
   type FileSystem,
   type HostMeter,
   nodeBackgroundFiles,
   nodeClock,
   nodeHostMeter,
-  type Random,
+  type Runtime,
   systemRandom,
 } from '../../runtime/io/index.js';
 import { type LoadedKernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.js';
@@ -23,12 +22,10 @@ import {
   databaseOptions,
 } from '../../store/core/index.js';
 
-export interface NodeMachine {
+export interface NodeMachine extends Pick<Runtime, 'clock' | 'random'> {
   readonly fileSystem: FileSystem;
   readonly files: BackgroundFiles;
   readonly kernel: LoadedKernel;
-  readonly clock: Clock;
-  readonly random: Random;
   /** Absent in a simulation. */
   readonly host?: HostMeter;
   /** Throws LEVEL_LOCKED. The returned function releases the lock. */

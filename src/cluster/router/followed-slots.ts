@@ -10,7 +10,7 @@ import type { CallPolicy } from '../../network/resilience/index.js';
 import type { SlotMap } from '../../protocols/metadata/index.js';
 import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { heldPause, RunDeadline, type Timers, within } from '../../runtime/io/index.js';
+import { heldPause, RunDeadline, type Runtime, within } from '../../runtime/io/index.js';
 import type { WriteOperation } from '../../store/contract/index.js';
 import type { LeftWrite, SessionWriter } from './session-writer.js';
 
@@ -22,10 +22,8 @@ export interface SlotSource {
   refresh(): Promise<void>;
 }
 
-export interface FollowedSlotsDeps {
+export interface FollowedSlotsDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly source: SlotSource;
-  readonly timers: Timers;
-  readonly hold: () => () => void;
   /** See ShardLeaderDeps. */
   readonly policy?: CallPolicy | undefined;
   /** Resolves when the shard's leader is found; some calls do not wait for that. */

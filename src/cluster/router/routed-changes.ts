@@ -3,7 +3,7 @@
 import { generationOf, groupOf } from '../../protocols/metadata/index.js';
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { Runtime, TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
 import {
@@ -25,12 +25,10 @@ import type { SessionWriter } from './session-writer.js';
 import type { ShardLeader } from './shard-leader.js';
 import { WatchStarts } from './watch-starts.js';
 
-export interface RoutedChangesDeps {
+export interface RoutedChangesDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly clusterId: string;
   readonly kernel: Kernel;
-  readonly timers: Timers;
   readonly leaderWaitMs?: number;
-  readonly hold: () => () => void;
   readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
   readonly cuts: Pick<RoutedCuts, 'of'>;
   readonly leaderOf: (shard: number) => ShardLeader;

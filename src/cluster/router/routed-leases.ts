@@ -11,17 +11,15 @@ import {
 import { shownVersion } from '../../protocols/metadata/index.js';
 import type { TransactionShard, Transactions } from '../../protocols/transaction/index.js';
 import { must } from '../../runtime/base/index.js';
-import type { Clock, Timers } from '../../runtime/io/index.js';
+import type { Timing } from '../../runtime/io/index.js';
 import { versionFloorKey } from '../../storage/state/index.js';
 import { notLeader, type ShardService } from '../../store/contract/index.js';
 import type { RouterForm } from './cut-taker.js';
 import type { FollowedSlots } from './followed-slots.js';
 import type { ShardLeader } from './shard-leader.js';
 
-interface RoutedLeasesDeps {
+interface RoutedLeasesDeps extends Timing {
   readonly form: RouterForm;
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly transactions: Transactions;
   readonly followed: FollowedSlots;
   readonly shardOf: (key: Uint8Array) => number;

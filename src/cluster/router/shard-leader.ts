@@ -20,19 +20,16 @@ import {
   heldPause,
   pause,
   RunDeadline,
-  type Timers,
+  type Runtime,
 } from '../../runtime/io/index.js';
 import { foreignCause, type ShardService } from '../../store/contract/index.js';
 import { type AwaitedAnswer, AwaitedAnswers } from './awaited-answers.js';
 import { type OpenRead, OpenReads } from './open-reads.js';
 
-export interface ShardLeaderDeps {
+export interface ShardLeaderDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly group: number;
   /** The group at each node that can be called. */
   readonly services: () => readonly ShardService[];
-  readonly timers: Timers;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
   /** How long a call waits for a leader, in milliseconds in which the process runs. */
   readonly leaderWaitMs: number;
   /** Called repeatedly while none of the nodes leads: the shard may have moved to others. */

@@ -3,7 +3,7 @@
 import type { CallPolicy } from '../../network/resilience/index.js';
 import type { ShardCommits } from '../../protocols/transaction/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Timers } from '../../runtime/io/index.js';
+import type { Runtime } from '../../runtime/io/index.js';
 import type { ShardService } from '../../store/contract/index.js';
 import { routedCommits } from './routed-commits.js';
 import { SessionWriter, type SessionWriterDeps } from './session-writer.js';
@@ -18,10 +18,7 @@ export interface Route {
   readonly calls: ShardCommits;
 }
 
-export interface RouteDeps {
-  readonly timers: Timers;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
+export interface RouteDeps extends Pick<Runtime, 'timers' | 'hold'> {
   /** A shard at each node that can be called. */
   readonly services: (shard: number) => readonly ShardService[];
   /** See ShardLeaderDeps. */

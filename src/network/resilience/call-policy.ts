@@ -3,7 +3,7 @@
  * breakers, whether they go to the leader of a shard or to any replica.
  */
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, Random, RandomStream, Timers } from '../../runtime/io/index.js';
+import type { Clock, RandomStream, Runtime, Timers } from '../../runtime/io/index.js';
 import { retryDelayMs } from '../../runtime/io/index.js';
 import type { MetricsArena } from '../../runtime/telemetry/index.js';
 import { Breakers } from './breakers.js';
@@ -12,10 +12,7 @@ import { LoadLimit } from './load-limit.js';
 import { QueueTrend } from './queue-trend.js';
 import { RetryBudget } from './retry-budget.js';
 
-export interface CallPolicyDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
+export interface CallPolicyDeps extends Omit<Runtime, 'hold'> {
   readonly arena: MetricsArena;
 }
 

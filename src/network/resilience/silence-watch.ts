@@ -1,6 +1,6 @@
 /** Notices a peer that has calls open and answers none. One timer serves all of its calls. */
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { LoadLimit } from './load-limit.js';
 
 /** A peer is late after so many of its usual answers. */
@@ -10,13 +10,8 @@ const busyLooksMax = 4;
 
 type WatchedQueue = Pick<LoadLimit, 'open' | 'answers' | 'usualMs'>;
 
-interface WatchTime {
-  readonly clock: Clock;
-  readonly timers: Timers;
-}
-
 export class SilenceWatch {
-  readonly #time: WatchTime;
+  readonly #time: Timing;
   readonly #queues: readonly WatchedQueue[];
   readonly #silent: (silentMs: number) => void;
   #looks: TimerHandle | null = null;
@@ -28,11 +23,7 @@ export class SilenceWatch {
   #busyLooks = 0;
 
   /** `silent` is called again while the silence lasts, after an election's time ever more rarely. */
-  constructor(
-    time: WatchTime,
-    queues: readonly WatchedQueue[],
-    silent: (silentMs: number) => void,
-  ) {
+  constructor(time: Timing, queues: readonly WatchedQueue[], silent: (silentMs: number) => void) {
     this.#time = time;
     this.#queues = queues;
     this.#silent = silent;

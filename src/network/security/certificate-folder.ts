@@ -12,7 +12,7 @@
  */
 import { isThemisError, messageOf, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { Authorities, type Chain, subjectText } from './authorities.js';
 import { expiryFindings } from './expiry-findings.js';
 import {
@@ -32,10 +32,7 @@ import { type PeerLost, PeerWatch } from './peer-watch.js';
 import { invalidFile } from './pem-file.js';
 import { RevokedList } from './revoked-list.js';
 
-export interface CertificateFolderOptions extends FolderPlace {
-  readonly clock: Clock;
-  readonly timers: Timers;
-}
+export interface CertificateFolderOptions extends FolderPlace, Timing {}
 
 export interface AdmittedPeer {
   readonly identity: CertificateIdentity;

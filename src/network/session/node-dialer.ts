@@ -13,7 +13,7 @@
  */
 import { fellSilent } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, FramePort, Timers } from '../../runtime/io/index.js';
+import type { FramePort, Timing } from '../../runtime/io/index.js';
 import { CheckedPort, type NodeRoute } from './checked-port.js';
 
 export interface NamedRoute extends NodeRoute {
@@ -22,9 +22,7 @@ export interface NamedRoute extends NodeRoute {
   readonly through: string;
 }
 
-export interface NodeDialerDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
+export interface NodeDialerDeps extends Timing {
   readonly own: NamedRoute;
   /** Further time for a probe over a slow link. */
   readonly slackMs?: (() => number) | undefined;

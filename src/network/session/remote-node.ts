@@ -6,17 +6,14 @@
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
-import type { FramePort, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { FramePort, Runtime, TimerHandle } from '../../runtime/io/index.js';
 import type { NodeReport } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
 import { callerOver } from './caller-over.js';
 import { methods } from './calls.js';
 
-export interface RemoteNodeDeps {
+export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly number: number;
-  readonly timers: Timers;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
   readonly connect: () => FramePort;
   /**
    * Asked every `clientIdleMs` whether a better route exists. The connection then ends at a moment

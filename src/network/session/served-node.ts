@@ -16,7 +16,7 @@ import {
   memoryFramePorts,
   nodeClock,
   packageVersion,
-  type Timers,
+  type Runtime,
 } from '../../runtime/io/index.js';
 import type {
   NodeCoordinator,
@@ -46,12 +46,9 @@ import { CallCheck, noGuard, type SessionGuard } from './session-guard.js';
 import { shardHandlers } from './shard-calls.js';
 import { answerSpace } from './space-calls.js';
 
-export interface ServedNodeDeps {
-  readonly timers: Timers;
+export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   /** The clock by which values expire. Default: that of this machine. */
   readonly clock?: Clock;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
   /** Null before the node has joined a cluster. */
   readonly identity: () => NodeIdentity | null;
   /** The shard with this number; undefined when the node has none. */

@@ -1,7 +1,7 @@
 /** Waits for a lease by one request after another. */
 import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, Timers } from '../../runtime/io/index.js';
+import type { Timing } from '../../runtime/io/index.js';
 import { throughOutages } from '../../runtime/io/index.js';
 import {
   type AcquireRequest,
@@ -16,10 +16,8 @@ export interface LeaseGrant {
   readonly sinceMs: number;
 }
 
-interface AcquireDeps {
+interface AcquireDeps extends Timing {
   readonly arbitration: LeaseArbitration;
-  readonly clock: Clock;
-  readonly timers: Timers;
   /** The caller may repeat the id after an error: a late withdrawal would end its lease. */
   readonly keepsPlace?: boolean;
   /** Gets each withdrawal, which outlasts the call. */

@@ -4,7 +4,7 @@
  */
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { type LeaseGrant, validMsOf } from './acquire.js';
 import { type Fence, fenced, type LeaseArbitration } from './lease-request.js';
 
@@ -15,10 +15,8 @@ export interface Lease extends Fence {
   release(): Promise<void>;
 }
 
-export interface HeldLeaseDeps {
+export interface HeldLeaseDeps extends Timing {
   readonly arbitration: LeaseArbitration;
-  readonly clock: Clock;
-  readonly timers: Timers;
   /** Called once, when the signal aborts, with the request that gives the lease back. */
   readonly ended: (lease: HeldLease, release: Promise<unknown>) => void;
 }

@@ -2,15 +2,12 @@
 
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { within } from '../../runtime/io/index.js';
+import { type Runtime, within } from '../../runtime/io/index.js';
 import { acquire } from './acquire.js';
 import { HeldLease, type HeldLeaseDeps, type Lease } from './held-lease.js';
 import type { AcquireRequest } from './lease-request.js';
 
-export interface HeldLeasesDeps extends Omit<HeldLeaseDeps, 'ended'> {
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
-}
+export interface HeldLeasesDeps extends Omit<HeldLeaseDeps, 'ended'>, Pick<Runtime, 'hold'> {}
 
 export class HeldLeases {
   readonly #deps: HeldLeasesDeps;

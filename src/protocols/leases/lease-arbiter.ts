@@ -13,7 +13,7 @@
  */
 import { must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type Clock, systemRandom, type TimerHandle, type Timers } from '../../runtime/io/index.js';
+import { systemRandom, type TimerHandle, type Timing } from '../../runtime/io/index.js';
 import { floorOf } from '../../storage/state/index.js';
 import {
   type Attempt,
@@ -33,10 +33,8 @@ import {
   type LeaseStatus,
 } from './lease-request.js';
 
-export interface LeaseArbiterDeps {
+export interface LeaseArbiterDeps extends Timing {
   readonly transactions: Transactions;
-  readonly clock: Clock;
-  readonly timers: Timers;
   /**
    * A version of the key's shard, and a monotonic time by which it was committed. Rejects unless
    * this process leads that shard. Null where the process is alone with the store.

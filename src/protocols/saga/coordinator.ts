@@ -9,7 +9,7 @@
  */
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type Clock, type Timers, isOutage } from '../../runtime/io/index.js';
+import { isOutage, type Timing } from '../../runtime/io/index.js';
 import type { Closing } from './closing.js';
 import {
   type AnyStep,
@@ -32,10 +32,8 @@ import {
 } from './saga-record.js';
 import { storedFailure } from './step-failure.js';
 
-export interface CoordinatorDeps<Tx> {
+export interface CoordinatorDeps<Tx> extends Timing {
   readonly database: SagaDatabase<Tx>;
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly closing: Closing;
   /** Null while the database is not open. */
   readonly meter: () => SagaMeter | null;
@@ -223,7 +221,11 @@ export class Coordinator<Tx> {
         records.put(openKey(called.id), encodeRecord({ ...record, effects }, change));
         return result;
       }, options);
-    return repeat(this.#deps.closing, attempt, (error) => !hasWorkFailed && isOutage(error, 'step'));
+    return repeat(
+      this.#deps.closing,
+      attempt,
+      (error) => !hasWorkFailed && isOutage(error, 'step'),
+    );
   }
 
   /** Null when another process has taken the saga over. */

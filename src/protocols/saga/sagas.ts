@@ -8,7 +8,7 @@
 
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type TimerHandle, within } from '../../runtime/io/index.js';
+import { type Runtime, type TimerHandle, within } from '../../runtime/io/index.js';
 import { Closing } from './closing.js';
 import { Coordinator, type CoordinatorDeps, planOf } from './coordinator.js';
 import {
@@ -32,13 +32,11 @@ import {
 } from './saga-record.js';
 import { errorOf, openSagas, type SagaStatus, statusOf } from './saga-status.js';
 
-export interface SagasDeps<Tx> extends Omit<CoordinatorDeps<Tx>, 'closing'> {
+export interface SagasDeps<Tx> extends Omit<CoordinatorDeps<Tx>, 'closing'>, Pick<Runtime, 'hold'> {
   /** Names this process among those that use the database. */
   readonly runner: string;
   /** No other process runs sagas of this database. */
   readonly isAlone: boolean;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
 }
 
 interface RunningSaga<Tx> {

@@ -1,3 +1,6 @@
+/** Time, and the runtime that carries it to the components. */
+import type { Random } from './random.js';
+
 /** Time: monotonic for durations and deadlines, wall time for people and file names. */
 export interface Clock {
   /** Milliseconds since an arbitrary start, never backwards, with fractions. */
@@ -18,6 +21,18 @@ export interface Timers {
   defer(task: () => void): void;
 }
 
+export interface Timing {
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+/** The side effects that most components get from their owner. A component picks those it uses. */
+export interface Runtime extends Timing {
+  readonly random: Random;
+  /** Keeps the process alive, as no timer does, until the returned function is called. */
+  readonly hold: () => () => void;
+}
+
 export function pause(timers: Pick<Timers, 'after'>, ms: number): Promise<void> {
   return new Promise((resolve) => {
     timers.after(ms, resolve);
@@ -26,7 +41,7 @@ export function pause(timers: Pick<Timers, 'after'>, ms: number): Promise<void> 
 
 /** A pause within a call that a user awaits: `hold` keeps the process alive, as no timer does. */
 export function heldPause(
-  { timers, hold }: { readonly timers: Pick<Timers, 'after'>; readonly hold: () => () => void },
+  { timers, hold }: { readonly timers: Pick<Timers, 'after'>; readonly hold: Runtime['hold'] },
   ms: number,
 ): Promise<void> {
   const release = hold();

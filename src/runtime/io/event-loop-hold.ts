@@ -3,12 +3,9 @@
  * timers, and no timer of a store keeps a process alive: with every packet delivered and every log
  * synced, an operation that waits for the next election would end with the process.
  */
-import type { TimerHandle, Timers } from './clock.js';
+import type { Runtime, TimerHandle } from './clock.js';
 
-export interface EventLoopHoldDeps {
-  readonly timers: Timers;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
+export interface EventLoopHoldDeps extends Pick<Runtime, 'timers' | 'hold'> {
   /** Whether a call still waits for its answer. */
   readonly isAsked: () => boolean;
 }

@@ -31,7 +31,16 @@ export {
   type ServeBytes,
   serveSockets,
 } from './byte-socket.js';
-export { type Clock, heldPause, pause, type TimerHandle, type Timers, within } from './clock.js';
+export {
+  type Clock,
+  heldPause,
+  pause,
+  type Runtime,
+  type TimerHandle,
+  type Timers,
+  type Timing,
+  within,
+} from './clock.js';
 export { machineMs, nodeClock } from './clock-node.js';
 export {
   type ConnectionBounds,

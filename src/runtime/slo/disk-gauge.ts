@@ -1,12 +1,10 @@
 /** The disk space and the data of one folder. A disk that hangs delays a caller briefly at most. */
 import { limits } from '../config/index.js';
-import { type Clock, type DiskSpace, type HostMeter, type Timers, within } from '../io/index.js';
+import { type DiskSpace, type HostMeter, type Timing, within } from '../io/index.js';
 
-export interface DiskGaugeDeps {
+export interface DiskGaugeDeps extends Timing {
   readonly host: Pick<HostMeter, 'space' | 'dataBytes'>;
   readonly directory: string;
-  readonly clock: Clock;
-  readonly timers: Timers;
 }
 
 export class DiskGauge {

@@ -10,7 +10,7 @@
  * finds out whether others served meanwhile; the callers of an embedded store stood still with it.
  */
 import { defaultObjectives, limits, type Objectives } from '../config/index.js';
-import type { Clock, HostMeter, TimerHandle, Timers } from '../io/index.js';
+import type { HostMeter, TimerHandle, Timing } from '../io/index.js';
 import type { CallMeter } from './call-meter.js';
 import { DiskGauge } from './disk-gauge.js';
 import { HistoryFile, historyName } from './history-file.js';
@@ -41,14 +41,12 @@ export interface MonitoredStore {
   durability(): Durability;
 }
 
-export interface SloMonitorDeps {
+export interface SloMonitorDeps extends Timing {
   readonly store: MonitoredStore;
   readonly objectives: Objectives | undefined;
   readonly directory: string;
   /** Which minutes are saved: an idle embedded store writes nothing. */
   readonly saves: 'all' | 'used' | 'none';
-  readonly clock: Clock;
-  readonly timers: Timers;
   /** Absent in simulations: no rounds run, and the disk is not measured. */
   readonly host?: HostMeter | undefined;
   readonly events?: { record(level: 'warn', event: string, message: string): void } | undefined;

@@ -8,12 +8,7 @@
  */
 import { must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import {
-  type Clock,
-  queueMicrotask,
-  type TimerHandle,
-  type Timers,
-} from '../../runtime/io/index.js';
+import { queueMicrotask, type TimerHandle, type Timing } from '../../runtime/io/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { BlobCompute } from './blob-tasks.js';
 import { HedgeDelay } from './hedge-delay.js';
@@ -25,12 +20,10 @@ import type { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeLength } from './stripe-layout.js';
 import { asThemisError } from './task-error.js';
 
-export interface ReaderDeps extends TriageDeps {
+export interface ReaderDeps extends TriageDeps, Timing {
   readonly devices: Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'>;
   readonly compute: BlobCompute;
   readonly clusterId: Uint8Array;
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly slab: SharedSlab;
 }
 

@@ -10,7 +10,7 @@
 
 import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, FileSystem, RandomStream, Timers } from '../../runtime/io/index.js';
+import type { FileSystem, RandomStream, Timing } from '../../runtime/io/index.js';
 import type { CodingKernel, FragmentReads, Kernel } from '../../runtime/kernel/index.js';
 import type { FragmentName } from '../device/index.js';
 import { BlobPins } from './blob-pins.js';
@@ -31,7 +31,7 @@ import { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeCount, stripeRanges } from './stripe-layout.js';
 import { SyncReader } from './sync-reader.js';
 
-export interface BlobStoreDeps {
+export interface BlobStoreDeps extends Timing {
   readonly devices: BlobDevices;
   readonly compute: BlobCompute;
   readonly kernel: Kernel;
@@ -40,8 +40,6 @@ export interface BlobStoreDeps {
   /** For synchronous reads. */
   readonly coding: CodingKernel;
   readonly fileSystem: FileSystem;
-  readonly clock: Clock;
-  readonly timers: Timers;
   /** Runs a task in a later tick. */
   readonly defer: (task: () => void) => void;
   readonly random: RandomStream;

@@ -1,11 +1,9 @@
 /** Gives the foreground priority: repair waits before each stripe while there is other work. */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 
-export interface PaceDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
+export interface PaceDeps extends Timing {
   /** True while the foreground has work that repair should not compete with. */
   readonly isBusy: () => boolean;
 }

@@ -8,7 +8,7 @@
  */
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { ByteRate } from './byte-rate.js';
 import type { ScrubNote } from './scrub-note.js';
 import { asThemisError } from './task-error.js';
@@ -21,7 +21,7 @@ export interface ScrubStep {
   readonly damaged: number;
 }
 
-export interface ScrubDeps {
+export interface ScrubDeps extends Timing {
   /** Verifies the rest of a pass, a little in each step. A pass starts at position 0. */
   readonly steps: (after: number) => AsyncIterable<ScrubStep>;
   /** Stores the position across restarts; null if positions do not survive one. */
@@ -30,8 +30,6 @@ export interface ScrubDeps {
     write(note: ScrubNote): Promise<unknown>;
   } | null;
   readonly devices: { readonly devices: readonly { readonly liveBytes: number }[] };
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly scrubBytesPerSecond: number;
   /** A pass failed; it resumes after `repairRetryMs`. */
   readonly failed: (error: ThemisError) => void;

@@ -12,7 +12,7 @@
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
-import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { BlobEntry } from '../state/index.js';
 import { repairStripes } from './blob-repair.js';
@@ -32,14 +32,12 @@ import { deviceBytes } from './stripe-layout.js';
 import { planValue } from './stripe-plan.js';
 import { asThemisError } from './task-error.js';
 
-export interface ShardRepairDeps {
+export interface ShardRepairDeps extends Timing {
   readonly shardId: string;
   readonly catalog: BlobListing;
   readonly places: FragmentPlaces;
   readonly blobs: RepairBlobs;
   readonly kernel: Kernel;
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly metrics: RepairMetrics;
   readonly events?: EventRecorder;
   /** Errors of repairs name keys. Not at nodes, whose health is shown to callers without a role. */

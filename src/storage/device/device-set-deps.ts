@@ -1,11 +1,11 @@
 /** The dependencies and settings of a DeviceSet. */
-import type { Clock, FileSystem, Random, Timers } from '../../runtime/io/index.js';
+import type { FileSystem, Runtime } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Owner } from './device-identity.js';
 import type { LockFolder } from './device-locks.js';
 import type { DeviceThreads } from './device-tasks.js';
 
-export interface DeviceSetDeps extends Owner {
+export interface DeviceSetDeps extends Owner, Omit<Runtime, 'hold'> {
   /** For the small files that are read at an open. */
   readonly fileSystem: FileSystem;
   /** The data folder; it exists. Holds the table of devices. */
@@ -17,9 +17,6 @@ export interface DeviceSetDeps extends Owner {
   readonly spares: readonly string[];
   /** See DeviceTable. */
   readonly redundancy: string;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
   readonly kernel: Kernel;
   /** The kernel that device threads load; undefined for the best. */
   readonly kernelName: string | undefined;

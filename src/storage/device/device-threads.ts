@@ -7,7 +7,7 @@
  * drive. Underused threads exit.
  */
 import { must } from '../../runtime/base/index.js';
-import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { type ThreadPool, UserTasks } from '../../runtime/pool/index.js';
 import type { DeviceTasks, DeviceThreads } from './device-tasks.js';
 import type { DeviceLocation } from './volume-files.js';
@@ -42,11 +42,9 @@ interface Lane {
   thread: Thread | null;
 }
 
-export interface SharedThreadsDeps {
+export interface SharedThreadsDeps extends Timing {
   /** Makes a pool of one thread, which starts with its first task. */
   readonly start: () => ThreadPool;
-  readonly clock: Clock;
-  readonly timers: Timers;
 }
 
 export class SharedDeviceThreads {

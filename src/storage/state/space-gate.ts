@@ -13,12 +13,11 @@
 import { assert, KiB, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
-  type Clock,
   type FileSystem,
   hasDescriptors,
   holdProcess,
   pause,
-  type Timers,
+  type Timing,
 } from '../../runtime/io/index.js';
 import { makeBallast } from '../wal/index.js';
 import type { KeyValueBatch, KeyValueStore, KeyValueStores } from './key-value-store.js';
@@ -39,10 +38,8 @@ const smallBatchBytes = 64 * KiB;
 /** A trial write has this many bytes, and four times those of the batch. */
 const probeBytesMin = 16 * KiB;
 
-export interface SpaceGateDeps {
+export interface SpaceGateDeps extends Timing {
   readonly fileSystem: FileSystem;
-  readonly clock: Clock;
-  readonly timers: Timers;
   /** Ends the wait; unwritten records stay in the log. */
   readonly isStopping: () => boolean;
   /** Called when a batch has found no space for some time, and when its wait ends. */

@@ -5,7 +5,7 @@
  */
 import { isThemisError, ThemisError, untilAborted } from '../../runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
-import { type Clock, type FileSystem, heldPause, holdProcess, systemFailure, type Timers, retrying } from '../../runtime/io/index.js';
+import { type FileSystem, heldPause, holdProcess, systemFailure, retrying, type Timing } from '../../runtime/io/index.js';
 import {
   type BlobReference,
   belongsToData,
@@ -45,11 +45,9 @@ export interface BackupReport extends MirrorProgress {
   readonly durationMs: number;
 }
 
-export interface BackupPorts {
+export interface BackupPorts extends Timing {
   readonly openStore: OpenStore;
   readonly fileSystem: FileSystem;
-  readonly clock: Clock;
-  readonly timers: Timers;
 }
 
 export interface BackupSource {

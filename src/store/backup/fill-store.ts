@@ -12,7 +12,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { holdProcess } from '../../runtime/io/index.js';
+import { holdProcess, type Timing } from '../../runtime/io/index.js';
 import {
   asInternal,
   floorAbove,
@@ -30,7 +30,7 @@ import {
 } from '../contract/index.js';
 import { Mirror, type MirrorCounts } from './mirror.js';
 import { type OutageDeps, repeated } from './outages.js';
-import type { Pace, PacePorts } from './pace.js';
+import type { Pace } from './pace.js';
 import { RestoreClaim } from './restore-claim.js';
 import {
   type BeforeFinish,
@@ -41,7 +41,7 @@ import {
   withoutExpired,
 } from './restore-source.js';
 
-export interface FillDeps extends PacePorts {
+export interface FillDeps extends Timing {
   readonly source: RestoreSource;
   readonly store: PublicStore;
   /** Names the store in messages. */

@@ -1,12 +1,11 @@
 /** Retries of long copies while a cluster elects leaders, splits shards or is overloaded. */
-import { heldPause, holdProcess, isOutage, retrying } from '../../runtime/io/index.js';
-import type { PacePorts } from './pace.js';
+import { heldPause, holdProcess, isOutage, retrying, type Timing } from '../../runtime/io/index.js';
 
 /** How long a copy retries without progress, and its pause between attempts, in milliseconds. */
 const outageMsMax = 60_000;
 const retryMs = 250;
 
-export interface OutageDeps extends PacePorts {
+export interface OutageDeps extends Timing {
   /** Throws to end the attempts. */
   readonly check: () => Promise<void> | void;
   /** Whether the failed attempt got further than the one before. */

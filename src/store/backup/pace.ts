@@ -1,6 +1,6 @@
 /** The options that backups and restores share: rate, signal and progress. */
 import { ThemisError, untilAborted } from '../../runtime/base/index.js';
-import { type Clock, holdProcess, type Timers } from '../../runtime/io/index.js';
+import { holdProcess, type Timing } from '../../runtime/io/index.js';
 import { ByteRate } from '../../storage/blob/index.js';
 
 /** Counts the user's entries, not the records of sagas and leases. */
@@ -27,11 +27,6 @@ export interface BackupProgress extends MirrorProgress {
   readonly phase: 'check' | 'copy' | 'verify';
 }
 
-export interface PacePorts {
-  readonly clock: Clock;
-  readonly timers: Timers;
-}
-
 /** Limits the rate of the work, and aborts it on the caller's signal. */
 export class Pace {
   readonly #options: BackupOptions;
@@ -39,7 +34,7 @@ export class Pace {
   readonly #release = () => this.#rate.release();
 
   /** Throws THEMIS_CONFIG_INVALID and THEMIS_ABORTED. */
-  constructor({ clock, timers }: PacePorts, options: BackupOptions) {
+  constructor({ clock, timers }: Timing, options: BackupOptions) {
     const { bytesPerSecond, signal } = options;
     if (bytesPerSecond !== undefined && !(bytesPerSecond > 0)) {
       const message = `bytesPerSecond is ${bytesPerSecond}; it must be a number above 0.`;

@@ -11,7 +11,7 @@ import {
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
 import { isThemisError, SerialQueue } from '../../runtime/base/index.js';
-import { type Clock, pause, type TimerHandle, type Timers, retrying } from '../../runtime/io/index.js';
+import { pause, retrying, type TimerHandle, type Timing } from '../../runtime/io/index.js';
 import {
   decodeRestore,
   type PublicStore,
@@ -29,10 +29,8 @@ const pollMs = 200;
 /** Commits of one batch whose nodes may be lost, before the copy compares its keys again. */
 const commitsMax = 3;
 
-export interface RestoreClaimDeps {
+export interface RestoreClaimDeps extends Timing {
   readonly store: PublicStore;
-  readonly clock: Clock;
-  readonly timers: Timers;
   /** Unique to this call. */
   readonly owner: string;
   readonly describe: () => UnfinishedRestore;

@@ -1,16 +1,13 @@
 /** The logs of a store as its watches see them. */
-import type { Timers } from '../../runtime/io/index.js';
+import type { Runtime } from '../../runtime/io/index.js';
 import type { KeyRange, StoreEntry } from '../../storage/state/index.js';
 import type { ChangeFeed } from './change-feed.js';
 import { soleShard, type Versions } from './watch-position.js';
 
 /** A shard's number changes when it is split; calls accept any number that it has had. */
-export interface WatchedLogs {
+export interface WatchedLogs extends Pick<Runtime, 'timers' | 'hold'> {
   /** Of the store or cluster, hexadecimal; null where it is unknown. */
   readonly storeId: string | null;
-  readonly timers: Timers;
-  /** Keeps the process alive until the returned function is called. */
-  hold(): () => void;
   /** Changes whenever the result of `shardsOf` may have changed. */
   readonly mapVersion: number;
   /** The shards that own keys of the range. */

@@ -6,13 +6,11 @@
  * keys and bytes. A timer waits for the next expiry; without one there is no timer. A failed round
  * (on a full disk, for example) is retried.
  */
-import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { Expiry } from '../../storage/state/index.js';
 import { SteadyWall } from './steady-wall.js';
 
-export interface ExpirySweeperDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
+export interface ExpirySweeperDeps extends Timing {
   /** Reads the expiry list after an entry, once everything proposed so far is applied. */
   readonly earliest: (count: number, after: Expiry | null) => Promise<readonly Expiry[]>;
   /** Writes the deletion of these values. */

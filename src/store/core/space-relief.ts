@@ -5,13 +5,11 @@
  * keeps the record until a snapshot follows. Both normally need many more writes, which a full disk
  * refuses. So deletes trigger them here.
  */
-import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { CompactionStep, KeyValueStore } from '../../storage/state/index.js';
 import type { Checkpoint } from './checkpoint.js';
 
-export interface SpaceReliefOptions {
-  readonly clock: Clock;
-  readonly timers: Timers;
+export interface SpaceReliefOptions extends Timing {
   /** Whether the log accepts deletes only. */
   readonly isFull: () => boolean;
   /** The newest record that is committed. */

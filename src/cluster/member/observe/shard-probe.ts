@@ -14,7 +14,7 @@ import {
 } from '../../../protocols/metadata/index.js';
 import { must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type Clock, RunDeadline, type Timers } from '../../../runtime/io/index.js';
+import { RunDeadline, type Timing } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import type { ProbedStates, ShardStates, SloMonitor } from '../../../runtime/slo/index.js';
 import { probeKeysStart } from '../../../storage/state/index.js';
@@ -25,10 +25,8 @@ import type { NodePhase } from '../node.js';
 import type { NodeEnvironment } from '../node-links.js';
 import { Absences, type ProbeRecord } from './absences.js';
 
-export interface ShardProbeDeps {
+export interface ShardProbeDeps extends Timing {
   readonly kernel: Kernel;
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly monitor: Pick<SloMonitor, 'addOutage' | 'objectives' | 'standstill'>;
   readonly membership: () => NodeMembership;
   readonly phase: () => NodePhase;

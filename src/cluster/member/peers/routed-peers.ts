@@ -16,15 +16,13 @@ import type {
   NodeMembership,
   NodeRecord,
 } from '../../../protocols/metadata/index.js';
-import type { Clock, FramePort, Timers } from '../../../runtime/io/index.js';
+import type { FramePort, Timing } from '../../../runtime/io/index.js';
 import { otherNodes } from '../directory/known-nodes.js';
 import { heldByServer, type NodeLinks } from '../node-links.js';
 
 type NodeAddress = Pick<NodeRecord, 'node' | 'address'>;
 
-export interface RoutedPeersDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
+export interface RoutedPeersDeps extends Timing {
   readonly engine: { isLinked(node: number): boolean };
   readonly membership: () => NodeMembership;
   readonly gossip: { readonly answers: ReadonlyMap<string, Introduction> };

@@ -9,7 +9,7 @@ import {
 } from '../../../protocols/metadata/index.js';
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type Clock, pause, type Random, type Timers } from '../../../runtime/io/index.js';
+import { pause, type Runtime } from '../../../runtime/io/index.js';
 import { isDamage, type NodeEngine, type NodeFolder } from '../../replica/index.js';
 import type { Gossip } from '../directory/gossip.js';
 import {
@@ -30,7 +30,7 @@ import { recoveryAdvice, whyEndLost } from './leaderless.js';
 const shardsDefault = 4;
 const clusterIdBytes = 16;
 
-export interface PlaceDeps {
+export interface PlaceDeps extends Omit<Runtime, 'hold'> {
   readonly address: string;
   readonly zone: string;
   readonly options: NodeOptions;
@@ -44,9 +44,6 @@ export interface PlaceDeps {
   readonly openEngine: (membership: NodeMembership) => Promise<NodeEngine>;
   /** An owner opens the engine, and has checked that its nodes can elect leaders. */
   readonly isOwned: boolean;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
   /** Called with the reason why the node cannot start yet. */
   readonly waits: (why: string) => void;
   /** Called with the reason why the node requests a new incarnation. */

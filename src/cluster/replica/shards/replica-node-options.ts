@@ -10,14 +10,14 @@ import type {
   RecoveredGroup,
 } from '../../../protocols/consensus/index.js';
 import type { ThemisError } from '../../../runtime/base/index.js';
-import type { Clock, Random, Timers, Transport } from '../../../runtime/io/index.js';
+import type { Runtime, Transport } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import type { Log } from '../../../storage/wal/index.js';
 import type { DiskRoom } from './disk-room.js';
 import type { FitnessBounds } from './fitness.js';
 import type { GroupListener } from './group-listener.js';
 
-export interface ReplicaNodeOptions {
+export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'> {
   readonly self: MemberName;
   readonly clusterId: Uint8Array;
   /** Higher at every start of this node. */
@@ -26,9 +26,6 @@ export interface ReplicaNodeOptions {
   readonly ballotCeiling: Ballot;
   readonly log: Log;
   readonly kernel: Kernel;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
   readonly transport: Transport;
   readonly connectivity?: ConnectivityTiming;
   readonly timing?: ConsensusTiming | undefined;

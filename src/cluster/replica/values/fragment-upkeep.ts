@@ -7,17 +7,15 @@
  */
 import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type Clock, pause, type TimerHandle, type Timers } from '../../../runtime/io/index.js';
+import { pause, type TimerHandle, type Timing } from '../../../runtime/io/index.js';
 import { type RepairMetrics, Scrub, type ScrubStep } from '../../../storage/blob/index.js';
 import type { DeviceSet, ExpectedFragment } from '../../../storage/device/index.js';
 import type { LocalFragments } from './local-fragments.js';
 
-export interface FragmentUpkeepDeps {
+export interface FragmentUpkeepDeps extends Timing {
   readonly fragments: LocalFragments;
   /** Filters for values that no shard names; each leader confirms its leadership first. */
   readonly unnamed: (values: readonly number[]) => Promise<readonly number[]>;
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly metrics: RepairMetrics;
   readonly scrubBytesPerSecond: number;
 }

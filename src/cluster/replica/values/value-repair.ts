@@ -6,7 +6,7 @@
 import type { ValueRisk } from '../../../protocols/metadata/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import type { Clock, TimerHandle, Timers } from '../../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   decodeManifest,
@@ -30,7 +30,7 @@ import type { BlobCatalog } from '../../../store/core/index.js';
 import type { ClusterPlaces } from './cluster-places.js';
 import type { ClusterValues } from './cluster-values.js';
 
-export interface ValueRepairDeps {
+export interface ValueRepairDeps extends Timing {
   readonly catalog: BlobCatalog;
   /** Resolves when the catalog has everything that is committed now. */
   readonly applied: () => Promise<void>;
@@ -38,8 +38,6 @@ export interface ValueRepairDeps {
   readonly kernel: Kernel;
   /** The current leadership; ballot 0 while another replica leads. */
   readonly fence: () => RepairFence;
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly metrics: RepairMetrics;
   readonly events: EventRecorder;
 }

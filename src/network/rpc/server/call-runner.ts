@@ -1,7 +1,7 @@
 /** Finds the method of each call, runs the interceptors, and ends calls at their deadline. */
 import { ThemisError, Waiters } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { Clock, TimerHandle, Timers } from '../../../runtime/io/index.js';
+import type { Clock, TimerHandle, Timers, Timing } from '../../../runtime/io/index.js';
 import { statusOf } from '../error-status.js';
 import type { CallStatus, ServerStream } from '../server-stream.js';
 import { timeoutMsOf } from './grpc-timeout.js';
@@ -22,11 +22,9 @@ export interface Interceptor {
   end?(call: ServerCall, status: CallStatus, error: unknown): void;
 }
 
-export interface CallRunnerOptions {
+export interface CallRunnerOptions extends Timing {
   readonly methods: readonly Method[];
   readonly interceptors: readonly Interceptor[];
-  readonly clock: Clock;
-  readonly timers: Timers;
 }
 
 export class CallRunner {

@@ -17,15 +17,7 @@ import {
   type ThemisOptions,
 } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import {
-  type Clock,
-  holdProcess,
-  type Random,
-  type TimerHandle,
-  type Timers,
-  wholePath,
-  within,
-} from '../../../runtime/io/index.js';
+import { holdProcess, type TimerHandle, wholePath, within, type Runtime } from '../../../runtime/io/index.js';
 import { type Kernel, loadKernel } from '../../../runtime/kernel/index.js';
 import type { MetricsArena } from '../../../runtime/telemetry/index.js';
 import type { ArchiveStatus, RunningArchive } from '../../contract/index.js';
@@ -51,11 +43,7 @@ export type ArchiveOptions = Pick<
   'archive' | 'archiveKeyFile' | 'archiveRetentionSeconds' | 'kernel'
 >;
 
-export interface ArchiverDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
-}
+export type ArchiverDeps = Omit<Runtime, 'hold'>;
 
 /** The store or node whose archive it is. */
 export interface ArchiveSubject {

@@ -13,12 +13,10 @@ import { limits } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
 import {
   alignedBytes,
-  type Clock,
   type FileSystem,
   isTransient,
   queueMicrotask,
-  type Random,
-  type Timers,
+  type Runtime,
 } from '../../../runtime/io/index.js';
 import {
   type LoadedCodingKernel,
@@ -49,13 +47,10 @@ export type RepairableStores = KeyValueStores & {
   repair(statePath: string): CheckedState;
 };
 
-export interface MemoryBackendOptions {
+export interface MemoryBackendOptions extends Omit<Runtime, 'hold'> {
   /** A MemoryFileSystem, or a FaultyFileSystem over one. */
   readonly fileSystem: FileSystem;
   readonly stores: RepairableStores;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
   /** Schedules the steps of the log and the state. Default: the next microtask. */
   readonly defer?: (task: () => void) => void;
   /** Loaded once for many stores: its self-test costs more than opening a small one. */

@@ -6,7 +6,7 @@
 import type { ThemisError } from '../../../runtime/base/index.js';
 import type { MemoryPlan } from '../../../runtime/config/index.js';
 import type { EventLog } from '../../../runtime/events/index.js';
-import type { Clock, FileSystem, HostMeter, Random, Timers } from '../../../runtime/io/index.js';
+import type { Clock, FileSystem, HostMeter, Runtime } from '../../../runtime/io/index.js';
 import type {
   FragmentReads,
   LoadedCodingKernel,
@@ -23,13 +23,10 @@ import type { LogReport, LogStart } from './log-service.js';
 import type { StateClient } from './state-client.js';
 import type { StateServe } from './state-service.js';
 
-export interface Backend {
+export interface Backend extends Runtime {
   readonly fileSystem: FileSystem;
-  readonly clock: Clock;
   /** Values expire by the wall time of this clock. */
   readonly expiryClock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
   /** Of the store, or of the node that the backend belongs to. */
   readonly events: EventLog;
   readonly kernel: LoadedKernel;
@@ -52,8 +49,6 @@ export interface Backend {
   defer(task: () => void): void;
   /** Runs a task at the end of this tick. */
   endOfTurn(task: () => void): void;
-  /** Keeps the process alive until the returned function is called. */
-  hold(): () => void;
   /** Measures the delay of the event loop until it is stopped. */
   eventLoopDelay(): EventLoopDelay;
   /** Measures the machine, and keeps the history of objectives. Absent in simulations. */
