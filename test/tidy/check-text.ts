@@ -37,6 +37,7 @@ const bans: readonly Ban[] = [
     say: 'a dropped rejection; say beside it who takes it up',
     unlessCommented: true,
   },
+  { pattern: /\.\.\.\{/g, say: 'a spread object literal; list its fields', holds: inProduct },
   { pattern: /\bexport default\b/g, say: 'a default export; name it' },
   {
     pattern: /\bnew Error\(/g,

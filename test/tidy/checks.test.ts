@@ -224,6 +224,7 @@ const banned: readonly (readonly [string, string, string])[] = [
     'a dropped rejection; say beside it who takes it up',
   ],
   ['src/storage/wal/a.ts', 'export default 1;', 'a default export; name it'],
+  ['src/storage/wal/a.ts', 'f({ ...{ a } });', 'a spread object literal; list its fields'],
   [
     'src/storage/wal/a.ts',
     "throw new Error('x');",

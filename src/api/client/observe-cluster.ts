@@ -58,7 +58,10 @@ export async function observeCluster(
     throw error;
   });
   const observer = new ClusterObserver({
-    ...{ clock, timers, cluster: () => cluster, given: () => given },
+    clock,
+    timers,
+    cluster: () => cluster,
+    given: () => given,
     openSession: (address) => client.shared(address).openSession(),
     identify: (address) => identityOf(client.shared(address)),
     slackMs: () => client.slackMs,

@@ -6,7 +6,19 @@ import { clusterOf, type Dial, identityOf, RpcClient } from '../../network/rpc/i
 import { CertificateFolder } from '../../network/security/index.js';
 import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { holdProcess, nodeBackgroundFiles, nodeClock, nodeJsonCalls, nodeTimers, pause, runTimers, systemNames, systemRandom, within, type Runtime } from '../../runtime/io/index.js';
+import {
+  holdProcess,
+  nodeBackgroundFiles,
+  nodeClock,
+  nodeJsonCalls,
+  nodeTimers,
+  pause,
+  type Runtime,
+  runTimers,
+  systemNames,
+  systemRandom,
+  within,
+} from '../../runtime/io/index.js';
 import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
 import { ClientStore } from './client-store.js';
@@ -134,7 +146,10 @@ async function openOnce(
     signal.throwIfAborted();
     const finder = new NodeFinder({
       ...machine,
-      ...{ places, balancer, zone, peers },
+      places,
+      balancer,
+      zone,
+      peers,
       isEncrypted: certificates !== null,
       ask: (address, call) => clusterOf(client.shared(address), call),
     });
@@ -149,7 +164,16 @@ async function openOnce(
     const { readPreference, maxStalenessMs = limits.staleReadMs } = options;
     const near = { maxStalenessMs, balancer, zone, clock, random, calls: peers };
     return await ClientStore.open({
-      ...{ view, kernel, clock, timers, hold, policy, arena, timeoutMs, close, signal },
+      view,
+      kernel,
+      clock,
+      timers,
+      hold,
+      policy,
+      arena,
+      timeoutMs,
+      close,
+      signal,
       restoring: options.restoring === true,
       given: () => finder.given,
       openSession: (address) => {

@@ -300,22 +300,14 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   }
 
   _keys(options: AbstractKeyIteratorOptions<Uint8Array>): object {
-    const entries = this.iterator<Uint8Array, Uint8Array>({
-      ...options,
-      values: false,
-      keys: true,
-      ...{ entryForm: entryFormOf(options) },
-    });
+    const wanted = { ...options, values: false, keys: true, entryForm: entryFormOf(options) };
+    const entries = this.iterator<Uint8Array, Uint8Array>(wanted);
     return new KeyIterator(this, options, entries);
   }
 
   _values(options: AbstractValueIteratorOptions<Uint8Array, Uint8Array>): object {
-    const entries = this.iterator<Uint8Array, Uint8Array>({
-      ...options,
-      keys: false,
-      values: true,
-      ...{ entryForm: entryFormOf(options) },
-    });
+    const wanted = { ...options, keys: false, values: true, entryForm: entryFormOf(options) };
+    const entries = this.iterator<Uint8Array, Uint8Array>(wanted);
     return new ValueIterator(this, options, entries);
   }
 

@@ -171,9 +171,14 @@ export class NodeEngine {
       wanted,
     });
     this.#metrics = observeNodes({
-      ...{ node: node.self.node, nodes: () => [node], telemetry, leases: this.leases },
+      node: node.self.node,
+      nodes: () => [node],
+      telemetry,
+      leases: this.leases,
       health: () => this.health(),
-      ...{ backend: machine.own, events, options: machine.options },
+      backend: machine.own,
+      events,
+      options: machine.options,
     });
   }
 

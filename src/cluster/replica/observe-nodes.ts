@@ -43,14 +43,18 @@ export function observeNodes(deps: ObservedNodesDeps): Metrics {
   };
   const ofEmbedded = options.readOnly ? 'none' : 'used';
   const monitor = new SloMonitor({
-    ...{ store, clock, timers, host },
+    store,
+    clock,
+    timers,
+    host,
     events: deps.events,
     objectives: options.slo,
     directory: options.location,
     saves: node === 0 ? ofEmbedded : 'all',
   });
   return new Metrics({
-    ...{ backend, monitor },
+    backend,
+    monitor,
     arena: telemetry.arena,
     archive: deps.archive,
     sample: () => {

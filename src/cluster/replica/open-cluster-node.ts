@@ -232,7 +232,11 @@ async function readJournal(
 ): Promise<RecoveredGroup> {
   const known = { group, appliedIndex: 0, snapshot: null };
   const [journal] = await backend.compute('read-journals', {
-    ...{ directory, identity, kernel: options.kernel, syncMode: 'direct', acceptLoss: false },
+    directory,
+    identity,
+    kernel: options.kernel,
+    syncMode: 'direct',
+    acceptLoss: false,
     appliedIndex: 0,
     journals: { groups: [known], skipsOthers: true, keptBytesMax: Number.POSITIVE_INFINITY },
   });

@@ -5,7 +5,14 @@
  */
 import { isThemisError, ThemisError, untilAborted } from '../../runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
-import { type FileSystem, heldPause, holdProcess, systemFailure, retrying, type Timing } from '../../runtime/io/index.js';
+import {
+  type FileSystem,
+  heldPause,
+  holdProcess,
+  retrying,
+  systemFailure,
+  type Timing,
+} from '../../runtime/io/index.js';
 import {
   type BlobReference,
   belongsToData,
@@ -204,7 +211,10 @@ class Copy {
       await writeVersionFloor(target, floor);
       const counts = { entries: 0, bytes: 0, written: 0, deleted: 0 };
       await new Mirror({
-        ...{ source, target, range: dataRange, counts },
+        source,
+        target,
+        range: dataRange,
+        counts,
         ...this.#pace.in('copy'),
         readsWhole: this.#target.options.replicas !== undefined,
         copy: { copied, digest: this.#digest },

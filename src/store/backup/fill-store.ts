@@ -134,7 +134,12 @@ class Fill {
     };
     return repeated({ ...this.#outages, hasAdvanced }, () => {
       mirror = new Mirror({
-        ...{ source, target, range, readsWhole: true, copy: null, counts: this.#counts },
+        source,
+        target,
+        range,
+        readsWhole: true,
+        copy: null,
+        counts: this.#counts,
         ...pace.in('copy'),
         writeBatch: (operations) => this.#claim.write(operations),
         restoreOwner: this.#owner,

@@ -59,7 +59,9 @@ export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
     ...[checkOf('errors', errors), checkOf('processes', site.crashes), run.course],
   ];
   const report: ChaosReport = {
-    ...{ ...run.about, protocol: place.protocol, verdict: worstOf(checks) },
+    ...run.about,
+    protocol: place.protocol,
+    verdict: worstOf(checks),
     ...figuresOf(calls, run.spans.map(shifted), since(run.endMs)),
     checks,
   };

@@ -47,8 +47,14 @@ export async function runScenario(
     const rounds = Math.min(wanted, scenario.roundsMax ?? wanted);
     const roundMs = 1000 * Math.min(seconds / rounds, 2 * roundSeconds);
     const stage: StageDeps = {
-      ...{ site, cluster, clients, place, seed, roundMs },
-      ...{ spans: [], violations: [] },
+      site,
+      cluster,
+      clients,
+      place,
+      seed,
+      roundMs,
+      spans: [],
+      violations: [],
     };
     const startMs = machineMs();
     await attempt(stage, () => play(scenario, stage, rounds, seconds * 1000));

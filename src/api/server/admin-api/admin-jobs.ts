@@ -42,10 +42,20 @@ export class AdminJobs {
     this.#count += 1;
     const jobId = `repair-${submittedAt}-${this.#node.identity().node}-${this.#count}`;
     const queued: AdminJob = {
-      ...{ jobId, status: 'queued', shardId: `${shard ?? ''}`, isFullScan: kind === 'scrub' },
-      ...{ submittedAt, completedAt: null, etaSeconds: null, errorMessage: null },
-      ...{ documentsTotal: 0, documentsScanned: 0, documentsRepaired: 0, documentsFailed: 0 },
-      ...{ completed: false, success: false },
+      jobId,
+      status: 'queued',
+      shardId: `${shard ?? ''}`,
+      isFullScan: kind === 'scrub',
+      submittedAt,
+      completedAt: null,
+      etaSeconds: null,
+      errorMessage: null,
+      documentsTotal: 0,
+      documentsScanned: 0,
+      documentsRepaired: 0,
+      documentsFailed: 0,
+      completed: false,
+      success: false,
     };
     const update = (job: RepairJob): void => {
       this.#jobs.set(jobId, { ...queued, ...progressOf(job) });
@@ -105,7 +115,14 @@ function progressOf(
   const end = success ? 'completed' : 'failed';
   return {
     status: completed ? end : 'running',
-    ...{ documentsTotal, documentsScanned, documentsRepaired, documentsFailed },
-    ...{ completed, completedAt, success, errorMessage, etaSeconds },
+    documentsTotal,
+    documentsScanned,
+    documentsRepaired,
+    documentsFailed,
+    completed,
+    completedAt,
+    success,
+    errorMessage,
+    etaSeconds,
   };
 }

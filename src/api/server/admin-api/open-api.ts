@@ -6,7 +6,9 @@ import { type AdminRoute, adminRoutes } from './routes.js';
 import { errorSchema, type Schema, text } from './schemas.js';
 
 export const openApiRoute: AdminRoute = {
-  ...{ method: 'GET', path: '/admin/openapi.json', name: 'getOpenApi' },
+  method: 'GET',
+  path: '/admin/openapi.json',
+  name: 'getOpenApi',
   summary: 'This description.',
   answer: { type: 'object' },
   run: async () => ({

@@ -34,7 +34,9 @@ export interface AdminRoute {
 
 export const adminRoutes: readonly AdminRoute[] = [
   {
-    ...{ method: 'GET', path: '/admin/health', name: 'getHealth' },
+    method: 'GET',
+    path: '/admin/health',
+    name: 'getHealth',
     summary: 'The verdict on the cluster, work in progress, and the repair status of each shard.',
     answer: schemas.healthSchema,
     run: async ({ node }) => {
@@ -43,7 +45,9 @@ export const adminRoutes: readonly AdminRoute[] = [
     },
   },
   {
-    ...{ method: 'GET', path: '/admin/topology', name: 'getTopology' },
+    method: 'GET',
+    path: '/admin/topology',
+    name: 'getTopology',
     summary: 'The nodes, their condition, and whether each may stop.',
     answer: schemas.topologySchema,
     run: async ({ node }) => {
@@ -55,7 +59,9 @@ export const adminRoutes: readonly AdminRoute[] = [
     },
   },
   {
-    ...{ method: 'GET', path: '/admin/shards', name: 'listShards' },
+    method: 'GET',
+    path: '/admin/shards',
+    name: 'listShards',
     summary: 'The shards with their leaders and replicas.',
     answer: schemas.shardsSchema,
     run: async ({ node }) => {
@@ -64,7 +70,9 @@ export const adminRoutes: readonly AdminRoute[] = [
     },
   },
   {
-    ...{ method: 'GET', path: '/admin/transactions', name: 'listTransactions' },
+    method: 'GET',
+    path: '/admin/transactions',
+    name: 'listTransactions',
     summary: 'Unfinished transactions over several shards, the oldest first.',
     answer: schemas.transactionsSchema,
     run: async ({ node }) => {
@@ -73,7 +81,9 @@ export const adminRoutes: readonly AdminRoute[] = [
     },
   },
   {
-    ...{ method: 'GET', path: '/admin/sagas', name: 'listSagas' },
+    method: 'GET',
+    path: '/admin/sagas',
+    name: 'listSagas',
     summary: `Unfinished sagas, ${limits.adminSagasMax} at most.`,
     answer: schemas.sagasSchema,
     run: async ({ node }) => {
@@ -83,7 +93,9 @@ export const adminRoutes: readonly AdminRoute[] = [
     },
   },
   {
-    ...{ method: 'GET', path: '/admin/events', name: 'listEvents' },
+    method: 'GET',
+    path: '/admin/events',
+    name: 'listEvents',
     summary: 'Recent events of all nodes that answer, the oldest first.',
     query: { since_ms: schemas.whole, level: schemas.oneOf(...eventLevels), limit: schemas.whole },
     answer: schemas.eventsSchema,
@@ -94,21 +106,27 @@ export const adminRoutes: readonly AdminRoute[] = [
     },
   },
   {
-    ...{ method: 'POST', path: '/admin/repair', name: 'startRepair' },
+    method: 'POST',
+    path: '/admin/repair',
+    name: 'startRepair',
     summary: 'Starts a job that rebuilds the missing fragments of large values.',
     body: schemas.repairBodySchema,
     answer: schemas.queuedSchema,
     run: async (call) => call.jobs.start('survey', shardIn(call), call.caller),
   },
   {
-    ...{ method: 'POST', path: '/admin/repair/scan', name: 'startScan' },
+    method: 'POST',
+    path: '/admin/repair/scan',
+    name: 'startScan',
     summary: 'Starts a job that reads and verifies every fragment, and rebuilds damaged ones.',
     body: schemas.repairBodySchema,
     answer: schemas.queuedSchema,
     run: async (call) => call.jobs.start('scrub', shardIn(call), call.caller),
   },
   {
-    ...{ method: 'GET', path: '/admin/repair/{id}', name: 'getRepair' },
+    method: 'GET',
+    path: '/admin/repair/{id}',
+    name: 'getRepair',
     summary: 'The progress of a job that this node started.',
     answer: schemas.jobSchema,
     run: async ({ jobs, id }) => jobs.get(id),

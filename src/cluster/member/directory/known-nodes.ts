@@ -97,7 +97,9 @@ export function introductionOf(
   const isFounded = membership !== null && membership.phase !== 'founding';
   const numbers = membership?.nodes.map(({ node }) => node) ?? [];
   return {
-    ...{ address, zone, membership },
+    address,
+    zone,
+    membership,
     plan: isFounded ? null : foundingPlanOf(options, address),
     heard: numbers.filter((node) => engine?.hears(node)),
     led: engine?.led() ?? [],

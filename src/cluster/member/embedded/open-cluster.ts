@@ -141,7 +141,10 @@ function machineOf(
   const { fileSystem, kernel, clock, random } = own;
   const borrowed = { ...own, close: async () => undefined };
   return {
-    ...{ fileSystem, kernel, clock, random },
+    fileSystem,
+    kernel,
+    clock,
+    random,
     files: files ?? backgroundFilesOver(fileSystem),
     lock: (directory) => own.lock(directory),
     engine: () => ({ own: borrowed, member, options }),

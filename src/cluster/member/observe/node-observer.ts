@@ -403,7 +403,12 @@ export class NodeObserver {
       const isCaughtUp = this.#catchUps.get(group)?.isCaughtUp(commit, this.#watchedMs);
       const leftMs = this.#leaders.get(group)?.leftMs ?? Number.NEGATIVE_INFINITY;
       return {
-        ...{ group, role, leader, commit, applied, isServing },
+        group,
+        role,
+        leader,
+        commit,
+        applied,
+        isServing,
         incarnation: incarnation ?? 0,
         voters: voters.map(({ node }) => node),
         isCaughtUp: isMeasured ? isCaughtUp === true : undefined,

@@ -8,7 +8,7 @@ import type {
   NodeMembership,
   NodeRecord,
 } from '../../../protocols/metadata/index.js';
-import { isThemisError, ThemisError, Deferred } from '../../../runtime/base/index.js';
+import { Deferred, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventFile } from '../../../runtime/events/index.js';
 import { type FramePort, type Network, packageVersion } from '../../../runtime/io/index.js';
@@ -103,7 +103,7 @@ export class NodeProcess implements RunningNode {
 
   constructor(deps: NodeProcessDeps) {
     const { folder, membership, environment } = deps;
-    const { links, clock, timers, random, nodeLostMs } = environment;
+    const { clock, timers, random, nodeLostMs } = environment;
     this.#deps = deps;
     const record = new MembershipRecord(membership, (next) => folder.write(next));
     record.changed = () => this.#learned();
@@ -130,13 +130,7 @@ export class NodeProcess implements RunningNode {
       events: environment.events,
       openPeer: (node) => this.#peers.open(node),
     });
-    this.#gossip = new Gossip({
-      clock,
-      links,
-      introduction: () => this.#introduction(),
-      addresses: () => this.#others(),
-      learn: (other) => this.#learn(other),
-    });
+    this.#gossip = this.#createGossip(environment);
     const introductions = () => [this.#introduction(), ...this.#gossip.answers.values()];
     this.#directory = new DirectoryLeader({
       clock,
@@ -144,7 +138,8 @@ export class NodeProcess implements RunningNode {
       directory: async () => (await this.#engine?.directory()) ?? null,
       introductions,
       hears: (node) => this.#engine?.hears(node) === true,
-      ...{ nodeLostMs, reached: this.#gossip.reached },
+      nodeLostMs,
+      reached: this.#gossip.reached,
     });
     const engine = () => (this.#phase === 'ready' ? this.#engine : null);
     const store = () => this.#routed();
@@ -153,19 +148,38 @@ export class NodeProcess implements RunningNode {
     const [directory, gossip] = [this.#directory, this.#gossip];
     this.#duties = new LeaderDuties({ directory, gossip, engine, introductions, failed });
     this.#failover = new Failover({
-      ...{ environment, record, directory, introductions, failed },
+      environment,
+      record,
+      directory,
+      introductions,
+      failed,
       wantsSpare: deps.options.spare === true,
       engine: () => (this.#hasStarted ? this.#engine : null),
       isServing: () => this.#phase === 'ready',
       isCatchingUp: () => this.observer.catchingUp() !== '',
     });
     this.observer = new NodeObserver({
-      ...{ environment, record, gossip, slots: this.#slots, node: this, zone: deps.zone },
+      environment,
+      record,
+      gossip,
+      slots: this.#slots,
+      node: this,
+      zone: deps.zone,
       directory: folder.directory,
       state: () => ({ waitsFor: this.#waitsFor(), engine: this.#engine }),
       openSession: (peer) => this.#openSession(peer),
     });
     this.#rounds = new NodeRounds({ ...environment, gossip, observer: this.observer });
+  }
+
+  #createGossip({ clock, links }: NodeProcessDeps['environment']): Gossip {
+    return new Gossip({
+      clock,
+      links,
+      introduction: () => this.#introduction(),
+      addresses: () => this.#others(),
+      learn: (other) => this.#learn(other),
+    });
   }
 
   get address(): string {
@@ -249,7 +263,12 @@ export class NodeProcess implements RunningNode {
       callsOf: (address) => links.callsOf(address),
       numberNamed: links.numberNamed,
       openEngine: (membership) => this.#openEngine(membership, options),
-      ...{ zone, folder, clock, timers, random, isOwned: environment.owner !== undefined },
+      zone,
+      folder,
+      clock,
+      timers,
+      random,
+      isOwned: environment.owner !== undefined,
       waits: (why) => {
         this.#waitsFor = () => why;
       },
@@ -293,7 +312,10 @@ export class NodeProcess implements RunningNode {
     this.#deps.environment.links.requireNumber(membership.self.node);
     const { owner, machine, events } = this.#deps.environment;
     const deps: NodeEngineDeps = {
-      ...{ machine, membership, network, events },
+      machine,
+      membership,
+      network,
+      events,
       directory: this.#deps.folder.directory,
       options: engine,
       others: () => this.#peers.all(),

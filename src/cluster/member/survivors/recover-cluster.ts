@@ -76,7 +76,9 @@ export function planRecovery(
       shards: survivors.groups.map(({ group: shard, node, lastIndex, forced }) => {
         return { shard, node, lastIndex, mayLoseWrites: isResumed || forced !== null };
       }),
-      ...{ entries, lostValues, lostKeys },
+      entries,
+      lostValues,
+      lostKeys,
     };
   });
 }

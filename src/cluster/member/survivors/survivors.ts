@@ -76,8 +76,13 @@ export class Survivors {
     };
     const { kernel } = this.#machine.kernel;
     const store = new RoutedStore({
-      ...{ form: 'embedded', kernel, source, clusterId: newestOf(this.#folders).clusterId },
-      ...{ clock: this.#machine.clock, timers: this.#timers, hold: holdProcess },
+      form: 'embedded',
+      kernel,
+      source,
+      clusterId: newestOf(this.#folders).clusterId,
+      clock: this.#machine.clock,
+      timers: this.#timers,
+      hold: holdProcess,
       services: (shard) => this.#servicesOf(shard),
     });
     this.#store = store;
@@ -156,7 +161,11 @@ export class Survivors {
 
   async #add({ directory, membership }: SurvivingFolder, network: MemoryNetwork): Promise<void> {
     const engine: NodeEngine = await NodeEngine.open({
-      ...{ directory, membership, network, machine: this.#machine, options: {} },
+      directory,
+      membership,
+      network,
+      machine: this.#machine,
+      options: {},
       others: () => {
         const others = this.#engines.filter((one) => one !== engine && one.isRunning);
         return others.map(({ largeValues }) => largeValues.fragments);

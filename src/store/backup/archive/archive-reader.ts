@@ -74,7 +74,9 @@ export async function restorePointAt(
     'a span begins with a base',
   );
   const moment = await ArchiveMoment.read(archive, {
-    ...{ ...choice, base, atMs: atMs ?? span.toMs },
+    ...choice,
+    base,
+    atMs: atMs ?? span.toMs,
     lastSegment: span.last.number,
   });
   const { owner, floor } = must(head, 'a span has segments').header;

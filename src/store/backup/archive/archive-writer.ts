@@ -314,8 +314,17 @@ function standInFor(
   author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>,
 ): ArchiveSegment {
   const header = {
-    ...{ fenced: [], floor: null, previous: '', ...head?.header, ...author },
-    ...{ chain: segment, timeMs, chainBytes: 0, moments: [], shards: [], check: null },
+    fenced: [],
+    floor: null,
+    previous: '',
+    ...head?.header,
+    ...author,
+    chain: segment,
+    timeMs,
+    chainBytes: 0,
+    moments: [],
+    shards: [],
+    check: null,
   };
   return { number: segment, header, fingerprint: '' };
 }

@@ -17,7 +17,13 @@ import {
   type ThemisOptions,
 } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import { holdProcess, type TimerHandle, wholePath, within, type Runtime } from '../../../runtime/io/index.js';
+import {
+  holdProcess,
+  type Runtime,
+  type TimerHandle,
+  wholePath,
+  within,
+} from '../../../runtime/io/index.js';
 import { type Kernel, loadKernel } from '../../../runtime/kernel/index.js';
 import type { MetricsArena } from '../../../runtime/telemetry/index.js';
 import type { ArchiveStatus, RunningArchive } from '../../contract/index.js';
@@ -325,7 +331,11 @@ export class Archiver implements RunningArchive {
     const { store, events } = subject;
     let isTested = false;
     return new ArchiveWriter({
-      ...{ clock: this.#deps.clock, kernel: this.#deps.kernel, events, store: store(), term },
+      clock: this.#deps.clock,
+      kernel: this.#deps.kernel,
+      events,
+      store: store(),
+      term,
       leads: () => subject.term() === term,
       signal: this.#stop.signal,
       retentionMs: this.#retentionMs,

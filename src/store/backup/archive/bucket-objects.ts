@@ -117,8 +117,12 @@ export class BucketObjects implements ObjectStore {
     const hash = createHash('sha256').update(body ?? '');
     const condition = method === 'PUT' ? { 'if-none-match': '*' } : {};
     const { headers } = await new AwsV4Signer({
-      ...{ ...credentials, region, service: 's3', cache: this.#signingKeys },
-      ...{ method, url: url + path },
+      ...credentials,
+      region,
+      service: 's3',
+      cache: this.#signingKeys,
+      method,
+      url: url + path,
       headers: { 'x-amz-content-sha256': hash.digest('hex'), ...condition },
     }).sign();
     signal.throwIfAborted();

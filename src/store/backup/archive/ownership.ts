@@ -57,8 +57,14 @@ async function endChain(
   fields: Partial<ArchiveHeader>,
 ): Promise<boolean> {
   const next = {
-    ...{ ...head.header, ...fields, term: 0 },
-    ...{ chain: head.number + 1, chainBytes: 0, moments: [], shards: [], check: null },
+    ...head.header,
+    ...fields,
+    term: 0,
+    chain: head.number + 1,
+    chainBytes: 0,
+    moments: [],
+    shards: [],
+    check: null,
   };
   return (await appendSegment(archive, head, next, [])) !== null;
 }

@@ -135,7 +135,12 @@ export class Shipper {
     const floor = this.#floor;
     const before = head?.header.chain === chain ? head.header.chainBytes : 0;
     const header = {
-      ...{ ...author, fenced: head?.header.fenced ?? [], chain, timeMs, check, floor },
+      ...author,
+      fenced: head?.header.fenced ?? [],
+      chain,
+      timeMs,
+      check,
+      floor,
       restored: head?.header.restored,
       moments: this.#moments,
       shards: this.#progress(),

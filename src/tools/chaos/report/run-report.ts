@@ -123,8 +123,13 @@ function workloadFigures([name, calls]: [WorkloadName, CallTiming[]]): WorkloadF
   const quantile = (share: number) => times[Math.ceil(share * times.length) - 1] ?? 0;
   const count = (wanted: string) => calls.filter(({ outcome }) => outcome === wanted).length;
   return {
-    ...{ name, answered: count('answered'), refused: count('refused'), unknown: count('unknown') },
-    ...{ medianMs: quantile(0.5), p99Ms: quantile(0.99), slowestMs: quantile(1) },
+    name,
+    answered: count('answered'),
+    refused: count('refused'),
+    unknown: count('unknown'),
+    medianMs: quantile(0.5),
+    p99Ms: quantile(0.99),
+    slowestMs: quantile(1),
   };
 }
 

@@ -12,7 +12,13 @@ import type { WorkloadName } from './workload-names.js';
 import { writes } from './writes.js';
 
 export const allWorkloads: Readonly<Record<WorkloadName, Workload<unknown>>> = {
-  ...{ writes, registers, lists, bank, watch, sagas, leases },
+  writes,
+  registers,
+  lists,
+  bank,
+  watch,
+  sagas,
+  leases,
 };
 
 export interface SharedPlace {

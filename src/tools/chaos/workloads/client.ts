@@ -165,7 +165,9 @@ class ChaosClient {
     const { seed, seat, life } = this.#job;
     const number = life * lanesOfLife + at;
     return {
-      ...{ ...this.place, number, seat },
+      ...this.place,
+      number,
+      seat,
       random: seededRandom(seed).stream(`${workload} ${number}`),
       sleep: (ms) => pause(this.#deps.timers, ms),
       record: (entry) => this.record(workload, entry),

@@ -104,7 +104,12 @@ function stepOf(lane: WorkloadLane<ClientRecord>, call: (client: ApiClient) => P
   const { keys: db, number, protocol, random, generation } = lane;
   let fault: CallFault | null = null;
   const client = new ApiClient({
-    ...{ db, number, protocol, random, generation, now: machineMs },
+    db,
+    number,
+    protocol,
+    random,
+    generation,
+    now: machineMs,
     // A list that is written without a read has one writer: the first lane of its client.
     seat: number % lists.lanes === 0 ? lane.seat : -1,
     pause: async () => (random.chance(0.2) ? lane.sleep(random.below(readPauseMsMax)) : undefined),
@@ -125,7 +130,12 @@ function stepOf(lane: WorkloadLane<ClientRecord>, call: (client: ApiClient) => P
 async function lastReads({ keys: db, protocol, generation }: WorkloadEnding) {
   const records: ClientRecord[] = [];
   const reader = new ApiClient({
-    ...{ db, protocol, generation, number: lastReader, seat: -1, now: machineMs },
+    db,
+    protocol,
+    generation,
+    number: lastReader,
+    seat: -1,
+    now: machineMs,
     random: seededRandom(0).stream('last reads'),
     pause: async () => undefined,
     record: (record) => records.push(record),

@@ -68,7 +68,13 @@ export function status(context: CommandContext): Promise<Answer> {
     if (problem !== null) pairs.push(['problem', problem]);
     return {
       value: {
-        ...{ location, isEncrypted, owner, spans: times.map(timesOf), ageMs, bases, problem },
+        location,
+        isEncrypted,
+        owner,
+        spans: times.map(timesOf),
+        ageMs,
+        bases,
+        problem,
         restoredTo,
         lacking: keys.map(textOf),
       },
@@ -97,7 +103,12 @@ export function verify(context: CommandContext): Promise<Answer> {
     const verdict = isWhole ? terminal.style.good('verified') : terminal.style.bad('incomplete');
     return {
       value: {
-        ...{ location, spans: spans.map(timesOf), hashes, hashedAt, entries, largeValues },
+        location,
+        spans: spans.map(timesOf),
+        hashes,
+        hashedAt,
+        entries,
+        largeValues,
         lacking: report.lacking.map(textOf),
       },
       exitCode: isWhole ? exitCodes.ok : exitCodes.unhealthy,

@@ -47,7 +47,10 @@ async function withCluster<T>(
   try {
     const cluster = await findCluster(context, client, endpoints);
     const observer = new ClusterObserver({
-      ...{ clock, timers, cluster: () => cluster, given: () => endpoints },
+      clock,
+      timers,
+      cluster: () => cluster,
+      given: () => endpoints,
       openSession: (address) => client.shared(address).openSession(),
       identify: (address) => identityOf(client.shared(address)),
       slackMs: () => client.slackMs,

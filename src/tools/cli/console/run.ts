@@ -18,7 +18,9 @@ async function serve(context: CommandContext, target: ConsoleTarget): Promise<vo
     return terminal.write(`${text}\n`);
   };
   const running = await serveConsole({
-    ...{ clock: environment.clock, timers: environment.timers, fileSystem: environment.fileSystem },
+    clock: environment.clock,
+    timers: environment.timers,
+    fileSystem: environment.fileSystem,
     target,
     port: settings.number('port') ?? 0,
     signedIn: (url) => {
