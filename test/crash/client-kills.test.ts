@@ -10,12 +10,9 @@ import { test } from 'uvu';
 import type { ThemisOptions } from '../../src/index.js';
 import { KiB, MiB } from '../../src/runtime/base/index.js';
 import { seededRandom, systemRandom } from '../../src/runtime/io/index.js';
-import {
-  keyValueModel,
-  mergedOperationsOf,
-  mustBeLinearizable,
-} from '../../src/tools/checker/index.js';
+import { keyValueModel, mergedOperationsOf } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { mustBeLinearizable } from '../tools/checker/verdicts.js';
 import {
   assertTelling,
   type KeyValueHistory,

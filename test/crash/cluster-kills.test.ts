@@ -6,8 +6,9 @@
 // real-time: node processes must elect leaders before their clients' deadlines
 import { test } from 'uvu';
 import { systemRandom } from '../../src/runtime/io/index.js';
-import { keyValueModel, mustBeLinearizable } from '../../src/tools/checker/index.js';
+import { keyValueModel } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { mustBeLinearizable } from '../tools/checker/verdicts.js';
 import { assertTelling } from './client-runs.js';
 import { type Life, runCluster } from './cluster-lives.js';
 import { clusterOptions as options } from './cluster-sweeps.js';

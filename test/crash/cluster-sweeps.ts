@@ -2,8 +2,9 @@
 import { rmSync } from 'node:fs';
 import { MiB, messageOf } from '../../src/runtime/base/index.js';
 import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import { keyValueModel, mustBeLinearizable } from '../../src/tools/checker/index.js';
+import { keyValueModel } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { mustBeLinearizable } from '../tools/checker/verdicts.js';
 import { type Life, type Misfortune, runCluster } from './cluster-lives.js';
 import { type SweepResult, type SweepSize, Tally } from './engine-sweeps.js';
 import { damageNames } from './folder-damage.js';

@@ -8,6 +8,7 @@ import { holdProcess, SystemError } from '../../src/runtime/io/index.js';
 import { asidePath } from '../../src/storage/state/state-folder.js';
 import { toStoredKey } from '../../src/storage/state/state-key.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../api/database/cluster-world.js';
+import { transferLeader } from '../cluster/member/embedded/transfer-leader.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import { copyOf, type Machine, newMachine, openOn, powerCut, statePath } from './memory-machine.js';
@@ -128,7 +129,8 @@ async function whenWhole(store: ClusterStore): Promise<void> {
   await until(async () => !(await isRefused(store)) && store.health().verdict === 'healthy');
   for (let node = 1; node <= store.cluster.numbers.length; node++) {
     await until(
-      async () => store.cluster.groups()[1]?.leader === node || store.cluster.transfer(1, node),
+      async () =>
+        store.cluster.groups()[1]?.leader === node || transferLeader(store.cluster, 1, node),
     );
     await assertDeleted(store, keys.length - kept);
   }
@@ -160,7 +162,9 @@ test('a replica whose state is then damaged comes from a peer with room', async 
     await isRefused(store);
     return /Node 2, shard 1: the state was rebuilt/.test(store.health().findings.join());
   });
-  await until(async () => store.cluster.groups()[1]?.leader === 2 || store.cluster.transfer(1, 2));
+  await until(
+    async () => store.cluster.groups()[1]?.leader === 2 || transferLeader(store.cluster, 1, 2),
+  );
   await assertDeleted(store, keys.length - kept);
   await store.close();
 });

@@ -18,7 +18,7 @@ import type {
 import { type Attempt, nameOf } from '../../protocols/transaction/index.js';
 import { must, ThemisError } from '../../runtime/base/index.js';
 import { checkUserKey, far, type KeyRange, type StoreCursor } from '../../storage/state/index.js';
-import type { Lifetime } from '../../store/contract/index.js';
+import { type Lifetime, WaitingCursor } from '../../store/contract/index.js';
 import {
   type AnyLevel,
   keptKey,
@@ -37,7 +37,6 @@ import { type PendingCall, runChange } from './call-order.js';
 import type { CallbackScope } from './callback-scopes.js';
 import type { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
-import { laterCursor } from './later-cursor.js';
 
 export const soleUpdate = Symbol('soleUpdate');
 
@@ -310,7 +309,7 @@ export class Transaction<K = string, V = string> {
     opening.catch(() => undefined);
     const iterate = (given: KeyRange): StoreCursor => {
       range = given;
-      return laterCursor(opening.then((cursor) => must(cursor, 'a range gets a cursor')));
+      return new WaitingCursor(opening.then((cursor) => must(cursor, 'a range gets a cursor')));
     };
     return { ...options, transaction: { iterate } };
   }

@@ -7,8 +7,6 @@
 import { bufferOf } from './bytes.js';
 import { isThemisError, ThemisError } from './errors.js';
 
-const float = new DataView(new ArrayBuffer(8));
-
 /** Views have the type of the source: a reader over a Buffer returns Buffers. */
 export class ByteReader<Bytes extends Uint8Array = Uint8Array> {
   readonly #what: string;
@@ -63,13 +61,6 @@ export class ByteReader<Bytes extends Uint8Array = Uint8Array> {
     const value = this.#u32At(at) + this.#u32At(at + 4) * 2 ** 32;
     this.check(Number.isSafeInteger(value), 'a number is too large');
     return value;
-  }
-
-  f64(): number {
-    const at = this.#advance(8);
-    float.setUint32(0, this.#u32At(at), true);
-    float.setUint32(4, this.#u32At(at + 4), true);
-    return float.getFloat64(0, true);
   }
 
   /**

@@ -62,7 +62,7 @@ const registry = {
   THEMIS_DEVICE_FAILED: { retryable: false, status: 'INTERNAL' }, // A device does not work; its fragments are rebuilt elsewhere.
   THEMIS_DEVICE_FULL: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // A device has no room for a fragment; deleting frees some.
   THEMIS_DISK_FULL: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // No space is left; the write was refused, nothing was lost.
-  THEMIS_EPOCH_STALE: { retryable: false, status: 'FAILED_PRECONDITION' }, // A resource has seen a higher epoch, or has not seen this one.
+  THEMIS_EPOCH_STALE: { retryable: false, status: 'FAILED_PRECONDITION' }, // Retired: never raised.
   THEMIS_FENCED: { retryable: false, status: 'FAILED_PRECONDITION' }, // The lease of a write has expired or was released; nothing was written.
   THEMIS_FENCE_REFUSED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Without that node a shard would lose its majority, or a value its only copy.
   THEMIS_FOLDER_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The folder's files belong to another cluster or node.
@@ -93,7 +93,7 @@ const registry = {
   THEMIS_RESTORE_RUNNING: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another restore is writing to the same store.
   THEMIS_RESTORE_UNFINISHED: { retryable: true, status: 'FAILED_PRECONDITION' }, // A restore into the cluster, or a first copy into the folder, is running or was interrupted, so entries are missing.
   THEMIS_REVISION_COMPACTED: { retryable: false, status: 'OUT_OF_RANGE' }, // The revision was compacted; the message names the oldest one that is kept.
-  THEMIS_REVISION_FUTURE: { retryable: true, status: 'OUT_OF_RANGE' }, // The revision is not committed here yet.
+  THEMIS_REVISION_FUTURE: { retryable: true, status: 'OUT_OF_RANGE' }, // Retired: never raised.
   THEMIS_SAGA_COMPENSATED: { retryable: false, status: 'ABORTED' }, // A step of a saga failed, and the earlier steps were compensated.
   THEMIS_SAGA_PARKED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A saga needs intervention; the message says why, and how to resume it.
   THEMIS_SESSION_EXPIRED: { retryable: false, status: 'UNKNOWN', outcome: 'unknown' }, // A client's session was ended or evicted; a retried write may have been applied.

@@ -8,7 +8,6 @@ export {
   type CheckedIsolation,
   findAnomalies,
   forbiddenOf,
-  mustBeClean,
 } from './isolation/check.js';
 export {
   allLists,
@@ -24,7 +23,7 @@ export {
 } from './isolation/stored-lists.js';
 export type { ListStep, ListSteps, RecordedTransaction } from './isolation/transactions.js';
 export { findWatchAnomalies, type WatchedChange } from './isolation/watch-anomalies.js';
-export { checkLinearizability, mustBeLinearizable } from './linearizability/check.js';
+export { checkLinearizability } from './linearizability/check.js';
 export {
   type History,
   type HistoryEvent,

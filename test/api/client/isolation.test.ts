@@ -4,13 +4,14 @@ import type { ClientStore } from '../../../src/api/client/client-store.js';
 import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { holdProcess, seededRandom } from '../../../src/runtime/io/index.js';
-import { type CheckedIsolation, mustBeClean } from '../../../src/tools/checker/index.js';
+import type { CheckedIsolation } from '../../../src/tools/checker/index.js';
 import type {
   WorkloadDatabase,
   WorkloadTransaction,
 } from '../../tools/checker/isolation/database.js';
 import { bank, cycle } from '../../tools/checker/isolation/invariant-workloads.js';
 import { listAppend, longFork, writeSkew } from '../../tools/checker/isolation/list-workloads.js';
+import { mustBeClean } from '../../tools/checker/verdicts.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 

@@ -10,6 +10,7 @@ import { isThemisError, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { holdProcess, seededRandom } from '../../../src/runtime/io/index.js';
 import { pagesOf, type StoreEntry } from '../../../src/storage/state/index.js';
+import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 import { Bank, whenNothingIsLeft } from '../../protocols/transaction/bank.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { type ServedCluster, serveCluster } from './served-cluster.js';
@@ -34,7 +35,7 @@ async function apart(store: ClusterStore): Promise<[Placed, Placed]> {
   const { cluster } = store;
   const nodeOf = (shard: number) => leaderOf(store, shard);
   while (nodeOf(1) === nodeOf(2) || nodeOf(2) === undefined) {
-    await cluster.transfer(2, ((nodeOf(1) ?? 1) % 3) + 1);
+    await transferLeader(cluster, 2, ((nodeOf(1) ?? 1) % 3) + 1);
     await turn();
   }
   const placed = async (shard: number): Promise<Placed> => {

@@ -6,6 +6,7 @@ import { opened, RemoteThemis } from '../../../src/api/database/index.js';
 import type { Themis } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { holdProcess, nodeTimers, within } from '../../../src/runtime/io/index.js';
+import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 import { spreadKeys } from '../../promises/keys.js';
 import { until } from '../../promises/trial.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
@@ -77,7 +78,7 @@ test('calls of every kind go to the next leader while the last one is silent', a
   const lead = (shard: number, node: number) => {
     return until('it leads', async () => {
       if ((await cluster.whenServed(shard)).node.self.node === node) return true;
-      await cluster.transfer(shard, node);
+      await transferLeader(cluster, shard, node);
       return false;
     });
   };

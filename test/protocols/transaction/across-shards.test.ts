@@ -7,6 +7,7 @@ import type { Attempt } from '../../../src/protocols/transaction/index.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { holdProcess } from '../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../api/database/cluster-world.js';
+import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 import { Bank, type BankOptions, whenNothingIsLeft } from './bank.js';
 
 const release = holdProcess();
@@ -111,7 +112,7 @@ async function changeLeaders(options: BankOptions): Promise<void> {
     await more(25);
     const group = 1 + (round % 4);
     const leader = store.cluster.leaderOf(group)?.node.self.node ?? 1;
-    await store.cluster.transfer(group, (leader % 3) + 1);
+    await transferLeader(store.cluster, group, (leader % 3) + 1);
   }
   await more(25);
   isOver = true;

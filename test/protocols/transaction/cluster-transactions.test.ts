@@ -6,6 +6,7 @@ import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-
 import type { Attempt } from '../../../src/protocols/transaction/index.js';
 import { holdProcess } from '../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../api/database/cluster-world.js';
+import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 
 const release = holdProcess();
 test.after(release);
@@ -37,7 +38,7 @@ test('increments stay exact while leaders change and one is lost', async () => {
   const leaderNode = () => store.cluster.leaderOf(1)?.node.self.node ?? 1;
   for (let round = 0; round < 4; round++) {
     await more(50);
-    await store.cluster.transfer(1, (leaderNode() % 3) + 1);
+    await transferLeader(store.cluster, 1, (leaderNode() % 3) + 1);
   }
   await more(50);
   await store.cluster.stopNode(leaderNode());

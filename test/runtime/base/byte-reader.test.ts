@@ -47,16 +47,6 @@ test('a varint that is cut off, too large or padded is refused', () => {
   }
 });
 
-test('doubles are read as Node writes them', () => {
-  fc.assert(
-    fc.property(fc.double(), (value) => {
-      const bytes = Buffer.alloc(9);
-      bytes.writeDoubleLE(value, 1);
-      assert.ok(Object.is(new ByteReader('It', bytes, 1).f64(), value));
-    }),
-  );
-});
-
 test('tryRead passes other errors on', () => {
   assert.throws(() => tryRead(new Uint8Array(0), () => JSON.parse('')), /JSON/);
 });
@@ -68,7 +58,6 @@ test('a reader never leaves its bytes', () => {
     (reader: ByteReader) => reader.u16(),
     (reader: ByteReader) => reader.u32(),
     (reader: ByteReader) => reader.u64(),
-    (reader: ByteReader) => reader.f64(),
     (reader: ByteReader) => reader.blob(),
     (reader: ByteReader) => reader.json(),
     (reader: ByteReader) => reader.take(1),

@@ -2,6 +2,7 @@
 
 import { nodeFolder } from '../../../src/cluster/member/index.js';
 import type { RandomStream } from '../../../src/runtime/io/index.js';
+import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 import type { FaultPlan } from '../fault-plan.js';
 import type { Scheduler } from '../scheduler.js';
 import { location } from './engine-disk.js';
@@ -97,7 +98,10 @@ export class EngineFaults {
     const host = this.#host;
     plan.every('transfer', transferMs, (draw) => {
       // It may come to nothing; clients must not notice either way.
-      host.store?.cluster.transfer(draw.below(shards + 1), this.#node(draw)).catch(() => undefined);
+      if (host.store)
+        transferLeader(host.store.cluster, draw.below(shards + 1), this.#node(draw)).catch(
+          () => undefined,
+        );
     });
     plan.every('snapshot', snapshotMs, () => {
       // One that fails is taken again when the log has grown.

@@ -10,7 +10,7 @@ import {
   isolationOf,
   judge,
 } from '../../../src/tools/chaos/workloads/observations.js';
-import { mustBeClean } from '../../../src/tools/checker/index.js';
+import { mustBeClean } from '../../tools/checker/verdicts.js';
 import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 

@@ -8,12 +8,13 @@ import type { RoutedStore } from '../../../src/cluster/router/index.js';
 import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.js';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import type { Random, RandomStream } from '../../../src/runtime/io/index.js';
-import { type Anomaly, mustBeClean } from '../../../src/tools/checker/index.js';
+import type { Anomaly } from '../../../src/tools/checker/index.js';
 import type {
   WorkloadDatabase,
   WorkloadTransaction,
 } from '../../tools/checker/isolation/database.js';
 import { listAppend } from '../../tools/checker/isolation/list-workloads.js';
+import { mustBeClean } from '../../tools/checker/verdicts.js';
 import type { Scheduler } from '../scheduler.js';
 
 const protocols: readonly ProtocolName[] = ['three-phase', 'three-phase', 'two-phase'];

@@ -91,14 +91,6 @@ export class Cluster {
     await this.#members[node - 1]?.stop();
   }
 
-  /** Transfers the leadership of a group; resolves with whether that succeeded. */
-  async transfer(group: number, to: number): Promise<boolean> {
-    const leader = this.leaderOf(group);
-    if (leader === null) return false;
-    leader.log.flush();
-    return leader.node.transfer(group, to);
-  }
-
   /** Every group with its replicas in this process. */
   groups(): GroupStatus[] {
     return this.numbers.map((group) => {

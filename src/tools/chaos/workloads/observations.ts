@@ -48,7 +48,7 @@ export function callsOf(observations: readonly ClientRecord[]) {
   return [...calls.values()];
 }
 
-/** Anomalies against strict serializability; `mustBeClean` drops those that a level allows. */
+/** Anomalies against strict serializability; `forbiddenOf` drops those that a level allows. */
 export function judge(observations: readonly ClientRecord[]): Anomaly[] {
   const calls = callsOf(observations);
   const torn = calls.flatMap((call) => {

@@ -1,9 +1,7 @@
 /**
  * Is a history of transactions isolated? It appends numbers to lists and reads them, and its
  * dependencies have no cycle unless it broke a rule. Linear in the length of the history.
- * `findAnomalies(transactionsOf(history))` judges a recorded history.
  */
-import { assert } from '../../../runtime/base/index.js';
 import { type Anomaly, anomaly } from './anomaly.js';
 import { findCycles } from './cycles.js';
 import { dependenciesOf, edgeKinds } from './dependencies.js';
@@ -40,19 +38,6 @@ export function findAnomalies(
 }
 
 export type CheckedIsolation = 'serializable' | 'snapshot';
-
-/** How many anomalies are shown. */
-const shownMax = 5;
-
-/** Throws what was found, unless the level of isolation allows it. */
-export function mustBeClean(
-  anomalies: readonly Anomaly[],
-  isolation: CheckedIsolation = 'serializable',
-): void {
-  const bad = forbiddenOf(anomalies, isolation);
-  const shown = bad.slice(0, shownMax).map(({ text }) => text);
-  assert(bad.length === 0, `${bad.length} anomalies\n${shown.join('\n')}`);
-}
 
 /** Snapshot isolation allows write skew. */
 export function forbiddenOf(anomalies: readonly Anomaly[], isolation: CheckedIsolation): Anomaly[] {

@@ -2,8 +2,6 @@
  * Transactions that append numbers to lists and read them: what a history of them says. A list
  * shows every write before it and their order, so dependencies are found without a search.
  */
-import { assert, must } from '../../../runtime/base/index.js';
-import type { History, HistoryEvent } from '../linearizability/history.js';
 
 export type ListStep =
   | { readonly f: 'append'; readonly key: string; readonly value: number }
@@ -11,9 +9,6 @@ export type ListStep =
   | { readonly f: 'read'; readonly key: string; readonly list: readonly number[] | null };
 
 export type ListSteps = readonly ListStep[];
-
-/** Invoked with what it is going to do; the answer repeats that with the lists that were read. */
-export type TransactionEvent = HistoryEvent<ListSteps, ListSteps>;
 
 export interface RecordedTransaction {
   readonly process: number;
@@ -25,36 +20,6 @@ export interface RecordedTransaction {
   readonly invokedAt: number;
   /** Infinity when it was never answered. */
   readonly returnedAt: number;
-}
-
-/** Recordings of one run share a source of time, and each process is in one of them. */
-export function transactionsOf(
-  ...histories: readonly History<ListSteps, ListSteps>[]
-): RecordedTransaction[] {
-  const transactions: RecordedTransaction[] = [];
-  for (const history of histories) {
-    const running = new Map<number, number>();
-    for (const event of history) {
-      const { process, time } = event;
-      if (event.type === 'invoke') {
-        assert(!running.has(process), `process ${process} does one thing at a time`);
-        running.set(process, transactions.length);
-        const open = { outcome: 'unknown', returnedAt: Number.POSITIVE_INFINITY } as const;
-        transactions.push({ process, steps: event.input, invokedAt: time, ...open });
-        continue;
-      }
-      const at = must(running.get(process), `process ${process} has invoked something`);
-      // A process ends with an unknown outcome; it stays here, so that it cannot go on.
-      if (event.type === 'info') continue;
-      running.delete(process);
-      const begun = must(transactions[at], 'a transaction');
-      transactions[at] =
-        event.type === 'ok'
-          ? { ...begun, steps: event.output, outcome: 'committed', returnedAt: time }
-          : { ...begun, outcome: 'aborted', returnedAt: time };
-    }
-  }
-  return transactions;
 }
 
 export function describeTransaction({

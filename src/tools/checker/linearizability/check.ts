@@ -65,17 +65,6 @@ export function checkLinearizability<State, Input, Output>(
   return unknown ?? { kind: 'linearizable', order: joined(orders), steps: meter.steps };
 }
 
-/** Throws what a person needs to see unless the history is linearizable. Returns the order. */
-export function mustBeLinearizable<State, Input, Output>(
-  model: Model<State, Input, Output>,
-  operations: readonly RecordedOperation<Input, Output>[],
-  limit?: CheckLimit,
-): readonly RecordedOperation<Input, Output>[] {
-  const verdict = checkLinearizability(model, operations, limit);
-  if (verdict.kind === 'linearizable') return verdict.order;
-  assert(false, verdict.text);
-}
-
 class StepMeter {
   readonly #limit: CheckLimit;
   readonly #endMs: number;

@@ -76,6 +76,3 @@ export const keyValueModel: KeyValueModel = {
   describe,
   describeState: shown,
 };
-
-/** The same where a key that was never written reads as the empty string. */
-export const emptyKeyValueModel: KeyValueModel = { ...keyValueModel, initial: '' };

@@ -1,6 +1,6 @@
 /**
- * Act 3: a bit rots in a table of the state, then a table is deleted. Act 4: while clients read, one
- * device is deleted and bits rot on another; then an empty folder takes the place of the first.
+ * Act 3: a bit rots in a table of the state, then a table is deleted. Act 4: while clients read,
+ * one device is deleted and bits rot on another; then an empty folder replaces the first.
  */
 import { join, relative } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';

@@ -8,6 +8,7 @@ import { must } from '../../../../src/runtime/base/index.js';
 import { holdProcess, nodeClock } from '../../../../src/runtime/io/index.js';
 import { groupKey } from '../../../../src/storage/state/state-key.js';
 import { stateDirectory } from '../../../../src/store/core/backend/state-service.js';
+import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
 import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
 const clock = nodeClock();
@@ -53,7 +54,7 @@ test('what was put at one leader is deleted by the next one, on all nodes alike'
   await Promise.all([...puts, store.put(bytes('kept'), bytes('v'))]);
   const { cluster } = store;
   const leader = must(cluster.leaderOf(1), 'the shard has a leader').node.self.node;
-  await cluster.transfer(1, (leader % 3) + 1);
+  await transferLeader(cluster, 1, (leader % 3) + 1);
   await until(async () => clock.wallMs() >= expiresMs);
   assert.is(await store.get(bytes('short3')), undefined);
   assert.is(String(await store.get(bytes('kept'))), 'v');
@@ -81,7 +82,7 @@ test('nodes whose clocks differ by hours hold the same, whoever leads', async ()
   await put('half an hour', hourMs / 2);
   await put('a day', 24 * hourMs);
   for (const node of [1, 2, 3]) {
-    if (leader() !== node) await cluster.transfer(1, node);
+    if (leader() !== node) await transferLeader(cluster, 1, node);
     await until(async () => leader() === node);
     if (node === 2) await until(() => haveOne(disk));
   }

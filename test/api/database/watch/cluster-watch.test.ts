@@ -5,10 +5,11 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { writeBlind } from '../../../../src/cluster/router/routed-transactions.js';
 import { slotOf } from '../../../../src/protocols/metadata/index.js';
-import { codeOf, MiB, must, Deferred } from '../../../../src/runtime/base/index.js';
+import { codeOf, Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import type { ChangeStream } from '../../../../src/store/contract/index.js';
+import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
 const { kernel } = loadKernel();
@@ -29,7 +30,7 @@ test('each commit comes once and in order while leaders change and one is lost',
   let position: string | undefined;
   for (let i = 0; i < 60; i++) {
     const next = nextValue(watch);
-    if (i === 20) await store.cluster.transfer(1, (leaderNode(store) % 3) + 1);
+    if (i === 20) await transferLeader(store.cluster, 1, (leaderNode(store) % 3) + 1);
     if (i === 40) await store.cluster.stopNode(leaderNode(store));
     await store.put(bytes('k'), bytes(`${i}`));
     assert.is(await next, `${i}`);
@@ -134,7 +135,7 @@ test('a watch catches up from the log on disk, also at a leader that got a snaps
   const { cluster } = store;
   while (leaderNode(store) !== away) {
     await store.put(bytes('filler'), bytes('v'));
-    await cluster.transfer(1, away);
+    await transferLeader(cluster, 1, away);
   }
   await store.put(bytes('k'), bytes('30'));
   const own = (await cluster.whenServed(1)).store.feed.read({ after: 5, position: null }, {});

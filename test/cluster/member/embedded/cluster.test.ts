@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { transferLeader } from './transfer-leader.js';
 
 const release = holdProcess();
 test.after(release);
@@ -70,7 +71,7 @@ test('leadership that is handed over while clients write costs none of them an e
   for (let round = 0; round < 4; round++) {
     await writers.until(100);
     const leader = store.cluster.leaderOf(1)?.node.self.node ?? 0;
-    await store.cluster.transfer(1, (leader % 3) + 1);
+    await transferLeader(store.cluster, 1, (leader % 3) + 1);
   }
   await writers.stop();
   assert.equal(writers.failures, []);

@@ -16,6 +16,7 @@ import {
   newDisk,
 } from '../../../api/database/cluster-world.js';
 import { HurriedWorld } from './hurried-world.js';
+import { transferLeader } from './transfer-leader.js';
 
 const world = new HurriedWorld();
 test.after(() => world.end());
@@ -123,7 +124,7 @@ async function expectAgreement(store: ClusterStore, kept: readonly number[]): Pr
   for (let node = 1; node <= cluster.nodes.length; node++) {
     while ((await cluster.whenServed(1)).node.self.node !== node) {
       assert.not.ok(isLate(), `node ${node} does not lead`);
-      await cluster.transfer(1, node);
+      await transferLeader(cluster, 1, node);
       await world.moment();
     }
     assert.equal(await keptIn(store), kept, `at node ${node}`);

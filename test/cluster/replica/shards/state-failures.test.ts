@@ -9,6 +9,7 @@ import { holdProcess } from '../../../../src/runtime/io/index.js';
 import { type KeyValueStore, pagesOf } from '../../../../src/storage/state/index.js';
 import { bytes, clusterOptions, openOnDisk } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
+import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
 const release = holdProcess();
 test.after(release);
@@ -94,7 +95,8 @@ test('a leader whose state fails hands over, and its state is made anew', async 
   const finding = `Node ${leader}, shard 1: the state was rebuilt (1x since the start). planted: write.`;
   assert.equal(store.health().findings, [finding]);
   assert.ok(
-    (await store.cluster.transfer(1, leader)) || store.cluster.groups()[1]?.leader === leader,
+    (await transferLeader(store.cluster, 1, leader)) ||
+      store.cluster.groups()[1]?.leader === leader,
   );
   assert.is(String(await store.get(bytes('while7'))), 'while7');
   await store.close();
@@ -139,7 +141,7 @@ test('states on disks that others keep full are read, also at the next leader', 
   await store.delete(bytes('k2'));
   const next = (leader % 3) + 1;
   while (store.cluster.groups()[1]?.leader !== next) {
-    await store.cluster.transfer(1, next);
+    await transferLeader(store.cluster, 1, next);
     await new Promise(setImmediate);
   }
   assert.is(await store.get(bytes('k2')), undefined);

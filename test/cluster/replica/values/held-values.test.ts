@@ -8,6 +8,7 @@ import { MiB, must } from '../../../../src/runtime/base/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';
 import { bytes, clusterOptions, newDisk } from '../../../api/database/cluster-world.js';
+import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
 const release = holdProcess();
 test.after(release);
@@ -19,7 +20,7 @@ async function moveLeader({ cluster }: ClusterStore): Promise<void> {
   const leader = () => cluster.leaderOf(1)?.node.self.node;
   const first = leader();
   for (let next = 0; leader() === first || leader() === undefined; next++) {
-    await cluster.transfer(1, (next % 3) + 1);
+    await transferLeader(cluster, 1, (next % 3) + 1);
     await new Promise((resolve) => setImmediate(resolve));
   }
 }

@@ -8,6 +8,7 @@ import { holdProcess, seededRandom } from '../../../../src/runtime/io/index.js';
 import { StreamSource } from '../../../../src/store/contract/stream-source.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
 const release = holdProcess();
 test.after(release);
@@ -118,7 +119,7 @@ test('a value that one leader took is written at the next one', async () => {
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield value.subarray(0, 3 * MiB);
     const leader = must(cluster.leaderOf(1), 'it leads').node.self.node;
-    assert.ok(await cluster.transfer(1, (leader % 3) + 1));
+    assert.ok(await transferLeader(cluster, 1, (leader % 3) + 1));
     yield value.subarray(3 * MiB);
   }
   await store.putStream(key, new StreamSource(chunks()));

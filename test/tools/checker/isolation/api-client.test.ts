@@ -8,8 +8,8 @@ import {
   judge,
   tallyOf,
 } from '../../../../src/tools/chaos/workloads/observations.js';
-import { mustBeClean } from '../../../../src/tools/checker/isolation/check.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { mustBeClean } from '../verdicts.js';
 import { observe } from './api-workload.js';
 
 const options = { durability: 'buffered' } as const;

@@ -2,12 +2,9 @@
 
 import type { Anomaly } from '../../../../src/tools/checker/isolation/anomaly.js';
 import { findAnomalies, type KeptOrder } from '../../../../src/tools/checker/isolation/check.js';
-import {
-  type ListStep,
-  type ListSteps,
-  transactionsOf,
-} from '../../../../src/tools/checker/isolation/transactions.js';
+import type { ListStep, ListSteps } from '../../../../src/tools/checker/isolation/transactions.js';
 import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.js';
+import { transactionsOf } from '../verdicts.js';
 import {
   type Load,
   persist,

@@ -3,12 +3,13 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ClientRecord, judge } from '../../../../src/tools/chaos/workloads/observations.js';
 import type { AnomalyName } from '../../../../src/tools/checker/isolation/anomaly.js';
-import { findAnomalies, mustBeClean } from '../../../../src/tools/checker/isolation/check.js';
+import { findAnomalies } from '../../../../src/tools/checker/isolation/check.js';
 import { readOf, writesOf } from '../../../../src/tools/checker/isolation/stored-lists.js';
 import {
   findWatchAnomalies,
   type WatchedChange,
 } from '../../../../src/tools/checker/isolation/watch-anomalies.js';
+import { mustBeClean } from '../verdicts.js';
 import { historyOf } from './written-history.js';
 
 const namesOf = (anomalies: readonly { name: AnomalyName }[]) => anomalies.map(({ name }) => name);

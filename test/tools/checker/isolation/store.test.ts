@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import { open } from '../../../../src/api/database/index.js';
 import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { mustBeClean } from '../../../../src/tools/checker/isolation/check.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { mustBeClean } from '../verdicts.js';
 import type { WorkloadDatabase } from './database.js';
 import { bank, cycle } from './invariant-workloads.js';
 import { listAppend, longFork, writeSkew } from './list-workloads.js';

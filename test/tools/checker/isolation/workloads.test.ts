@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { seededRandom } from '../../../../src/runtime/io/index.js';
 import type { Anomaly, AnomalyName } from '../../../../src/tools/checker/isolation/anomaly.js';
-import { mustBeClean } from '../../../../src/tools/checker/isolation/check.js';
+import { mustBeClean } from '../verdicts.js';
 import type { Load, WorkloadDatabase } from './database.js';
 import { bank, cycle } from './invariant-workloads.js';
 import { listAppend, longFork, writeSkew } from './list-workloads.js';

@@ -2,10 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Clock, seededRandom } from '../../../../src/runtime/io/index.js';
-import {
-  checkLinearizability,
-  mustBeLinearizable,
-} from '../../../../src/tools/checker/linearizability/check.js';
+import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
 import {
   operationsOf,
   type RecordedOperation,
@@ -16,6 +13,7 @@ import {
   keyValueModel,
 } from '../../../../src/tools/checker/linearizability/key-value-model.js';
 import { ManualClock } from '../../../doubles/index.js';
+import { mustBeLinearizable } from '../verdicts.js';
 import { RandomHistory } from './random-history.js';
 
 type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;

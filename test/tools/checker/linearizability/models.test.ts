@@ -3,13 +3,13 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { OperationOutcome } from '../../../../src/tools/checker/linearizability/history.js';
 import {
-  emptyKeyValueModel,
   type KeyValue,
   type KeyValueInput,
   type KeyValueOutput,
   keyValueModel,
 } from '../../../../src/tools/checker/linearizability/key-value-model.js';
 import { refused } from '../../../../src/tools/checker/linearizability/model.js';
+import { emptyKeyValueModel } from '../verdicts.js';
 import {
   type RegisterInput,
   type RegisterOutput,

@@ -14,11 +14,11 @@ import {
   type HistoryEvent,
   operationsOf,
 } from '../../../../src/tools/checker/linearizability/history.js';
-import {
-  emptyKeyValueModel,
-  type KeyValueInput,
-  type KeyValueOutput,
+import type {
+  KeyValueInput,
+  KeyValueOutput,
 } from '../../../../src/tools/checker/linearizability/key-value-model.js';
+import { emptyKeyValueModel } from '../verdicts.js';
 import {
   type RegisterInput,
   type RegisterOutput,

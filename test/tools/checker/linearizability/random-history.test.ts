@@ -5,12 +5,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type RandomStream, seededRandom, systemRandom } from '../../../../src/runtime/io/index.js';
-import {
-  checkLinearizability,
-  mustBeLinearizable,
-} from '../../../../src/tools/checker/linearizability/check.js';
+import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
 import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';
 import { keyValueModel } from '../../../../src/tools/checker/linearizability/key-value-model.js';
+import { mustBeLinearizable } from '../verdicts.js';
 import { plants } from './planted-violations.js';
 import { type HistoryShape, RandomHistory } from './random-history.js';
 import { assertExplains } from './replay.js';

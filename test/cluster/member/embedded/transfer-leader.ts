@@ -1,0 +1,10 @@
+/** Moves the leader of a group in an embedded cluster. */
+import type { Cluster } from '../../../../src/cluster/member/embedded/cluster.js';
+
+/** Resolves with whether the transfer succeeded. */
+export async function transferLeader(cluster: Cluster, group: number, to: number) {
+  const leader = cluster.leaderOf(group);
+  if (leader === null) return false;
+  leader.log.flush();
+  return leader.node.transfer(group, to);
+}
