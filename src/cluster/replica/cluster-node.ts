@@ -27,15 +27,20 @@ import { outcomeOf } from '../../runtime/pool/index.js';
 import type { CallMeter } from '../../runtime/slo/index.js';
 import type { MetricsArena } from '../../runtime/telemetry/index.js';
 import type { ShardRepair } from '../../storage/blob/index.js';
-import { giveUpSegments, type Log, type LogWriterStatus } from '../../storage/wal/index.js';
+import {
+  giveUpSegments,
+  type Log,
+  type LogWriterStatus,
+  spaceLevels,
+} from '../../storage/wal/index.js';
 import type { FragmentNode, ShardService } from '../../store/contract/index.js';
 import { type AuditProgress, sumOfAudits } from '../../store/contract/index.js';
 import {
   type Backend,
+  DiskWatch,
   type EngineMetrics,
   firstGroup,
   type LogReport,
-  SpaceRelief,
   stateDirectory,
 } from '../../store/core/index.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
@@ -361,7 +366,7 @@ export class ClusterNode {
   async stop(): Promise<void> {
     const hasRun = this.#replicaNode !== null && this.#failure === null;
     this.#replicaNode?.stop();
-    this.#replicaNode?.room?.close();
+    void this.#replicaNode?.room?.disk.close();
     this.#transport?.close();
     this.#failure ??= new ThemisError('THEMIS_CLOSED', `Node ${this.self.node} was stopped.`);
     try {
@@ -378,7 +383,7 @@ export class ClusterNode {
    */
   async shortenLog(): Promise<void> {
     const node = this.#replicaNode;
-    if (node?.isRunning !== true || this.#log.isFull) return;
+    if (node?.isRunning !== true || this.#log.spaceLevel > spaceLevels.ok) return;
     const { linkedSegmentsMax = Number.POSITIVE_INFINITY } = this.#segmentLimits;
     await outcomeOf(async () => {
       const { longSegments, needing } = await this.#log.status<LogWriterStatus>();
@@ -420,28 +425,28 @@ export class ClusterNode {
   #createRoom(): DiskRoom {
     const { backend, metrics, disks } = this.#options;
     const { clock, timers, events } = backend;
-    const relief = new SpaceRelief({
+    const disk = new DiskWatch({
+      log: this.#log,
       clock,
       timers,
-      isFull: () => this.isRunning && this.#log.isFull,
+      events,
+      checkMs: limits.heartbeatMs,
       committedIndex: () => this.hosts.reduce((sum, host) => sum + host.appliedIndex, 0),
       free: () => this.#freeSpace(),
       failed: metrics.countFailure,
+      shed: () => {
+        for (const host of this.hosts) host.shedJournal();
+      },
+      changed: () => void disks?.round(),
     });
-    this.#undo.add(() => relief.close());
+    this.#undo.add(() => disk.close());
     return new DiskRoom({
       node: this.self.node,
-      log: this.#log,
-      timers,
-      events,
+      disk,
       peers: disks,
       groups: () => this.hosts.length,
       membersOf: (group) => this.#replicaNode?.replica(group)?.membership.members ?? [],
       hears: (node) => this.#replicaNode?.hears(node) === true,
-      relieve: () => relief.start(),
-      shed: () => {
-        for (const host of this.hosts) host.shedJournal();
-      },
     });
   }
 }

@@ -21,6 +21,7 @@ import { type Network, systemFailure } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { SloMonitor } from '../../runtime/slo/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
+import { type SpaceLevel, spaceLevels } from '../../storage/wal/index.js';
 import {
   createLeases,
   type FragmentNode,
@@ -216,11 +217,15 @@ export class NodeEngine {
   }
 
   get isDiskFull(): boolean {
-    return this.#running?.room?.isFull === true;
+    return this.#spaceLevel >= spaceLevels.deletesOnly;
   }
 
   get isLogExhausted(): boolean {
-    return this.#running?.room?.isExhausted === true;
+    return this.#spaceLevel >= spaceLevels.electionsOnly;
+  }
+
+  get #spaceLevel(): SpaceLevel {
+    return this.#running?.room?.disk.level ?? spaceLevels.ok;
   }
 
   /** Damage hides a part of its log. */

@@ -77,6 +77,7 @@ export {
   verifySnapshot,
 } from './snapshot-reader.js';
 export { type SnapshotOptions, SnapshotWriter } from './snapshot-writer.js';
+export { type SpaceLevel, spaceLevels } from './space-plan.js';
 export { StateHash } from './state-hash.js';
 export {
   raiseFirstSequence,

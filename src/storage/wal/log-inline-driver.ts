@@ -7,6 +7,7 @@ import type { LogDriver } from './log-driver.js';
 import type { LogLoop, StepResult } from './log-loop.js';
 import { afterError, answerRequest } from './log-request.js';
 import type { LogWriter } from './log-writer.js';
+import { spaceLevels } from './space-plan.js';
 
 /** A request that failed transiently and will be retried. */
 interface Postponed {
@@ -56,7 +57,7 @@ export class LogInlineDriver implements LogDriver {
       if (!this.#loop.waiting) this.#writer.mark();
     } catch (error) {
       if (isTransient(error)) {
-        if (error.code === 'THEMIS_DISK_FULL') this.#loop.refuse('growth');
+        if (error.code === 'THEMIS_DISK_FULL') this.#loop.refuse(spaceLevels.deletesOnly);
         return;
       }
       this.#loop.fail();
@@ -121,7 +122,7 @@ export class LogInlineDriver implements LogDriver {
       result = this.#loop.step();
     } while (result.kind === 'worked');
     if (result.kind !== 'blocked') return;
-    if (result.failure.code === 'THEMIS_DISK_FULL') this.#loop.refuse('noSpace');
+    if (result.failure.code === 'THEMIS_DISK_FULL') this.#loop.refuse(spaceLevels.blocked);
   }
 
   #perform(task: string, argument: unknown): unknown {

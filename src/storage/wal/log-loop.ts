@@ -19,7 +19,8 @@ import { isTransient, type TransientFailure } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import { AdaptiveSpin } from './adaptive-spin.js';
 import type { LogWriter } from './log-writer.js';
-import { logPhases, logRefusals, logWords, RingReader, unitBytes, unitsBetween } from './ring.js';
+import { logPhases, logWords, RingReader, refusalBits, unitBytes, unitsBetween } from './ring.js';
+import { type SpaceLevel, spaceLevels } from './space-plan.js';
 import type { TailLoan } from './tail-loan.js';
 
 /** Receives the loop's measurements, which metrics read from shared memory. */
@@ -169,7 +170,9 @@ export class LogLoop {
     const sealed = this.#monotonicMs();
     const records = isRetry ? writer.retry() : writer.commit();
     this.#unwrittenEnd = null;
-    Atomics.store(this.#control, logWords.overdrawn, Number(writer.isOverdrawn));
+    if (writer.spacePlan.shedsLog)
+      Atomics.or(this.#control, logWords.refusal, refusalBits.shedsLog);
+    else Atomics.and(this.#control, logWords.refusal, ~refusalBits.shedsLog);
     this.#publish(end);
     const bytes = unitsBetween(start, end) * unitBytes;
     const written = this.#monotonicMs();
@@ -180,17 +183,27 @@ export class LogLoop {
     return { kind: 'worked', records, bytes: allBytes, isSpaceLow: this.#isSpaceLow(written) };
   }
 
-  /** Sets which new records the producer must refuse. */
-  refuse(refusal: keyof typeof logRefusals): void {
-    Atomics.store(this.#control, logWords.refusal, logRefusals[refusal]);
-    Atomics.store(this.#control, logWords.exhausted, Number(this.#writer.isExhausted));
-    Atomics.store(this.#control, logWords.dry, Number(this.#writer.isDry));
-    if (refusal === 'noSpace') this.#signal();
+  /** Publishes the level of the last measurement, but `least` or a higher one. */
+  refuse(least: SpaceLevel): void {
+    const { level, shedsLog } = this.#writer.spacePlan;
+    const word = least | level | (shedsLog ? refusalBits.shedsLog : 0);
+    Atomics.store(this.#control, logWords.refusal, word);
+    if (least === spaceLevels.blocked) this.#signal();
+  }
+
+  /** Makes the producer refuse all records, for lack of file descriptors or memory. */
+  refuseForResources(): void {
+    Atomics.store(this.#control, logWords.refusal, refusalBits.noResources);
+  }
+
+  accept(): void {
+    Atomics.store(this.#control, logWords.refusal, spaceLevels.ok);
   }
 
   /** The disk was full: accepts new records again, unless it still has no space for them. */
   acceptIfSpace(): void {
-    this.refuse(this.#publishSpace() === 0 ? 'growth' : 'none');
+    this.#publishSpace();
+    this.refuse(spaceLevels.ok);
   }
 
   /** Measures free space periodically, because other programs fill the disk, too. */
@@ -203,15 +216,15 @@ export class LogLoop {
   }
 
   #publishSpace(): number {
-    const bytes = this.#writer.measureSpace();
+    const bytes = this.#writer.reclaimSpace().leftBytes;
     const kibibytes = Math.min(Math.floor(bytes / KiB), 2 ** 31 - 2);
     Atomics.store(this.#control, logWords.spaceLeft, 1 + kibibytes);
     return bytes;
   }
 
-  /** Whether new records are refused: the producer does so, too, when space is short. */
+  /** Whether new records are refused. The producer may have raised the level itself. */
   get isRefusing(): boolean {
-    return Atomics.load(this.#control, logWords.refusal) !== logRefusals.none;
+    return (Atomics.load(this.#control, logWords.refusal) & ~refusalBits.shedsLog) !== 0;
   }
 
   /** Publishes that the log has failed, and wakes the producer. */
@@ -219,7 +232,7 @@ export class LogLoop {
     // The first failure is the one that is reported.
     void outcomeOf(() => this.reclaim());
     // The next write must report the failure, and not that there is no space.
-    this.refuse('none');
+    this.accept();
     this.#end(logPhases.failed);
   }
 

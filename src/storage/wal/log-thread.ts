@@ -24,6 +24,7 @@ import { afterError, answerRequest } from './log-request.js';
 import type { LogWriter } from './log-writer.js';
 import { logWords } from './ring.js';
 import { type LogInThread, serveLogs } from './serve-logs.js';
+import { spaceLevels } from './space-plan.js';
 
 /** After this long without a record the log marks its end. */
 const idleMs = 20;
@@ -62,7 +63,7 @@ export class LogThread implements LogInThread {
   readonly #words: Int32Array;
   #shortage: Shortage | null = null;
   /** A batch waits for the shortage to end. */
-  #isBlocked = false;
+  #isBatchWaiting = false;
   /** Requests that failed transiently; they are answered once a retry succeeds. */
   #postponed: ThreadRequest[] = [];
   /** `ready` and `busy`: another thread prepares files. `self`: this thread does. */
@@ -100,7 +101,7 @@ export class LogThread implements LogInThread {
   }
 
   get isWaiting(): boolean {
-    return !this.#isBlocked && this.#deps.loop.waiting;
+    return !this.#isBatchWaiting && this.#deps.loop.waiting;
   }
 
   fail(): void {
@@ -108,7 +109,7 @@ export class LogThread implements LogInThread {
   }
 
   step(): boolean {
-    if (this.#stopped || (this.#isBlocked && !this.#isRetryDue)) return false;
+    if (this.#stopped || (this.#isBatchWaiting && !this.#isRetryDue)) return false;
     return this.#write();
   }
 
@@ -127,12 +128,12 @@ export class LogThread implements LogInThread {
 
   /** Writes a batch; false when there is none, or when the system refuses it. */
   #write(): boolean {
-    const wasBlocked = this.#isBlocked;
+    const wasWaiting = this.#isBatchWaiting;
     const result = this.#deps.loop.step();
-    this.#isBlocked = result.kind === 'blocked';
+    this.#isBatchWaiting = result.kind === 'blocked';
     if (result.kind === 'blocked') this.#noteShortage(result.failure);
     if (result.kind !== 'worked') return false;
-    if (wasBlocked) this.#unblocked();
+    if (wasWaiting) this.#unblocked();
     this.#marked = false;
     this.#idleSinceMs = null;
     if (this.#deps.buffered) this.#syncIfDue();
@@ -224,13 +225,13 @@ export class LogThread implements LogInThread {
     return this.#shortage === null || this.#now - this.#shortage.triedMs >= retryMs;
   }
 
-  get #isFull(): boolean {
+  get #isShortageOfSpace(): boolean {
     return this.#shortage?.code === 'THEMIS_DISK_FULL';
   }
 
   /** Whether this thread prepares files now. On a full disk that also probes for space. */
   get #isPreparer(): boolean {
-    return this.#preparer === 'self' || (this.#preparer === 'ready' && this.#isFull);
+    return this.#preparer === 'self' || (this.#preparer === 'ready' && this.#isShortageOfSpace);
   }
 
   /** Under load, spares are made at the pace at which the log uses them up. */
@@ -314,7 +315,7 @@ export class LogThread implements LogInThread {
       return false;
     }
     this.#resourcesReturned();
-    if (!this.#isFull || this.#spareWanted || this.#isBlocked) return true;
+    if (!this.#isShortageOfSpace || this.#spareWanted || this.#isBatchWaiting) return true;
     this.#shortage = null;
     loop.acceptIfSpace();
     return true;
@@ -346,21 +347,22 @@ export class LogThread implements LogInThread {
     const sinceMs = this.#shortage?.code === code ? this.#shortage.sinceMs : triedMs;
     this.#shortage = { code, sinceMs, triedMs };
     this.#spareWanted = true;
-    const isLasting = this.#isBlocked && triedMs - sinceMs >= blockedMs;
-    if (code === 'THEMIS_DISK_FULL') loop.refuse(isLasting ? 'noSpace' : 'growth');
-    else if (isLasting) loop.refuse('noResources');
+    const isLasting = this.#isBatchWaiting && triedMs - sinceMs >= blockedMs;
+    if (code === 'THEMIS_DISK_FULL')
+      loop.refuse(spaceLevels[isLasting ? 'blocked' : 'deletesOnly']);
+    else if (isLasting) loop.refuseForResources();
   }
 
   /** Deletes can continue, and puts, too, if only descriptors or memory were missing. */
   #unblocked(): void {
-    if (this.#isFull) this.#deps.loop.refuse('growth');
+    if (this.#isShortageOfSpace) this.#deps.loop.refuse(spaceLevels.deletesOnly);
     this.#resourcesReturned();
   }
 
   #resourcesReturned(): void {
     if (this.#shortage?.code !== 'THEMIS_RESOURCES_EXHAUSTED') return;
     this.#shortage = null;
-    this.#deps.loop.refuse('none');
+    this.#deps.loop.accept();
   }
 
   #syncIfDue(): boolean {

@@ -23,6 +23,7 @@ import type { Preparation } from './preparation.js';
 import { SealedSegments } from './sealed-segments.js';
 import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
 import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
+import type { SpacePlan } from './space-plan.js';
 import { StreamIndexes } from './stream-indexes.js';
 import { raiseBallotCeiling } from './superblock.js';
 import { openSynced, type SyncedFile, type SyncMode, syncModes } from './sync-mode.js';
@@ -293,17 +294,9 @@ export class LogWriter {
     return this.#attempt(() => this.#store.prepare(), 'prepare');
   }
 
-  /** See SegmentStore. */
-  get isOverdrawn(): boolean {
-    return this.#store.isOverdrawn;
-  }
-
-  get isDry(): boolean {
-    return this.#store.isDry;
-  }
-
-  get isExhausted(): boolean {
-    return this.#store.isExhausted;
+  /** The plan that was adopted last. */
+  get spacePlan(): SpacePlan {
+    return this.#store.plan;
   }
 
   /** Ends the log if its folder was removed, renamed or replaced. */
@@ -316,9 +309,9 @@ export class LogWriter {
     this.#attempt(() => this.#store.makeRoom());
   }
 
-  /** Bytes that may be written before only deletes are accepted; see SegmentStore.measureSpace. */
-  measureSpace(): number {
-    return this.#attempt(() => this.#store.measureSpace());
+  /** See SegmentStore.reclaimSpace. */
+  reclaimSpace(): SpacePlan {
+    return this.#attempt(() => this.#store.reclaimSpace());
   }
 
   /**

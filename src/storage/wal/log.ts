@@ -13,7 +13,8 @@ import { queueMicrotask } from '../../runtime/io/index.js';
 import type { InlineCommit } from './inline-commit.js';
 import type { LogDriver } from './log-driver.js';
 import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
-import { logPhases, logRefusals, logWords, RingWriter, unitsBetween } from './ring.js';
+import { logPhases, logWords, RingWriter, refusalBits, unitsBetween } from './ring.js';
+import { type SpaceLevel, spaceLevels } from './space-plan.js';
 
 export interface LogListener {
   /** Records of `stream` up to `index` are durable; they end at ring position `position`. */
@@ -120,11 +121,8 @@ export class Log {
     this.#inline = inline;
   }
 
-  /** Called when records arrive while the disk has space for deletes only. */
+  /** Called when records arrive at a level above `ok`, and repeatedly at the level `blocked`. */
   onFull: () => void = () => undefined;
-
-  /** Called repeatedly while appended records find no space. */
-  onBlocked: () => void = () => undefined;
 
   /** Whether the state waits for space: then deletes alone are accepted. */
   isStateFull: () => boolean = () => false;
@@ -138,31 +136,19 @@ export class Log {
     return this.#ring.used;
   }
 
-  get isFull(): boolean {
-    const refusal = Atomics.load(this.#control, logWords.refusal);
-    const isRefused = refusal === logRefusals.growth || refusal === logRefusals.noSpace;
-    return isRefused || this.isStateFull();
+  /** At least `deletesOnly` while the state waits for space. */
+  get spaceLevel(): SpaceLevel {
+    const level = (this.#refusal & refusalBits.level) as SpaceLevel;
+    return level === spaceLevels.ok && this.isStateFull() ? spaceLevels.deletesOnly : level;
   }
 
-  /** Whether appended records wait for space. */
-  get isBlocked(): boolean {
-    const refusal = Atomics.load(this.#control, logWords.refusal);
-    return refusal === logRefusals.noSpace && this.#inFlight.size > 0;
+  /** See SpacePlan.shedsLog. */
+  get mustShed(): boolean {
+    return (this.#refusal & refusalBits.shedsLog) !== 0;
   }
 
-  /** The log must be truncated soon, or the disk has no space left to apply its deletes. */
-  get isOverdrawn(): boolean {
-    return Atomics.load(this.#control, logWords.overdrawn) === 1;
-  }
-
-  /** See SegmentStore.isDry. */
-  get isDry(): boolean {
-    return Atomics.load(this.#control, logWords.dry) === 1;
-  }
-
-  /** See SegmentStore.isExhausted. */
-  get isExhausted(): boolean {
-    return Atomics.load(this.#control, logWords.exhausted) === 1;
+  get #refusal(): number {
+    return Atomics.load(this.#control, logWords.refusal);
   }
 
   /** Keeps the ring's memory within `bytes`, except for long records. */
@@ -217,23 +203,22 @@ export class Log {
 
   /** The log thread frees space, if it can, and lifts the refusal. */
   #refuseGrowth(): ThemisError {
-    Atomics.store(this.#control, logWords.refusal, logRefusals.growth);
+    Atomics.or(this.#control, logWords.refusal, spaceLevels.deletesOnly);
     this.#driver.wake();
     return fullError();
   }
 
   #checkRefusal(isDelete: boolean): void {
-    const refusal = Atomics.load(this.#control, logWords.refusal);
+    const refusal = this.#refusal;
     if (!isDelete && this.isStateFull()) throw fullError();
-    if (refusal === logRefusals.none) return;
-    if (refusal !== logRefusals.noResources) this.onFull();
-    if (isDelete && refusal === logRefusals.growth) return;
-    if (refusal === logRefusals.noResources) {
+    const level = refusal & refusalBits.level;
+    if (level > spaceLevels.ok) this.onFull();
+    if ((refusal & refusalBits.noResources) !== 0) {
       const advice = 'raise their limits (ulimit -n), or write again later';
       const message = `The system has no file descriptors or memory for the log; ${advice}.`;
       throw new ThemisError('THEMIS_RESOURCES_EXHAUSTED', message);
     }
-    throw fullError();
+    if (level >= (isDelete ? spaceLevels.blocked : spaceLevels.deletesOnly)) throw fullError();
   }
 
   /** Appends the record whose payload was written at the reserved offset. */
@@ -367,7 +352,7 @@ export class Log {
     this.#driver.watch(this.#durable, () => {
       this.#watching = false;
       this.#settle();
-      if (this.isBlocked) this.onBlocked();
+      if (this.#inFlight.size > 0 && this.spaceLevel === spaceLevels.blocked) this.onFull();
       if (this.#hasFailed) this.#fail();
       else this.#watch();
     });

@@ -39,18 +39,12 @@ export const logWords = {
   appending: 1,
   /** Count of requests sent to the log thread; incremented after the message is posted. */
   requests: 17,
-  /** Changed with `durable` and `phase`, and at `noSpace`; the producer waits on it. */
+  /** Changed with `durable` and `phase`, and at the level `blocked`; the producer waits on it. */
   signal: 80,
-  /** Which new records are refused: a value of logRefusals. */
+  /** Which new records are refused: a level of spaceLevels, and bits of refusalBits. */
   refusal: 81,
   /** KiB that may be written before only deletes are accepted, plus 1; 0 until measured. */
   spaceLeft: 83,
-  /** 1 while SegmentStore.isOverdrawn. */
-  overdrawn: 85,
-  /** 1 while SegmentStore.isExhausted. */
-  exhausted: 86,
-  /** 1 while SegmentStore.isDry. */
-  dry: 87,
   /** 1 when the log may soon need the file that is prepared for it. */
   hurry: 84,
   /** 1 where several nodes share few cores: the log thread sleeps instead of spinning. */
@@ -58,11 +52,13 @@ export const logWords = {
 } as const;
 export const logControlWords = 96;
 export const logPhases = { running: 0, failed: 1, stopped: 2 } as const;
-/**
- * `growth`: no space for another segment; the log's remaining space is kept for deletes. `noSpace`:
- * that is used up too. `noResources`: the system has had no file descriptors or memory for a while.
- */
-export const logRefusals = { none: 0, growth: 1, noSpace: 2, noResources: 3 } as const;
+export const refusalBits = {
+  level: 0b1111,
+  /** See SpacePlan. */
+  shedsLog: 0b1_0000,
+  /** The system has had no file descriptors or memory for a while: all records are refused. */
+  noResources: 0b10_0000,
+} as const;
 
 /** The units between two positions; `to` does not precede `from`. */
 export function unitsBetween(from: number, to: number): number {

@@ -10,13 +10,12 @@
  * - A long segment without a spare is allocated instead of filled, and a bulk load keeps no spares.
  * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
  *   the next one goes.
- * - The ballast is reserved space. It is released when the disk is full, so that work which frees
- *   space (snapshots, truncation, closing) can run, and is recreated when there is enough. History
- *   and spares are released first.
+ * - Free space is measured here and judged by space-plan.ts. Only `reclaimSpace` and a write that
+ *   the system refuses release a pool.
  * - A quota may allow less than the file system reports as free. Once that is detected, free space
  *   is probed by allocating it: only deletes are accepted while there is no ballast.
  */
-import { alignUp, isThemisError, KiB, MiB, must, ThemisError } from '../../runtime/base/index.js';
+import { alignUp, isThemisError, MiB, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type FileSystem,
@@ -36,6 +35,14 @@ import {
   segmentSequence,
 } from './segment.js';
 import { SegmentHistory } from './segment-history.js';
+import {
+  planSpace,
+  type SpacePlan,
+  type SpacePool,
+  shortestSegmentBytes,
+  spaceLevels,
+  unmeasured,
+} from './space-plan.js';
 import { SpareMaker } from './spare-maker.js';
 import { WritePattern } from './write-pattern.js';
 
@@ -58,8 +65,6 @@ export interface SegmentStoreDeps {
   readonly historyBytes?: number | undefined;
 }
 
-/** Size of the first segment of a log. */
-const firstBytes = 256 * KiB;
 /** Size ratio of consecutive segments. */
 const growth = 4;
 /** Segments up to this size are filled in a few milliseconds, so none is prepared in advance. */
@@ -92,22 +97,16 @@ export class SegmentStore {
   #nextBytes: number;
   /** Sequence of the newest segment, 0 before the first. */
   #newest: number;
-  #isSpaceLow = false;
-  /** Bytes of segments that were begun, less those retired, while space has been low. */
+  #plan = unmeasured;
+  /** See SpaceMeasure. */
   #borrowedBytes = 0;
-  /** Set by `measureSpace`: deletes have taken a large part of the space that the state needs. */
-  isOverdrawn = false;
-  /** Set by `measureSpace`: a segment for the copy of a journal may not fit. */
-  isDry = false;
-  /** Set by `measureSpace`: no segment fits, and a quarter of the reserve is spent. */
-  isExhausted = false;
-  /** The shortest segment was refused, and space has been low since. */
-  #livesOnReserve = false;
+  /** Whether the system has refused the shortest segment since the level was last `ok`. */
+  #wasShortestRefused = false;
   #ballast: 'kept' | 'released' = 'released';
   /** While another thread creates the ballast: whether to release it as soon as it is complete. */
   #lentBallast: 'none' | 'wanted' | 'unwanted' = 'none';
   /** Less can be written than the system reports as free. */
-  #isLimited = false;
+  #hasQuota = false;
   /** Backoff for the ballast: space checks until the next attempt, and the next interval. */
   #checksLeft = 0;
   #checksBetween = 1;
@@ -137,7 +136,9 @@ export class SegmentStore {
     this.#newest = this.sequences().at(-1) ?? 0;
     const newestBytes = fileSystem.stat(this.path(this.#newest))?.bytes ?? 0;
     this.#nextBytes =
-      this.#newest === 0 ? Math.min(firstBytes, this.fullBytes) : this.#sizeAfter(newestBytes);
+      this.#newest === 0
+        ? Math.min(shortestSegmentBytes, this.fullBytes)
+        : this.#sizeAfter(newestBytes);
     this.pattern.enter(this.#blocksOf(newestBytes));
     this.#spares = new SpareMaker({
       fileSystem,
@@ -156,32 +157,44 @@ export class SegmentStore {
     return this.#ballast;
   }
 
-  /**
-   * Returns how many bytes may be written before only deletes are accepted; 0 once that holds.
-   *
-   * Deletes spares when space is short, and the ballast when half of the space that the state needs
-   * is gone: the state still has to write the records that the log accepted. Writing resumes at a
-   * quarter more than where it stopped, so that it does not stop again at once.
-   */
-  measureSpace(): number {
+  /** The plan that `reclaimSpace` adopted last. */
+  get plan(): SpacePlan {
+    return this.#plan;
+  }
+
+  /** The plan for the present free space. Changes nothing. */
+  measureSpace(): SpacePlan {
     const space = spaceOf(this.#fileSystem, this.#folder);
-    if (space === null) return Number.POSITIVE_INFINITY;
-    const needed = this.#neededBytes(space);
-    const kept = this.#isSpaceLow ? 1.25 * needed : needed;
-    const left = this.#isBallastDue ? 0 : space.freeBytes - kept;
-    if (left < 2 * this.#segmentBytes && this.#history.shorten()) return this.measureSpace();
-    this.#isSpaceLow = left <= 0;
-    if (left > 0) this.#borrowedBytes = 0;
-    // Earlier opens may have borrowed most of the space.
-    this.isOverdrawn = this.#borrowedBytes > (space.freeBytes < needed / 4 ? 0 : needed / 4);
-    this.#livesOnReserve &&= this.#isSpaceLow;
-    this.isDry = space.freeBytes < 2 * Math.min(limits.acceptBytesMax, this.#segmentBytes);
-    const isSpending = this.#livesOnReserve && space.freeBytes < firstBytes;
-    this.isExhausted = isSpending && this.#reserve.bytes < 0.75 * this.#reserveWanted;
-    if (left > 0) return this.#isLimited ? Math.min(left, this.#ballastWanted) : left;
-    if (this.#spares.discard()) return this.measureSpace();
-    if (2 * space.freeBytes < needed) this.releaseBallast();
-    return 0;
+    if (space === null) return unmeasured;
+    const ballastBytes = this.#ballast === 'kept' ? this.#quotaBallastBytes(space) : 0;
+    return planSpace({
+      freeBytes: space.freeBytes,
+      neededBytes: this.#neededBytes(space),
+      segmentBytes: this.#segmentBytes,
+      provenBytes: this.#hasQuota ? ballastBytes : Number.POSITIVE_INFINITY,
+      level: this.#plan.level,
+      borrowedBytes: this.#borrowedBytes,
+      isReserveSpent: this.#wasShortestRefused && this.#reserve.bytes < 0.75 * this.#reserveWanted,
+    });
+  }
+
+  /** Releases pools as long as the plan names one that holds space; returns the last plan. */
+  reclaimSpace(): SpacePlan {
+    for (;;) {
+      const plan = this.measureSpace();
+      const releases = (pool: SpacePool) => plan.release.includes(pool);
+      // The history counts as free space, so the disk is not full while there is any.
+      if (releases('history') && this.#history.shorten()) continue;
+      this.#plan = plan;
+      if (plan.level === spaceLevels.ok) {
+        this.#borrowedBytes = 0;
+        this.#wasShortestRefused = false;
+      }
+      if (releases('spares') && this.#spares.discard()) continue;
+      // Not measured again: this space is for the state, and must not admit new puts.
+      if (releases('ballast')) this.releaseBallast();
+      return plan;
+    }
   }
 
   path(sequence: number): string {
@@ -240,7 +253,7 @@ export class SegmentStore {
     this.#newest = header.sequence;
     this.#history.began(fileBytes);
     this.pattern.enter(isPrepared ? 'written' : this.#blocksOf(fileBytes));
-    if (this.#isSpaceLow) this.#borrowedBytes += fileBytes;
+    if (this.#plan.level > spaceLevels.ok) this.#borrowedBytes += fileBytes;
     else this.#reserve.fill(this.#reserveWanted);
   }
 
@@ -253,7 +266,7 @@ export class SegmentStore {
   /** Sequence of the last of the short segments with which every log begins. */
   get lastShort(): number {
     let sequence = 0;
-    for (let bytes = firstBytes; bytes < this.fullBytes; bytes *= growth) sequence++;
+    for (let bytes = shortestSegmentBytes; bytes < this.fullBytes; bytes *= growth) sequence++;
     return sequence;
   }
 
@@ -266,7 +279,7 @@ export class SegmentStore {
   retire(sequence: number): void {
     this.#history.add(sequence);
     // A full disk needs the space at once.
-    if (this.#isSpaceLow) this.#history.clear();
+    if (this.#plan.level > spaceLevels.ok) this.#history.clear();
     this.syncNames();
   }
 
@@ -306,7 +319,7 @@ export class SegmentStore {
   keepBallast(): void {
     if (this.#ballast === 'kept' || this.#ballastBytes === 0) return;
     const isReserved = this.#reserve.bytes >= Math.max(1, this.#reserveWanted);
-    if (isReserved && !this.#isSpaceLow) return;
+    if (isReserved && this.#plan.level === spaceLevels.ok) return;
     makeShortBallast(this.#fileSystem, this.#ballastPath, this.#ballastWanted);
   }
 
@@ -342,14 +355,14 @@ export class SegmentStore {
   /** Called when the state runs out of space: releases the whole reserve, unless enough is free. */
   makeRoom(): void {
     this.refused();
-    this.measureSpace();
+    this.reclaimSpace();
   }
 
   /** The system refused a write for lack of space: releases the ballast. */
   refused(): void {
     const space = spaceOf(this.#fileSystem, this.#folder);
     const isHidden = space !== null && space.freeBytes > this.#neededBytes(space);
-    if (isHidden && this.#ballastBytes > 0) this.#isLimited = true;
+    if (isHidden && this.#ballastBytes > 0) this.#hasQuota = true;
     // Below such a limit the reserve may have taken the space that was left to the state.
     if (isHidden) this.#reserve.release();
     // The batch may fit without its padding.
@@ -379,8 +392,9 @@ export class SegmentStore {
   #recycle(path: string, bytes: number): void {
     this.#borrowedBytes = Math.max(0, this.#borrowedBytes - bytes);
     const waiting = this.spares() + this.#spares.numbers('raw').length;
-    const isUsable = bytes === this.fullBytes && !this.#isSpaceLow && !this.#allocates;
-    const isWanted = waiting < this.#sparesWanted && isUsable;
+    const isUsable = bytes === this.fullBytes && !this.#allocates;
+    const isWanted =
+      waiting < this.#sparesWanted && isUsable && this.#plan.level === spaceLevels.ok;
     if (isWanted) this.#fileSystem.rename(path, this.#spares.nextRawPath());
     else this.#fileSystem.unlink(path);
   }
@@ -407,7 +421,7 @@ export class SegmentStore {
 
   /** Size of the segment after one of this size. */
   #sizeAfter(bytes: number): number {
-    return Math.min(growth * Math.max(bytes, firstBytes), this.fullBytes);
+    return Math.min(growth * Math.max(bytes, shortestSegmentBytes), this.fullBytes);
   }
 
   /** A segment size from `bytes` on that holds a batch of `roomBytes`. */
@@ -420,7 +434,10 @@ export class SegmentStore {
   }
 
   #shortestFor(roomBytes: number): number {
-    return Math.min(alignUp(segmentDataOffset + roomBytes, firstBytes), this.#segmentBytes);
+    return Math.min(
+      alignUp(segmentDataOffset + roomBytes, shortestSegmentBytes),
+      this.#segmentBytes,
+    );
   }
 
   /** Fills a spare on the spot: a short one, if one of the next size would take the last space. */
@@ -432,7 +449,7 @@ export class SegmentStore {
       } catch (error) {
         if (!isThemisError(error, 'THEMIS_DISK_FULL')) throw error;
         if (this.#shorten(roomBytes)) continue;
-        this.#livesOnReserve = true;
+        this.#wasShortestRefused = true;
         if (this.#reserve.spend(this.#nextBytes, this.#keptShare * this.#reserveWanted)) continue;
         // A part of a segment would only keep its space from the state.
         this.#spares.discard();
@@ -450,13 +467,12 @@ export class SegmentStore {
     return true;
   }
 
-  /** Whether a file of this size leaves as much space as it takes. */
   #hasRoomFor(bytes: number): boolean {
-    return this.measureSpace() >= 2 * bytes;
+    return bytes <= this.reclaimSpace().growBytesMax;
   }
 
   #requireSpace(): void {
-    if (this.measureSpace() > 0) return;
+    if (this.reclaimSpace().level === spaceLevels.ok) return;
     const message = `Too little space is free for ${this.#folder}; free some on its disk.`;
     throw new ThemisError('THEMIS_DISK_FULL', message);
   }
@@ -468,7 +484,7 @@ export class SegmentStore {
 
   /** Whether only deletes are accepted until there is a ballast. */
   get #isBallastDue(): boolean {
-    return this.#isLimited && this.#ballast === 'released';
+    return this.#hasQuota && this.#ballast === 'released';
   }
 
   /** Probes for space by allocating it; rarely, because the state may need it meanwhile. */
@@ -485,11 +501,7 @@ export class SegmentStore {
   /** A small state needs little space to open, and on a small disk its compactions need more. */
   get #ballastWanted(): number {
     const space = spaceOf(this.#fileSystem, this.#folder);
-    if (this.#isLimited && space !== null) {
-      // Other stores may share the disk, and need its free space.
-      const most = Math.ceil(space.totalBytes / 16);
-      return Math.min(smallStateBytes, this.#neededBytes(space), most);
-    }
+    if (this.#hasQuota && space !== null) return this.#quotaBallastBytes(space);
     const most = space === null ? this.#ballastBytes : Math.ceil(stateSpaceOf(space) / 4);
     const bytes = Math.min(this.#ballastBytes, this.#writtenBytesMax, most);
     // On a copy-on-write file system spares are sparse and reserve no space.
@@ -497,18 +509,23 @@ export class SegmentStore {
     return areSparesHoles ? bytes + this.#sparesWanted * this.fullBytes : bytes;
   }
 
+  /** At most a sixteenth of the disk: other stores may share it, and need its free space. */
+  #quotaBallastBytes(space: Space): number {
+    return Math.min(smallStateBytes, this.#neededBytes(space), Math.ceil(space.totalBytes / 16));
+  }
+
   /** An open writes LevelDB's logs into tables before it deletes them. */
   get #reserveWanted(): number {
     if (this.#reserveBytes === undefined || this.#isBallastDue) return 0;
     const space = spaceOf(this.#fileSystem, this.#folder);
     const most = space === null ? openBytes : Math.ceil(stateSpaceOf(space) / 4);
-    const logged = this.#newest <= 1 ? firstBytes : 2 * this.#writtenBytesMax;
+    const logged = this.#newest <= 1 ? shortestSegmentBytes : 2 * this.#writtenBytesMax;
     return Math.min(Math.max(this.#reserveBytes, Math.min(logged, this.#ballastBytes)), most);
   }
 
   /** Upper bound of all bytes ever written, and so of the state: small for a new store. */
   get #writtenBytesMax(): number {
-    return firstBytes * growth ** Math.max(0, this.#newest - 1);
+    return shortestSegmentBytes * growth ** Math.max(0, this.#newest - 1);
   }
 
   get #ballastPath(): string {

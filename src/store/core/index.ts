@@ -58,12 +58,13 @@ export {
   pinnedOptions,
   wholePaths,
 } from './database-options.js';
+export { DiskWatch } from './disk-watch.js';
 export { createExpiringCommitter } from './expiring-committer.js';
 export { ExpirySweeper } from './expiry-sweeper.js';
 export { Observation } from './observation.js';
 export { openStore } from './open-store.js';
 export { ShardSpace } from './shard-space.js';
-export { freeSpace, SpaceRelief } from './space-relief.js';
+export { freeSpace } from './space-relief.js';
 export { AuditPace, StateAudit } from './state-audit.js';
 export { Store } from './store.js';
 export { inWords } from './store-redundancy.js';

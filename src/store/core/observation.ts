@@ -6,7 +6,7 @@ import type { ValidatedOptions } from '../../runtime/config/index.js';
 import { type CallMeter, type MonitoredStore, SloMonitor } from '../../runtime/slo/index.js';
 import type { MetricsArena } from '../../runtime/telemetry/index.js';
 import type { PendingIndex } from '../../storage/state/index.js';
-import type { Log } from '../../storage/wal/index.js';
+import type { Log, SpaceLevel } from '../../storage/wal/index.js';
 import {
   ArchiveSlot,
   durabilityOf,
@@ -81,9 +81,8 @@ export class Observation {
     return this.metrics.listen(options, () => failure()?.message ?? null);
   }
 
-  /** The log refuses records for lack of space. */
-  get isFull(): boolean {
-    return this.#deps.log.isFull;
+  get spaceLevel(): SpaceLevel {
+    return this.#deps.log.spaceLevel;
   }
 
   status(): StoreStatus {

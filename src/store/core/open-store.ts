@@ -58,11 +58,10 @@ import { BlobLayer } from './blob-layer.js';
 import type { Checkpoint } from './checkpoint.js';
 import type { Committer } from './committer.js';
 import { judgeLog } from './damage-verdict.js';
-import { relieveDisk } from './disk-relief.js';
 import { createExpiringCommitter } from './expiring-committer.js';
 import { Observation } from './observation.js';
 import { createChangeReader, createReader } from './open-readers.js';
-import { createAudit, createCheckpoint, cutLog } from './open-upkeep.js';
+import { createAudit, createCheckpoint, cutLog, watchDisk } from './open-upkeep.js';
 import type { Recovered, StoreOpening } from './opening.js';
 import { ShardSpace } from './shard-space.js';
 import { Store } from './store.js';
@@ -299,7 +298,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   const blobs = createBlobLayer(opening, recovered, reader);
   const checkpoint = createCheckpoint(opening, recovered);
   const audit = createAudit(opening, recovered, checkpoint);
-  relieveDisk(opening, recovered, { checkpoint, committer });
+  watchDisk(opening, recovered, checkpoint, committer);
   const leases = createLeases(backend, options, metrics);
   const observation = createObservation(opening, recovered, {
     leases,

@@ -1,10 +1,13 @@
-/** The background work that keeps a recovered store repairable: snapshots, and the audit. */
-import type { ValidatedOptions } from '../../runtime/config/index.js';
+/** The background work of a plain store: snapshots, the audit, and freeing a full disk. */
+import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { Log, LogWriterStatus } from '../../storage/wal/index.js';
 import { commandStream } from './backend/log-service.js';
 import { readOnlyError } from './backend/read-only-log.js';
 import { Checkpoint } from './checkpoint.js';
+import type { Committer } from './committer.js';
+import { DiskWatch } from './disk-watch.js';
 import type { Recovered, StoreOpening } from './opening.js';
+import { freeSpace } from './space-relief.js';
 import { AuditPace, StateAudit } from './state-audit.js';
 
 export function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoint {
@@ -81,4 +84,47 @@ export function createAudit(
   });
   undo.add(async () => audit.close());
   return audit;
+}
+
+export function watchDisk(
+  { backend, metrics, undo }: StoreOpening,
+  { log, replicated, state, readHandle, renewal, setting, marker }: Recovered,
+  checkpoint: Checkpoint,
+  committer: Committer,
+): void {
+  const { clock, timers, events } = backend;
+  const watch = new DiskWatch({
+    log,
+    clock,
+    timers,
+    events,
+    checkMs: limits.fullDiskCheckMs,
+    committedIndex: () => replicated.committedIndex,
+    free: () =>
+      freeSpace({
+        applied: () => state.whenApplied(replicated.committedIndex),
+        state: readHandle,
+        stepAfter: (after) => {
+          const paths = { statePath: renewal.path, statePaths: [renewal.path] };
+          return backend.compute('plan-compaction', { ...setting, ...paths, after });
+        },
+        syncState: () => state.sync(),
+        checkpoint,
+      }),
+    failed: metrics.countFailure,
+    shed: () => {
+      // One record stays: an empty log would not show the next open that it lacks any.
+      const index = replicated.committedIndex - 1;
+      checkpoint.shed(index, async () => {
+        if (marker.isMarked) return false;
+        await log.truncate(commandStream, index);
+        await log.dropHistory();
+        return true;
+      });
+    },
+    blocked: () => {
+      if (log.inFlight > 0) committer.logBlocked();
+    },
+  });
+  undo.add(() => watch.close());
 }

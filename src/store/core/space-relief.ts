@@ -10,8 +10,8 @@ import type { CompactionStep, KeyValueStore } from '../../storage/state/index.js
 import type { Checkpoint } from './checkpoint.js';
 
 export interface SpaceReliefOptions extends Timing {
-  /** Whether the log accepts deletes only. */
-  readonly isFull: () => boolean;
+  /** Whether the disk is still full. */
+  readonly isWanted: () => boolean;
   /** The newest record that is committed. */
   readonly committedIndex: () => number;
   /** See `freeSpace`. */
@@ -68,7 +68,7 @@ export class SpaceRelief {
   }
 
   async #work(): Promise<void> {
-    const { clock, isFull, committedIndex, free, failed } = this.#options;
+    const { clock, isWanted, committedIndex, free, failed } = this.#options;
     const beganMs = clock.monotonicMs();
     const index = committedIndex();
     this.#doneTimes = index === this.#doneIndex ? this.#doneTimes + 1 : 1;
@@ -82,7 +82,7 @@ export class SpaceRelief {
     this.#state = { kind: 'idle' };
     const leastMs = isComplete ? gatherMs : resumeMs;
     this.#pauseMs = Math.max(leastMs, pauseFactor * (clock.monotonicMs() - beganMs));
-    if (isFull()) this.start();
+    if (isWanted()) this.start();
   }
 }
 

@@ -30,7 +30,7 @@ export interface StoreDeps {
   readonly audit: StateAudit;
   readonly expiries: ExpirySweeper;
   readonly space: StoreSpace;
-  readonly observation: Pick<Observation, 'archive' | 'status'> & { readonly isFull?: boolean };
+  readonly observation: Pick<Observation, 'archive' | 'status' | 'spaceLevel'>;
   /** Null in a replica, which is measured with its node. */
   readonly measured: Metrics | null;
   readonly metrics: EngineMetrics;

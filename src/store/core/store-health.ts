@@ -1,6 +1,7 @@
 /** Collects the findings of the parts of a store for its verdict. */
 import type { ThemisError } from '../../runtime/base/index.js';
 import { whyNoThreads } from '../../runtime/io/index.js';
+import { spaceLevels } from '../../storage/wal/index.js';
 import { caveatsOf, type Health, judge, neverSurveyed } from '../contract/index.js';
 
 import type { StoreDeps } from './store-deps.js';
@@ -15,7 +16,7 @@ export function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   if (interruption !== null) findings.push(interruption.message);
   const checkpoint = deps.checkpoint.failure;
   if (checkpoint !== null) findings.push(`The last snapshot failed: ${checkpoint.message}`);
-  const isFull = deps.observation.isFull === true;
+  const isFull = deps.observation.spaceLevel > spaceLevels.ok;
   if (isFull)
     findings.push('The drive is full, and puts are refused. Delete entries, or free space.');
   const { lastRebuild, recovery, kernel } = deps.observation.status();

@@ -1,10 +1,12 @@
 /** The loop: batches and their caps, the end of the ring, a full disk, and failure. */
+
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { Kernel } from '../../../src/runtime/kernel/index.js';
+import { spaceLevels } from '../../../src/storage/wal/index.js';
 import { recordHeaderBytes } from '../../../src/storage/wal/record.js';
 import { logPhases, logWords } from '../../../src/storage/wal/ring.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
@@ -187,7 +189,7 @@ test('after a failure nothing more is published as durable, and whoever waits is
 
 test('a log that fails while it refuses records has failed, and refuses none', () => {
   const it = new LoopUnderTest(folder());
-  it.loop.refuse('growth');
+  it.loop.refuse(spaceLevels.deletesOnly);
   it.loop.fail();
   assert.equal([it.word('phase'), it.word('refusal')], [logPhases.failed, 0]);
 });

@@ -12,7 +12,8 @@ import {
 import { LogThread } from '../../../src/storage/wal/log-thread.js';
 import type { LogWriterStatus } from '../../../src/storage/wal/log-writer.js';
 import { type Preparation, prepareFile } from '../../../src/storage/wal/preparation.js';
-import { logPhases, logRefusals, logWords } from '../../../src/storage/wal/ring.js';
+import { logPhases, logWords } from '../../../src/storage/wal/ring.js';
+import { spaceLevels } from '../../../src/storage/wal/space-plan.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import { folder, namesOf, recover, segmentBytes } from './log-fixture.js';
 import { LoopUnderTest } from './loop-fixture.js';
@@ -298,7 +299,7 @@ test('a full disk met by the other thread stops new records; another error stops
     );
     if (code === 'THEMIS_IO') assert.throws(run, /The log failed/);
     else run();
-    assert.equal(words, code === 'THEMIS_IO' ? [] : [logRefusals.growth]);
+    assert.equal(words, code === 'THEMIS_IO' ? [] : [spaceLevels.deletesOnly]);
   }
 });
 
@@ -346,7 +347,7 @@ test('a full disk is looked at again until there is space; then the rest is writ
     () => words.push(it.word('refusal')),
   ];
   threadOver(it, script, { stepMs: 60 }).run();
-  assert.equal(words, [logRefusals.growth, logRefusals.noSpace, logRefusals.none]);
+  assert.equal(words, [spaceLevels.deletesOnly, spaceLevels.blocked, spaceLevels.ok]);
   assert.is(it.durable, it.ring.head);
   assert.is(recover(fs.crash('drop-unsynced')).found.length, 4);
 });

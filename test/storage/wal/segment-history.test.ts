@@ -69,7 +69,7 @@ test('the history is dropped on request, and when space is short', () => {
   const other = fs.open('/other', { access: 'read-write', create: true });
   const bytes = fs.space(dir).freeBytes - 64 * KiB;
   other.write(new Uint8Array(bytes).fill(1), 0, bytes, 0);
-  writer.measureSpace();
+  writer.reclaimSpace();
   assert.equal(filesOf(fs).retired, []);
 });
 

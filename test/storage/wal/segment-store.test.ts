@@ -6,6 +6,7 @@ import type { Space } from '../../../src/runtime/io/index.js';
 import { logDirectory, releaseReserve } from '../../../src/storage/wal/reserve.js';
 import { segmentDataOffset } from '../../../src/storage/wal/segment.js';
 import { SegmentStore } from '../../../src/storage/wal/segment-store.js';
+import { spaceLevels } from '../../../src/storage/wal/space-plan.js';
 import { FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.js';
 import { dir, folder, identity, kernel, segmentBytes } from './log-fixture.js';
 
@@ -171,10 +172,21 @@ test('a log stays exhausted when another program takes what it has freed', () =>
   assert.throws(() => store.take(headerOf(4)));
   const states = [full, full - 256 * KiB, full].map((bytes) => {
     other.truncate(bytes);
-    store.measureSpace();
-    return store.isExhausted;
+    return store.reclaimSpace().level === spaceLevels.electionsOnly;
   });
   assert.equal(states, [true, false, true]);
+});
+
+test('measuring releases nothing; reclaiming releases the pools that the plan names', () => {
+  const fs = folder(64 * MiB);
+  const store = storeOf(fs, 1, segmentBytes);
+  while (store.prepare());
+  fs.open(`${dir}/other`, { access: 'read-write', create: true }).truncate(fs.space(dir).freeBytes);
+  const held = () => [store.spares(), store.ballast, store.plan.level > spaceLevels.ok];
+  assert.equal(store.measureSpace().release, ['history', 'spares', 'ballast']);
+  assert.equal(held(), [1, 'kept', false]);
+  store.reclaimSpace();
+  assert.equal(held(), [0, 'released', true]);
 });
 
 function largeStore(fs: MemoryFileSystem, reserveBytes: number): SegmentStore {
@@ -190,15 +202,14 @@ test('a long batch takes no more of the reserve than it needs', () => {
   assert.is(fs.stat(store.path(1))?.bytes, MiB + 256 * KiB);
 });
 
-test('a log is dry while the copy of a journal may not fit', () => {
+test('space is scarce while the copy of a journal may not fit', () => {
   const fs = folder(64 * MiB);
   const store = largeStore(fs, 0);
   const other = fs.open(`${dir}/other`, { access: 'read-write', create: true });
   const full = fs.space(dir).freeBytes;
   const states = [MiB, 2 * MiB].map((freeBytes) => {
     other.truncate(full - freeBytes);
-    store.measureSpace();
-    return store.isDry;
+    return store.reclaimSpace().level >= spaceLevels.scarce;
   });
   assert.equal(states, [true, false]);
 });
@@ -217,7 +228,7 @@ test('below a quota only deletes are accepted until the ballast can be made', ()
   fs.makeDirectory(dir);
   const store = storeOf(fs, 1, segmentBytes);
   store.take(headerOf(1));
-  assert.ok(store.measureSpace() > quotaBytes, 'nothing shows that there is a quota');
+  assert.ok(store.reclaimSpace().leftBytes > quotaBytes, 'nothing shows that there is a quota');
   const other = fs.open(`${dir}/other`, { access: 'read-write', create: true });
   other.truncate(quotaBytes - 2 * segmentBytes);
   const isRefused = (work: () => unknown): boolean => {
@@ -229,16 +240,16 @@ test('below a quota only deletes are accepted until the ballast can be made', ()
     }
   };
   for (let sequence = 2; !isRefused(() => store.take(headerOf(sequence))); sequence++);
-  assert.is(store.measureSpace(), 0);
+  assert.is(store.reclaimSpace().leftBytes, 0);
   for (let look = 0; look < 20; look++) assert.ok(isRefused(() => store.prepare()));
   other.truncate(0);
   let looks = 0;
   while (isRefused(() => store.prepare())) assert.ok(++looks < 64, 'space is found');
   assert.is(store.ballast, 'kept');
-  assert.ok(store.measureSpace() > 0);
+  assert.ok(store.reclaimSpace().leftBytes > 0);
   store.makeRoom();
   assert.is(store.ballast, 'released');
-  assert.is(store.measureSpace(), 0);
+  assert.is(store.reclaimSpace().leftBytes, 0);
 });
 
 test.run();

@@ -1,23 +1,23 @@
 /**
- * Decides what a node does on a full disk.
+ * Decides which writes the groups of a node accept, from the space levels of their voters.
  *
- *   each group here has a quorum with room   the node stores nothing more, and catches up later
- *   a group has none (it is *starved*)       its leader refuses all but deletes, and its members
- *                                            journal what the leader sends into their reserve
+ *   each group here has a quorum with room   a full node stores nothing more, and catches up later
+ *   a group has no such quorum               its leader accepts only deletes, and full members
+ *                                            journal the leader's entries like deletes
  *
- * So a group without room behaves as a plain store does. Gossip carries which disks are full.
+ * So a group without room behaves as a plain store does, which is a group of one voter.
  */
 
 import type { Membership } from '../../../protocols/consensus/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import type { Log } from '../../../storage/wal/index.js';
+import { spaceLevels } from '../../../storage/wal/index.js';
+import type { DiskWatch } from '../../../store/core/index.js';
 
-/** The disks of the other nodes. */
+/** The space levels of the other nodes, as gossip carries them. */
 export interface PeerDisks {
+  /** Nodes at `deletesOnly` or above. */
   readonly fullNodes: ReadonlySet<number>;
+  /** Nodes at `electionsOnly` or above. */
   readonly exhaustedNodes: ReadonlySet<number>;
   /** Sends this node's state to the others. */
   round(): Promise<void>;
@@ -25,69 +25,47 @@ export interface PeerDisks {
 
 export interface DiskRoomDeps {
   readonly node: number;
-  readonly log: Pick<
-    Log,
-    'isFull' | 'isOverdrawn' | 'isExhausted' | 'spaceLeft' | 'onFull' | 'makeRoom'
-  >;
-  readonly timers: Timers;
-  readonly events: EventRecorder | undefined;
+  readonly disk: DiskWatch;
   readonly peers: PeerDisks | undefined;
   readonly groups: () => number;
   readonly membersOf: (group: number) => Membership['members'];
   readonly hears: (node: number) => boolean;
-  /** Called repeatedly while the disk is full. */
-  readonly relieve: () => void;
-  /** Called repeatedly while the journals take too much of the reserve. */
-  readonly shed: () => void;
 }
 
-/** The directory is small, and adding nodes is a way out. */
+/** Exempt from refusals: the directory is small, and adding a node is a way out of a full disk. */
 const metadataGroup = 0;
 
 export class DiskRoom {
+  readonly disk: DiskWatch;
   readonly #deps: DiskRoomDeps;
-  /** Runs while the disk is full. */
-  #checks: TimerHandle | null = null;
-  /** As the other nodes were last told. */
-  #wasExhausted = false;
-  #isClosed = false;
 
   constructor(deps: DiskRoomDeps) {
+    this.disk = deps.disk;
     this.#deps = deps;
-    deps.log.onFull = () => {
-      this.#filled();
-      if (deps.log.isOverdrawn) deps.shed();
-    };
   }
 
-  get isFull(): boolean {
-    return this.#deps.log.isFull;
-  }
-
-  /** Whether the rest of the log is kept for elections. */
-  get isExhausted(): boolean {
-    return this.#deps.log.isExhausted && this.isFull;
-  }
-
-  /** Bytes that may be written before the disk counts as full. */
-  get spaceLeft(): number {
-    return this.#deps.log.spaceLeft;
-  }
-
-  /** Whether the journals may use the space that the log keeps back for deletes. */
-  get usesReserve(): boolean {
-    if (!this.isFull) return false;
+  /** Whether this disk is full, and some group cannot commit without it or another full one. */
+  get isNeededWhileFull(): boolean {
+    if (this.disk.level === spaceLevels.ok) return false;
     for (let group = 0; group < this.#deps.groups(); group++) {
-      if (this.isStarved(group)) return true;
+      if (this.needsFullDisks(group)) return true;
     }
     return false;
   }
 
+  /** Whether a reachable voter of the group is full, and those with room are no majority. */
+  needsFullDisks(group: number): boolean {
+    const voters = this.#deps.membersOf(group).filter(({ role }) => role === 'voter');
+    const reachable = this.#reachableVoters(group);
+    const roomy = reachable.filter((node) => !this.#isFullAt(node)).length;
+    return roomy < reachable.length && 2 * roomy <= voters.length;
+  }
+
   /** Throws THEMIS_DISK_FULL unless the group's leader may propose more than deletes. */
   checkGrowth(group: number): void {
-    if (!this.isFull && !this.#deps.peers?.fullNodes.size) return;
-    if (group === metadataGroup || !(this.isStarved(group) || this.usesReserve)) return;
-    const full = this.#heardVoters(group).filter((node) => this.#isFullAt(node));
+    if (this.disk.level === spaceLevels.ok && !this.#deps.peers?.fullNodes.size) return;
+    if (group === metadataGroup || !(this.needsFullDisks(group) || this.isNeededWhileFull)) return;
+    const full = this.#reachableVoters(group).filter((node) => this.#isFullAt(node));
     const message =
       `No space is left for shard ${group}: the disk of node ${full.join(', ')} is full. Delete ` +
       'entries or free space, then write again.';
@@ -100,10 +78,11 @@ export class DiskRoom {
    */
   checkDeletes(group: number): void {
     const { node: own, peers } = this.#deps;
-    if ((!this.isExhausted && !peers?.exhaustedNodes.size) || group === metadataGroup) return;
-    const others = this.isStarved(group) ? this.#heardVoters(group) : [];
+    const isOwnExhausted = this.disk.level >= spaceLevels.electionsOnly;
+    if ((!isOwnExhausted && !peers?.exhaustedNodes.size) || group === metadataGroup) return;
+    const others = this.needsFullDisks(group) ? this.#reachableVoters(group) : [];
     const exhausted = others.filter((node) => peers?.exhaustedNodes.has(node));
-    if (this.isExhausted && this.usesReserve) exhausted.unshift(own);
+    if (isOwnExhausted && this.isNeededWhileFull) exhausted.unshift(own);
     if (exhausted.length === 0) return;
     const message =
       `No space is left for shard ${group}, not even for deletes: other files have filled the ` +
@@ -111,32 +90,15 @@ export class DiskRoom {
     throw new ThemisError('THEMIS_DISK_FULL', message);
   }
 
-  /** Entries of a group that goes on without this node would use up the reserve of the others. */
+  /**
+   * Whether to drop the entries of a group that can commit without this node. They would use up
+   * the space that this disk has left for the groups that cannot.
+   */
   declines(group: number): boolean {
-    return group !== metadataGroup && this.usesReserve && !this.isStarved(group);
+    return group !== metadataGroup && this.isNeededWhileFull && !this.needsFullDisks(group);
   }
 
-  /** A state has run out of space: releases the log's reserve for it. */
-  stateFull(): void {
-    // The log reports its failure to its own listener.
-    this.#deps.log.makeRoom().catch(() => undefined);
-    this.#filled();
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.#checks?.cancel();
-  }
-
-  /** Whether the group lacks a quorum with room. */
-  isStarved(group: number): boolean {
-    const voters = this.#deps.membersOf(group).filter(({ role }) => role === 'voter');
-    const heard = this.#heardVoters(group);
-    const roomy = heard.filter((node) => !this.#isFullAt(node)).length;
-    return roomy < heard.length && 2 * roomy <= voters.length;
-  }
-
-  #heardVoters(group: number): number[] {
+  #reachableVoters(group: number): number[] {
     const { membersOf, hears } = this.#deps;
     return membersOf(group).flatMap(({ node, role }) =>
       role === 'voter' && hears(node) ? node : [],
@@ -145,30 +107,6 @@ export class DiskRoom {
 
   #isFullAt(node: number): boolean {
     const { node: own, peers } = this.#deps;
-    return node === own ? this.isFull : peers?.fullNodes.has(node) === true;
-  }
-
-  #filled(): void {
-    if (this.#checks !== null || this.#isClosed) return;
-    const { timers, events, peers } = this.#deps;
-    this.#checks = timers.every(limits.heartbeatMs, () => this.#check());
-    events?.record('error', 'disk full', 'The disk is full; delete entries or free space.');
-    // Not within the step of a replica.
-    timers.defer(() => void peers?.round());
-  }
-
-  #check(): void {
-    const { events, peers, relieve } = this.#deps;
-    if (this.isFull) {
-      if (this.isExhausted !== this.#wasExhausted) void peers?.round();
-      this.#wasExhausted = this.isExhausted;
-      relieve();
-      return;
-    }
-    this.#checks?.cancel();
-    this.#checks = null;
-    this.#wasExhausted = false;
-    events?.record('info', 'disk has room', 'The disk has room again.');
-    void peers?.round();
+    return node === own ? this.disk.level > spaceLevels.ok : peers?.fullNodes.has(node) === true;
   }
 }

@@ -34,7 +34,7 @@ export class Fitness {
   #hungAtMs: number | null = null;
   /** Delay of the event loop during the current wait. */
   #lateMs = 0;
-  #isFull = false;
+  #isLogRefusing = false;
   #unfitUntilMs = Number.NEGATIVE_INFINITY;
   readonly #disk = new SlowDisk();
   /** The current wait began with an append to an idle log. */
@@ -62,12 +62,12 @@ export class Fitness {
     this.#waitingSinceMs = hasMore ? nowMs : null;
     this.#hungAtMs = null;
     this.#lateMs = 0;
-    this.#isFull = false;
+    this.#isLogRefusing = false;
   }
 
   /** The log refuses records because its disk has no room. */
   full(): void {
-    this.#isFull = true;
+    this.#isLogRefusing = true;
   }
 
   /** A timer fired `byMs` milliseconds late. */
@@ -80,19 +80,20 @@ export class Fitness {
   isFit(nowMs: number, isNeeded = false): boolean {
     if (this.hasResigned) return false;
     if (isNeeded) return true;
-    return !this.#isFull && nowMs >= this.#unfitUntilMs && !this.#stalls(nowMs);
+    return !this.#isLogRefusing && nowMs >= this.#unfitUntilMs && !this.#stalls(nowMs);
   }
 
   /** A slow node stays fit: it may lead when the others are no better. */
   logState(nowMs: number): LogState {
-    if (this.#isFull) return 'full';
+    if (this.#isLogRefusing) return 'full';
     if (this.#hangs(nowMs)) return 'hung';
     return this.#disk.isSlow(nowMs) ? 'slow' : 'ok';
   }
 
   /** Why the log is stuck, as a phrase that follows the node's name; or null. */
   finding(nowMs: number): string | null {
-    if (this.#isFull) return 'its drive has no space for the log. Free some; it then catches up';
+    if (this.#isLogRefusing)
+      return 'its drive has no space for the log. Free some; it then catches up';
     if (this.#isDiskFull()) return 'its drive is full. Delete entries, or free some space';
     return this.#hangs(nowMs) ? 'its log waits for a drive that does not answer' : null;
   }

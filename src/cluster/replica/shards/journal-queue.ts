@@ -26,7 +26,7 @@ export interface JournalQueueOptions {
   /** The disk has no room for the log. */
   readonly full: () => void;
   /** Whether records may use the space that is kept back for deletes. Default: never. */
-  readonly usesReserve?: () => boolean;
+  readonly countsAsDeletes?: () => boolean;
   /** The log has failed. */
   readonly failed: (error: unknown) => void;
 }
@@ -54,7 +54,7 @@ export class JournalQueue {
   }
 
   /** Whether the node must refuse new entries. */
-  get isFull(): boolean {
+  get isOverloaded(): boolean {
     return this.#waitingBytes >= this.#waitingBytesMax;
   }
 
@@ -100,7 +100,7 @@ export class JournalQueue {
 
   #reserve(bytes: number): number {
     try {
-      return this.#options.log.reserve(bytes, this.#options.usesReserve?.());
+      return this.#options.log.reserve(bytes, this.#options.countsAsDeletes?.());
     } catch (error) {
       if (isThemisError(error, 'THEMIS_DISK_FULL')) this.#options.full();
       else this.#fail(error);

@@ -5,7 +5,7 @@
 import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle } from '../../../runtime/io/index.js';
-import type { LogWriterStatus } from '../../../storage/wal/index.js';
+import { type LogWriterStatus, spaceLevels } from '../../../storage/wal/index.js';
 import type { HostedReplica } from './hosted-replica.js';
 import type { ReplicaNodeOptions } from './replica-node-options.js';
 
@@ -31,8 +31,9 @@ export function watchPinnedSegments(
       const hosted = groups.hosted(group);
       if (hosted === undefined) continue;
       const { appends, listener } = hosted;
-      // The copy would be paid from the reserve, and another program takes the space that it frees.
-      groups.rebase(group, log.isDry ? limits.dryRebaseBytesMax : rebaseBytes);
+      // The copy would come out of the reserve, and another program takes the space that it frees.
+      const isScarce = log.spaceLevel >= spaceLevels.scarce;
+      groups.rebase(group, isScarce ? limits.dryRebaseBytesMax : rebaseBytes);
       // No append: the journal is too long to be written again, and must be shortened first.
       if (hosted.appends !== appends) continue;
       if (isLinking) listener.linksWanted?.();

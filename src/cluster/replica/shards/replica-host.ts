@@ -133,7 +133,7 @@ export class ReplicaHost implements GroupListener {
   get isBusy(): boolean {
     if (this.#replica !== null) return this.#replica.log.isFlooded;
     // A new leader serves no read before a quorum has accepted its first entry.
-    return !(this.#failure.lacksSpace && this.node.room?.isStarved(this.group) === true);
+    return !(this.#failure.lacksSpace && this.node.room?.needsFullDisks(this.group) === true);
   }
 
   /** Problems of this replica, in sentences. */

@@ -26,6 +26,7 @@ import {
 import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { queueMicrotask, type TimerHandle } from '../../../runtime/io/index.js';
+import { spaceLevels } from '../../../storage/wal/index.js';
 import { firstRecord } from '../../../store/core/index.js';
 import type { DiskRoom } from './disk-room.js';
 import { Fitness, fitnessBounds } from './fitness.js';
@@ -63,7 +64,7 @@ export class ReplicaNode {
     this.#node = new PaxosNode<PaxosGroup>({ self, boot, timing, observer });
     this.fitness = new Fitness(
       options.fitness ?? fitnessBounds,
-      () => options.room?.isFull === true,
+      () => options.room !== undefined && options.room.disk.level > spaceLevels.ok,
     );
     this.#journal = new JournalQueue({
       log,
@@ -71,7 +72,7 @@ export class ReplicaNode {
       ballotCeiling,
       waitingBytesMax: options.journalWaitingBytesMax,
       full: () => this.#logIsFull(),
-      usesReserve: () => options.room?.usesReserve === true,
+      countsAsDeletes: () => options.room?.isNeededWhileFull === true,
       failed: (error) => this.#fail(error),
     });
     const { transport, clusterId, endOfTurn = queueMicrotask } = options;
@@ -182,7 +183,7 @@ export class ReplicaNode {
 
   /** Whether too many records wait for the log to accept proposals. */
   get isOverloaded(): boolean {
-    return this.#journal.isFull;
+    return this.#journal.isOverloaded;
   }
 
   /**
@@ -396,7 +397,7 @@ export class ReplicaNode {
     const listener = this.#hosted.get(message.group)?.listener;
     const isBusy = listener?.isBusy === true;
     if (isBusy) listener.entriesDropped?.();
-    return !isBusy && !this.#journal.isFull && this.room?.declines(message.group) !== true;
+    return !isBusy && !this.#journal.isOverloaded && this.room?.declines(message.group) !== true;
   }
 
   /** Sets the timer for the next deadline. A timer that fires too early is set again. */
@@ -425,7 +426,7 @@ export class ReplicaNode {
   #updateFitness(): void {
     const nowMs = this.#options.clock.monotonicMs();
     // Where no quorum has room, another leader would do no better, and none might be elected.
-    const fit = this.fitness.isFit(nowMs, this.room?.usesReserve);
+    const fit = this.fitness.isFit(nowMs, this.room?.isNeededWhileFull);
     this.fitness.checked(nowMs);
     if (fit !== this.#node.view.fit) this.#step({ type: 'fitness', fit });
   }

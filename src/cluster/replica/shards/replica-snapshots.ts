@@ -100,7 +100,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
         this.#compact(index, kind);
         if (kind === 'copy') deps.memory.snapshotTurns.ended();
       },
-      spaceLeft: () => deps.node.room?.spaceLeft ?? Number.POSITIVE_INFINITY,
+      spaceLeft: () => deps.node.room?.disk.spaceLeft ?? Number.POSITIVE_INFINITY,
       due: () => this.#due(),
     });
   }

@@ -1,6 +1,7 @@
 /** Builds the store of a replica: the same `Store` as a plain one, over the log of a group. */
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { PendingIndex, VersionedReader } from '../../../storage/state/index.js';
+import { spaceLevels } from '../../../storage/wal/index.js';
 import { ArchiveSlot, SnapshotLeases, ValueWriter } from '../../../store/contract/index.js';
 import {
   type Backend,
@@ -106,7 +107,8 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
 }
 
 /** Replicas are observed through their node. */
-const unobserved: Pick<Observation, 'status'> = {
+const unobserved: Pick<Observation, 'status' | 'spaceLevel'> = {
+  spaceLevel: spaceLevels.ok,
   status: () => {
     throw new ThemisError('THEMIS_ASSERTION', 'A replica has no status of its own.');
   },

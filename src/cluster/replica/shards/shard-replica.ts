@@ -366,7 +366,7 @@ export class ShardReplica {
     if (error.code === 'THEMIS_DISK_FULL' && this.#deps.state.client.isStalled) {
       this.#unapplied ??= new UnappliedEntries(this.log, this.#pending, this.appliedIndex);
     } else this.#hasStateFailed = true;
-    if (error.code === 'THEMIS_DISK_FULL') this.node.room?.stateFull();
+    if (error.code === 'THEMIS_DISK_FULL') this.node.room?.disk.stateFull();
     this.#deps.stateFailed(this, error);
   }
 

@@ -34,7 +34,10 @@ export function awaitSpace(wait: SpaceWait, scarceChecks = 0): void {
       awaitSpace(wait, scarceChecks + 1);
     else restore();
   };
-  node.stateUsable(group, replica.isStalled && !log.isBusy && node.room?.isStarved(group) === true);
+  node.stateUsable(
+    group,
+    replica.isStalled && !log.isBusy && node.room?.needsFullDisks(group) === true,
+  );
   failure.retryLater(() => {
     if (isWaiting()) void check();
   }, limits.fullDiskCheckMs);

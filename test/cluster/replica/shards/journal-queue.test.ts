@@ -55,11 +55,11 @@ test('records that find no room wait, in order, and the queue says when it is fu
   for (const sequence of [1, 2, 3, 4]) queue.append(0, sequence, promise(sequence));
   assert.equal(appended, [1]);
   assert.is(queue.isWaiting, true);
-  assert.is(queue.isFull, true);
+  assert.is(queue.isOverloaded, true);
   played.room = 2 * bytes;
   queue.flush();
   assert.equal(appended, [1, 2, 3]);
-  assert.is(queue.isFull, false);
+  assert.is(queue.isOverloaded, false);
   played.room = bytes;
   queue.flush();
   assert.equal(appended, [1, 2, 3, 4]);

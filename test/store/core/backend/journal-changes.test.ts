@@ -126,7 +126,7 @@ test('the history has its configured length, and yields to a full disk', () => {
     const journal = new Journal(folder(capacityBytes), historyBytes);
     for (let i = 0; i < 150; i++) {
       journal.accept({ committed: 1 });
-      assert.ok(journal.writer.measureSpace() > 0);
+      assert.ok(journal.writer.reclaimSpace().leftBytes > 0);
     }
     const [fewest = 0, most = 0] = kept;
     assert.is(journal.keysAfter(150 - fewest).length, fewest);
