@@ -4,7 +4,7 @@
  */
 // real-time: nodes gossip, elect leaders and look for free space by the real clock
 import { randomBytes } from 'node:crypto';
-import { readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -42,7 +42,7 @@ async function startAll(mounts: readonly string[], peers: string[]): Promise<Run
 /** Leaves less than the log keeps back. */
 function fill(mount: string): void {
   const { bavail, bsize } = statfsSync(mount);
-  writeFileSync(join(mount, 'filler'), Buffer.alloc(bavail * bsize - 8 * MiB));
+  appendFileSync(join(mount, 'filler'), Buffer.alloc(Math.max(0, bavail * bsize - 8 * MiB)));
 }
 
 /** As a process leaves it that is killed in a compaction of its last group. */
@@ -116,8 +116,11 @@ test(singleName, async () => {
       await Promise.all(small.map((key) => db.put(key, '')));
       for (const key of written) await db.put(key, value());
       const overwrite = () => outcome(db.put(written[0] as string, value()));
-      mounts.forEach(fill);
-      await until('puts are refused', async () => (await overwrite()) === full);
+      // A node frees its history, and the filler takes that space, too.
+      await until('puts are refused', async () => {
+        mounts.forEach(fill);
+        return (await overwrite()) === full;
+      });
       for (const key of small) await db.del(key);
       await Promise.all(nodes.map((node) => node.stop()));
       nodes = await startAll(mounts, peers);
