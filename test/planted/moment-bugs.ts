@@ -30,7 +30,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader reads a range that was written after the version of its caller',
-    file: 'src/cluster/replica/shards/open-range.js',
+    file: 'src/cluster/replica/shards/replica-service.js',
     find: `recentWrites.isUnchanged(version, reads)`,
     replace: `true`,
     test,
@@ -38,7 +38,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader reads a range that a transaction has locked',
-    file: 'src/cluster/replica/shards/open-range.js',
+    file: 'src/cluster/replica/shards/replica-service.js',
     find: `barriers.isCommittingIn(request.range)`,
     replace: `false`,
     test,

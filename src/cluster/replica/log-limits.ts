@@ -1,7 +1,7 @@
 /** How much of the log of a group fits into memory, a command and a record. */
 import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { LogReport } from '../../store/core/index.js';
-import type { ReplicaNodeOptions } from './shards/replica-node-options.js';
+import type { ReplicaNodeOptions } from './shards/replica-node.js';
 
 /** For members that lag by less than two snapshots. */
 export function keptBytesMaxOf({ snapshotLogBytes, segmentBytes }: ValidatedOptions): number {

@@ -35,8 +35,7 @@ import {
 import { shardFolder } from './node-folder.js';
 import { portsOf } from './sealed-file.js';
 import { NodeMemory } from './shards/node-memory.js';
-import { hasEntries, ReplicaHost } from './shards/replica-host.js';
-import type { ReplicaHostOptions } from './shards/replica-host-options.js';
+import { hasEntries, ReplicaHost, type ReplicaHostOptions } from './shards/replica-host.js';
 import {
   lacksTable,
   makeFolder,

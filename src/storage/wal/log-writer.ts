@@ -17,7 +17,6 @@ import { assert, isThemisError, messageOf, ThemisError } from '../../runtime/bas
 import { type FileHandle, isTransient, systemFailure, writeWhole } from '../../runtime/io/index.js';
 import { BatchSealer, batchBlockBytes, batchHeaderBytes } from './batch.js';
 import { markRecord } from './idle-mark.js';
-import { failedEarlier, failedNow, requireInPlace } from './log-failures.js';
 import type { LogTail } from './log-tail.js';
 import type { Preparation } from './preparation.js';
 import { SealedSegments } from './sealed-segments.js';
@@ -531,4 +530,26 @@ export class LogWriter {
     this.#state = { kind: 'failed', cause: error };
     return failedNow(this.#store.path(this.#sequence), error);
   }
+}
+
+function failedNow(path: string, cause: unknown): ThemisError {
+  const message =
+    `The log failed at ${path} (${messageOf(cause)}). What was not acknowledged may be lost; ` +
+    'check the disk, then restart the process.';
+  return new ThemisError('THEMIS_LOG_FAILED', message, cause);
+}
+
+function failedEarlier(cause: unknown): ThemisError {
+  const message = `The log failed earlier (${messageOf(cause)}); restart the process.`;
+  return new ThemisError('THEMIS_LOG_FAILED', message, cause);
+}
+
+/**
+ * Throws THEMIS_FOLDER_INVALID when the path of the open file leads elsewhere: all later files
+ * would be made in another store.
+ */
+function requireInPlace(file: FileHandle): void {
+  if (file.isNamed()) return;
+  const message = 'its folder was removed, renamed or replaced while it was in use';
+  throw new ThemisError('THEMIS_FOLDER_INVALID', message);
 }

@@ -1,9 +1,11 @@
 /** Deletes keys in bounded batches, except keys that were written after a given version. */
 
 import { nameOf } from '../../protocols/transaction/index.js';
-import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
+import { bufferOf, isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { isReserved, type KeyRange, type StoreCursor } from '../../storage/state/index.js';
 import { inFittingBatches } from '../contract/index.js';
+import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import type { StateReader } from './backend/state-reader.js';
 import type { Committer } from './committer.js';
@@ -95,4 +97,38 @@ async function tryToDelete(
   } finally {
     recentWrites.end(begun);
   }
+}
+
+/**
+ * Records a clear, with the time to restore to if it was a mistake.
+ * `shard`: null in a store without replicas. `clear` resolves with the number of deleted keys.
+ */
+export async function recordedClear(
+  { events, clock }: Pick<Backend, 'events' | 'clock'>,
+  { shard, what }: { shard: number | null; what: KeyRange | readonly Uint8Array[] },
+  clear: () => Promise<number>,
+): Promise<number> {
+  const began = new Date(clock.wallMs()).toISOString();
+  const range: KeyRange = Array.isArray(what) ? {} : (what as KeyRange);
+  const [from, to] = [keyText(range.gte ?? range.gt), keyText(range.lte ?? range.lt)];
+  const place = shard === null ? '' : ` in shard ${shard}`;
+  const bounds = (from === null ? '' : ` from "${from}"`) + (to === null ? '' : ` to "${to}"`);
+  const subject = `A clear${bounds}${place}, begun at ${began},`;
+  const details = { shard, from, to, began };
+  try {
+    const keys = await clear();
+    const message = `${subject} deleted ${keys === 1 ? '1 key' : `${keys} keys`}.`;
+    events.record(keys === 0 ? 'debug' : 'info', 'keys cleared', message, { ...details, keys });
+    return keys;
+  } catch (error) {
+    events.record('warn', 'clear interrupted', `${subject} stopped: ${messageOf(error)}`, details);
+    throw error;
+  }
+}
+
+/** A range without an upper bound ends at the reserved keys. */
+function keyText(key: Uint8Array | undefined): string | null {
+  if (key === undefined || key.length === 0 || isReserved(key)) return null;
+  const text = bufferOf(key).toString('utf8', 0, limits.eventKeyBytesMax);
+  return key.length > limits.eventKeyBytesMax ? `${text}...` : text;
 }

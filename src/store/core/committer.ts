@@ -50,15 +50,17 @@ import {
   type WriteSize,
 } from '../contract/index.js';
 import { noSpaceForState } from './backend/state-client.js';
-import { OpenProposals, type Reject, type Resolve } from './open-proposals.js';
-import { ParkedWrites, sessionHeldUp } from './parked-writes.js';
-import { leadershipLost, noSpaceForLog, outcomeOpen, waitsForSpace } from './write-errors.js';
 import {
   type NewWrite,
+  OpenProposals,
   type OperationsAt,
+  ParkedWrites,
+  type Reject,
+  type Resolve,
+  sessionHeldUp,
   type WaitingWrite,
   WriterQueue,
-} from './writer-queue.js';
+} from './write-queues.js';
 
 interface CommitWaiter {
   readonly index: number;
@@ -479,4 +481,25 @@ function memoryOf({ bytes }: WriteSize): number {
 interface Ready {
   readonly operations: readonly WriteOperation[];
   readonly offset: number;
+}
+
+function leadershipLost(): ThemisError {
+  return new ThemisError('THEMIS_NOT_LEADER', 'Leadership was lost; nothing was written.');
+}
+
+function outcomeOpen(): ThemisError {
+  const message = 'The leader of the shard was lost before it answered; the write may or may not ';
+  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', `${message}survive. Read it, then write again.`);
+}
+
+function waitsForSpace(): ThemisError {
+  const message =
+    'The disk filled up before the write was in the log. It takes effect if space is freed while ' +
+    'the store is open; read it then.';
+  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', message);
+}
+
+function noSpaceForLog(): ThemisError {
+  const message = 'An earlier write waits for disk space; free some, then try again.';
+  return new ThemisError('THEMIS_DISK_FULL', message);
 }

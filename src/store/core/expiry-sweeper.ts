@@ -6,9 +6,9 @@
  * keys and bytes. A timer waits for the next expiry; without one there is no timer. A failed round
  * (on a full disk, for example) is retried.
  */
-import type { TimerHandle, Timing } from '../../runtime/io/index.js';
+
+import type { Clock, TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { Expiry } from '../../storage/state/index.js';
-import { SteadyWall } from './steady-wall.js';
 
 export interface ExpirySweeperDeps extends Timing {
   /** Reads the expiry list after an entry, once everything proposed so far is applied. */
@@ -116,4 +116,40 @@ function firstRound(due: readonly Expiry[]): readonly Expiry[] {
     return bytes > sweepBytesMax;
   });
   return end < 0 ? due : due.slice(0, Math.max(1, end));
+}
+
+/** How long a step forward must last. */
+export const steadyMs = 60_000;
+/** A larger gain of the wall clock between two readings counts as a step. */
+const gainMsMax = 1_000;
+
+/**
+ * Wall time for irreversible actions. A forward step of the clock is followed once it has lasted a
+ * minute, a backward step at once. A resume from sleep looks like a forward step.
+ */
+class SteadyWall {
+  readonly #clock: Clock;
+  /** The accepted difference of wall time and monotonic time. */
+  #offsetMs: number;
+  /** Monotonic time when a step forward was first seen, or null. */
+  #steppedAtMs: number | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#offsetMs = clock.wallMs() - clock.monotonicMs();
+  }
+
+  /** Milliseconds since 1970. */
+  nowMs(): number {
+    const monotonicMs = this.#clock.monotonicMs();
+    const offsetMs = this.#clock.wallMs() - monotonicMs;
+    if (offsetMs <= this.#offsetMs + gainMsMax) this.#steppedAtMs = null;
+    else this.#steppedAtMs ??= monotonicMs;
+    const isBelieved = this.#steppedAtMs === null || monotonicMs - this.#steppedAtMs >= steadyMs;
+    if (isBelieved) {
+      this.#offsetMs = offsetMs;
+      this.#steppedAtMs = null;
+    }
+    return monotonicMs + this.#offsetMs;
+  }
 }

@@ -32,11 +32,16 @@ export {
   lockFileIn,
   useWhileLocked,
 } from './backend/folder-lock.js';
-export { defineHealthGauges, unjudgedNode } from './backend/health-gauges.js';
 export { addEntries, type JournalQuery } from './backend/journal-changes.js';
 export { reviveGroup } from './backend/journal-recovery.js';
 export type { LogReport } from './backend/log-service.js';
-export { defineMetrics, type EngineMetrics, type OperationKind } from './backend/metric-catalog.js';
+export {
+  defineHealthGauges,
+  defineMetrics,
+  type EngineMetrics,
+  type OperationKind,
+  unjudgedNode,
+} from './backend/metric-catalog.js';
 export { arenaText, register, scrapeOf, scrapeText } from './backend/metric-export.js';
 export { Metrics } from './backend/metrics.js';
 export { readingOnly } from './backend/read-only-backend.js';
@@ -48,7 +53,7 @@ export { StateReader } from './backend/state-reader.js';
 export { type PreparedState, stateDirectory } from './backend/state-service.js';
 export { BlobCatalog } from './blob-catalog.js';
 export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './checkpoint.js';
-export { recordedClear } from './clear-event.js';
+export { recordedClear } from './clear-entries.js';
 export { Committer } from './committer.js';
 export { damageText } from './damage-verdict.js';
 export {

@@ -9,14 +9,14 @@
  *   6  serve      the state thread applies the backlog while reads begin
  */
 
-import { SingleVoter } from '../../protocols/consensus/index.js';
-import { bufferOf, Undo } from '../../runtime/base/index.js';
+import { type ReplicatedLog, SingleVoter } from '../../protocols/consensus/index.js';
+import { bufferOf, must, Undo } from '../../runtime/base/index.js';
 import {
   checkReplicasObjective,
   limits,
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
-import { systemFailure } from '../../runtime/io/index.js';
+import { alignedBytes, systemFailure } from '../../runtime/io/index.js';
 import { CallMeter, historyName } from '../../runtime/slo/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
 import { tableName } from '../../storage/device/index.js';
@@ -24,11 +24,14 @@ import {
   BlobReference,
   LiveSnapshots,
   PendingIndex,
+  ReadCache,
   StateControl,
   SwitchedStore,
+  VersionedReader,
 } from '../../storage/state/index.js';
 import {
   isShortOfSpace,
+  type Log,
   type LogWriterStatus,
   setSnapshotAside,
   withWholeReserve,
@@ -38,33 +41,63 @@ import {
   type RecoveryReport,
   type SnapshotLeases,
   skipLostVersions,
+  unpackPage,
   ValueWriter,
 } from '../contract/index.js';
-import type { Backend, StartedLogClient } from './backend/backend.js';
+import type { Backend, SharedDeps, StartedLogClient } from './backend/backend.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
 import type { ComputeTarget } from './backend/compute-tasks.js';
 import { CorruptionMarker } from './backend/corruption-marker.js';
 import { openFolder, prepareFolder } from './backend/folder.js';
-import { commandStream, type LogStart } from './backend/log-service.js';
-import { defineMetrics } from './backend/metric-catalog.js';
-import { createReadOnlyBackend } from './backend/read-only-backend.js';
+import { LogSearch } from './backend/log-search.js';
+import { commandStream, type LogStart, stagingBytes } from './backend/log-service.js';
+import { defineMetrics, type EngineMetrics } from './backend/metric-catalog.js';
+import { createReadOnlyBackend, readOnlyError } from './backend/read-only-backend.js';
 import type { SnapshotSurvey } from './backend/snapshot-tasks.js';
+import type { StateClient } from './backend/state-client.js';
 import { StateOpener } from './backend/state-opener.js';
-import type { StateReader } from './backend/state-reader.js';
+import { findInLog, StateReader } from './backend/state-reader.js';
 import { StateRenewal } from './backend/state-renewal.js';
-import { stateDirectory } from './backend/state-service.js';
+import { type PreparedState, stateDirectory } from './backend/state-service.js';
 import { BlobCatalog } from './blob-catalog.js';
 import { BlobLayer } from './blob-layer.js';
-import type { Checkpoint } from './checkpoint.js';
+import { Checkpoint } from './checkpoint.js';
 import type { Committer } from './committer.js';
-import { judgeLog } from './damage-verdict.js';
+import { judgeLog, type LogVerdict } from './damage-verdict.js';
+import { DiskWatch } from './disk-watch.js';
 import { createExpiringCommitter } from './expiring-committer.js';
 import { Observation } from './observation.js';
-import { createChangeReader, createReader } from './open-readers.js';
-import { createAudit, createCheckpoint, cutLog, watchDisk } from './open-upkeep.js';
-import type { Recovered, StoreOpening } from './opening.js';
 import { ShardSpace } from './shard-space.js';
+import { freeSpace } from './space-relief.js';
+import { AuditPace, StateAudit } from './state-audit.js';
 import { Store } from './store.js';
+import type { ReadChanges } from './store-changes.js';
+
+/** Dependencies of every step. */
+interface StoreOpening {
+  readonly backend: Backend;
+  readonly options: ValidatedOptions;
+  readonly shared: SharedDeps;
+  readonly metrics: EngineMetrics;
+  readonly calls: CallMeter;
+  readonly undo: Undo;
+  readonly beganMs: number;
+}
+
+/** Results of steps 3 to 6. */
+interface Recovered extends StartedLogClient {
+  readonly state: StateClient;
+  readonly setting: ComputeTarget;
+  readonly survey: SnapshotSurvey;
+  readonly prepared: PreparedState;
+  readonly verdict: LogVerdict;
+  readonly readHandle: SwitchedStore;
+  readonly marker: CorruptionMarker;
+  readonly renewal: StateRenewal;
+  readonly replicated: ReplicatedLog;
+  /** The newest record that log or state had at the open. */
+  readonly lastIndex: number;
+}
 
 /** Opens the store of a folder that holds one log. */
 export const openStore = (
@@ -466,4 +499,197 @@ function recoveryReport(opening: StoreOpening, recovered: Recovered): RecoveryRe
 /** A store without replicas has no majority to lose. */
 function recoveryOf({ recovery }: ValidatedOptions): 'refuse' | 'accept-loss' {
   return recovery === 'accept-loss' ? recovery : 'refuse';
+}
+
+/** Reads pending writes, the backlog and the state; marks the state corrupt on a damaged record. */
+function createReader(opening: StoreOpening, recovered: Recovered, pending: PendingIndex) {
+  const { backend, shared, metrics } = opening;
+  const { readHandle: store, marker } = recovered;
+  const versioned = new VersionedReader({
+    store,
+    kernel: backend.kernel.kernel,
+    pending,
+    memory: shared.ring,
+    liveSnapshots: shared.liveSnapshots,
+    cache: new ReadCache(backend.cacheBytes, metrics.cachedReads),
+    failed: (error) => {
+      metrics.countFailure(error);
+      marker.readFailed(error);
+    },
+    wallMs: () => backend.expiryClock.wallMs(),
+    endOfTurn: (task) => backend.endOfTurn(task),
+    clock: backend.clock,
+  });
+  return createStateReader(opening, recovered, versioned, pending);
+}
+
+function createStateReader(
+  { backend, metrics }: StoreOpening,
+  { report, setting, state }: Recovered,
+  reader: VersionedReader,
+  pending: PendingIndex,
+): StateReader {
+  const { backlog, segmentBytes, tail } = report;
+  const limit = tail.sequence * segmentBytes + tail.offset;
+  const log = { directory: setting.directory, segmentBytes, limit };
+  const { fileSystem } = backend;
+  const { kernel } = backend.kernel;
+  const query = (keys: readonly Uint8Array[]) => {
+    return { log, backlog: must(backlog, 'there is a backlog to read'), keys };
+  };
+  const search = new LogSearch({
+    find: (keys) => backend.compute('find-in-log', { ...setting, ...query(keys) }),
+    isNeeded: () => state.appliedIndex < (backlog?.lastIndex ?? 0),
+  });
+  let staging: Uint8Array | null = null;
+  return new StateReader({
+    reader,
+    pending,
+    backlog,
+    findSync: (key) => {
+      staging ??= alignedBytes(stagingBytes);
+      const [found] = findInLog(query([key]), { fileSystem, kernel, staging });
+      return must(found, 'one answer for one key');
+    },
+    find: (key) => search.find(key),
+    failed: metrics.countFailure,
+  });
+}
+
+function createChangeReader(
+  { backend }: StoreOpening,
+  { log, report, setting }: Recovered,
+): ReadChanges {
+  const { directory } = setting;
+  const { segmentBytes } = report;
+  return async (place, range, upTo) => {
+    // `upTo` is committed, so the log's position is past it.
+    const { position: limit } = await log.status<LogWriterStatus>();
+    const query = { ...place, range, upTo, stream: commandStream };
+    const page = await backend.compute('read-changes', {
+      ...setting,
+      ...query,
+      log: { directory, segmentBytes, limit },
+    });
+    return unpackPage(page);
+  };
+}
+
+function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoint {
+  const { backend, options, metrics } = opening;
+  const { state, log, replicated, survey, report, setting, renewal, marker } = recovered;
+  const checkpoint: Checkpoint = new Checkpoint({
+    snapshotLogBytes: options.snapshotLogBytes,
+    snapshots: survey.snapshots,
+    loggedBytes: report.grownBytes,
+    logStart: report.firstIndex - 1,
+    whenApplied: () => state.whenApplied(replicated.committedIndex),
+    write: async (order) => {
+      if (options.readOnly) throw readOnlyError();
+      const wallMs = backend.clock.wallMs();
+      const snapshot = { ...setting, ...order, statePath: renewal.path, wallMs };
+      return backend.compute('write-snapshot', snapshot).catch((error: unknown) => {
+        if (snapshot.statePath === renewal.path) marker.readFailed(error);
+        throw error;
+      });
+    },
+    prune: async (kept, kind) => {
+      // A rebuild may be reading the snapshot before.
+      await state.whenRestarted();
+      await backend.compute('prune-snapshots', { ...setting, kept, kind });
+    },
+    // A state that is ahead of the log after a power cut is refused at the next open.
+    syncState: async () => {
+      if (options.durability === 'buffered') await log.sync();
+      return state.sync();
+    },
+    truncateLog: async (index) => {
+      const isKept = checkpoint.newest?.kind === 'links' && (await isWholeLogKept(log, options));
+      if (!isKept) await log.truncate(commandStream, index);
+    },
+    logBytes: () => log.appendedBytes,
+    taken: () => metrics.snapshotsTaken.inc(),
+    spaceLeft: () => log.spaceLeft,
+  });
+  return checkpoint;
+}
+
+/**
+ * A log that still begins with the first record rebuilds the state whatever has happened to it. It
+ * stays while watches would keep its files anyway.
+ */
+async function isWholeLogKept(log: Log, { snapshotLogBytes }: ValidatedOptions): Promise<boolean> {
+  const { sequence, segments, bytesInUse } = await log.status<LogWriterStatus>();
+  return segments === sequence && bytesInUse < Math.min(snapshotLogBytes, log.spaceLeft);
+}
+
+/** After a requested snapshot: cuts the log up to it, and the history of watches. */
+async function cutLog({ log }: Recovered, { newest }: Checkpoint): Promise<void> {
+  if (newest?.kind === 'links') await log.truncate(commandStream, newest.index);
+  await log.dropHistory();
+}
+
+function createAudit(
+  { backend, options, undo }: StoreOpening,
+  { setting, renewal, report, prepared, readHandle, marker }: Recovered,
+  checkpoint: Checkpoint,
+): StateAudit {
+  const { segmentBytes } = report;
+  const { repairs = 0, unreadBytes = 0 } = prepared.checked ?? {};
+  const isAudited = backend.repairsTables && !options.readOnly;
+  const audit = new StateAudit({
+    timers: backend.timers,
+    pace: isAudited ? new AuditPace(backend.clock, options.scrubBytesPerSecond) : null,
+    checkpoint,
+    step: (below) =>
+      backend.compute('audit-step', { ...setting, statePath: renewal.path, segmentBytes, below }),
+    opened: { repairs, unreadBytes: unreadBytes + report.unreadBytes },
+    readRepairs: () => readHandle.tables?.repairs ?? 0,
+    stateDamaged: (error) => marker.readFailed(error),
+  });
+  undo.add(async () => audit.close());
+  return audit;
+}
+
+function watchDisk(
+  { backend, metrics, undo }: StoreOpening,
+  { log, replicated, state, readHandle, renewal, setting, marker }: Recovered,
+  checkpoint: Checkpoint,
+  committer: Committer,
+): void {
+  const { clock, timers, events } = backend;
+  const watch = new DiskWatch({
+    log,
+    clock,
+    timers,
+    events,
+    checkMs: limits.fullDiskCheckMs,
+    committedIndex: () => replicated.committedIndex,
+    free: () =>
+      freeSpace({
+        applied: () => state.whenApplied(replicated.committedIndex),
+        state: readHandle,
+        stepAfter: (after) => {
+          const paths = { statePath: renewal.path, statePaths: [renewal.path] };
+          return backend.compute('plan-compaction', { ...setting, ...paths, after });
+        },
+        syncState: () => state.sync(),
+        checkpoint,
+      }),
+    failed: metrics.countFailure,
+    shed: () => {
+      // One record stays: an empty log would not show the next open that it lacks any.
+      const index = replicated.committedIndex - 1;
+      checkpoint.shed(index, async () => {
+        if (marker.isMarked) return false;
+        await log.truncate(commandStream, index);
+        await log.dropHistory();
+        return true;
+      });
+    },
+    blocked: () => {
+      if (log.inFlight > 0) committer.logBlocked();
+    },
+  });
+  undo.add(() => watch.close());
 }

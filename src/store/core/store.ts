@@ -6,6 +6,7 @@
  * writes committed when it was created; the ring is freed only up to the applied position.
  */
 
+import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import { LeaseArbiter } from '../../protocols/leases/index.js';
 import {
   localAttempts,
@@ -14,47 +15,100 @@ import {
   TransactionRunner,
   type TransactionShards,
 } from '../../protocols/transaction/index.js';
-import { codeOf, inLanes, must, type ThemisError } from '../../runtime/base/index.js';
+import {
+  codeOf,
+  inLanes,
+  isThemisError,
+  must,
+  type ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../../runtime/events/index.js';
+import { whyNoThreads } from '../../runtime/io/index.js';
 import type { CallMeter, Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { Scrape } from '../../runtime/telemetry/index.js';
-import { type ByteRange, namingKey } from '../../storage/blob/index.js';
+import { type ByteRange, chunksOfKey, namingKey } from '../../storage/blob/index.js';
 import {
   BlobReference,
   type HasExpired,
   type KeyRange,
+  type LiveSnapshots,
+  type PendingIndex,
   type StoreCursor,
   type StoredValue,
   type ValueOrPromise,
   versionFloorKey,
 } from '../../storage/state/index.js';
+import { spaceLevels } from '../../storage/wal/index.js';
 import {
   type ArchiveSlot,
   type BlobSource,
   type ChangeFeed,
+  caveatsOf,
   type EncodedValue,
   type Health,
+  HoldingCursor,
+  judge,
   logsOfOne,
+  neverSurveyed,
+  notFound,
   type SnapshotLeases,
   type StoreSpace,
   type StoreStatus,
   type StreamSource,
   type ValueStat,
+  type ValueWriter,
+  WaitingCursor,
   Watches,
   type WriteOperation,
 } from '../contract/index.js';
+import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import type { Metrics } from './backend/metrics.js';
-import { clearEntries, deleteOlder } from './clear-entries.js';
-import { recordedClear } from './clear-event.js';
+import type { StateClient } from './backend/state-client.js';
+import type { StateReader } from './backend/state-reader.js';
+import type { Checkpoint } from './checkpoint.js';
+import { clearEntries, deleteOlder, recordedClear } from './clear-entries.js';
 import type { Committer } from './committer.js';
-import { StoreChanges } from './store-changes.js';
-import type { StoreDeps } from './store-deps.js';
-import { healthOf } from './store-health.js';
+import type { ExpirySweeper } from './expiry-sweeper.js';
+import type { Observation } from './observation.js';
+import type { StateAudit } from './state-audit.js';
+import { type ReadChanges, StoreChanges } from './store-changes.js';
 import { StoreShard } from './store-shard.js';
-import { VersionReads } from './version-reads.js';
-import type { OperationsAt } from './writer-queue.js';
+import type { OperationsAt } from './write-queues.js';
+
+/** The parts of a store; open-store.ts and replicas build them. */
+interface StoreDeps {
+  /** Of the store or cluster, hexadecimal. */
+  readonly storeId: string;
+  readonly log: ReplicatedLog;
+  readonly pending: PendingIndex;
+  readonly reader: StateReader;
+  readonly state: StateClient;
+  readonly liveSnapshots: LiveSnapshots;
+  readonly leases: SnapshotLeases;
+  readonly committer: Committer;
+  readonly writer: ValueWriter;
+  readonly checkpoint: Checkpoint;
+  readonly audit: StateAudit;
+  readonly expiries: ExpirySweeper;
+  readonly space: StoreSpace;
+  readonly observation: Pick<Observation, 'archive' | 'status' | 'spaceLevel'>;
+  /** Null in a replica, which is measured with its node. */
+  readonly measured: Metrics | null;
+  readonly metrics: EngineMetrics;
+  readonly backend: Pick<Backend, 'timers' | 'endOfTurn' | 'hold' | 'clock' | 'events'>;
+  /** Resolves when this replica has confirmed its leadership. */
+  readonly confirm: () => Promise<unknown>;
+  readonly readChanges: ReadChanges;
+  readonly blobs: BlobSource;
+  /** Deletes the truncated part of the log that is kept for watches. */
+  readonly dropHistory: () => Promise<void>;
+  /** Writes the proposed records, as far as there is space, and closes the log. */
+  readonly endLog: () => Promise<void>;
+  /** Ends threads and releases files and locks, in order. */
+  readonly shutDown: () => Promise<void>;
+}
 
 export class Store {
   readonly #deps: StoreDeps;
@@ -497,4 +551,158 @@ function isInline(value: StoredValue | undefined): value is Buffer | undefined {
 
 function isList(what: object): what is readonly Uint8Array[] {
   return Array.isArray(what);
+}
+
+/** `failure`: the error that ended the log or the state, or null. */
+function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
+  const findings: string[] = [];
+  if (failure !== null) findings.push(failure.message);
+  const threads = whyNoThreads();
+  if (threads !== null) findings.push(threads);
+  const { interruption } = deps.state;
+  if (interruption !== null) findings.push(interruption.message);
+  const checkpoint = deps.checkpoint.failure;
+  if (checkpoint !== null) findings.push(`The last snapshot failed: ${checkpoint.message}`);
+  const isFull = deps.observation.spaceLevel > spaceLevels.ok;
+  if (isFull)
+    findings.push('The drive is full, and puts are refused. Delete entries, or free space.');
+  const { lastRebuild, recovery, kernel } = deps.observation.status();
+  if (lastRebuild) findings.push(`The state was rebuilt: ${lastRebuild.why.replace(/\.?$/, '.')}`);
+  findings.push(...deps.audit.findings, ...recovery.damages, ...deps.observation.archive.findings);
+  const { devices, reports: values, garbageFailure } = deps.blobs;
+  if (garbageFailure !== null) {
+    findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);
+  }
+  const caveats = caveatsOf(kernel.name, 'This store');
+  if (deps.blobs.isReadOnly === true && values.length > 0) caveats.push(neverSurveyed);
+  const isFailed = failure !== null || isFull;
+  return judge({
+    kind: 'single',
+    isFailed,
+    findings,
+    caveats,
+    devices,
+    values,
+    audit: deps.audit.progress,
+  });
+}
+
+type VersionReadsDeps = Pick<
+  StoreDeps,
+  'log' | 'state' | 'reader' | 'liveSnapshots' | 'blobs' | 'metrics'
+>;
+
+/**
+ * Reads that outlast the version at which they began: cursors, streams and large values. Each pins
+ * its version, or retries at a newer one.
+ */
+class VersionReads {
+  readonly #deps: VersionReadsDeps;
+
+  constructor(deps: VersionReadsDeps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * A cursor whose large values stay readable until it is closed. If the range has no write after
+   * `unchangedSince`, the state need not have applied more than that.
+   */
+  iterate(
+    range: KeyRange,
+    version: number,
+    hasExpired?: HasExpired,
+    unchangedSince = version,
+  ): StoreCursor {
+    if (!this.#deps.blobs.inUse) return this.cursor(range, version, hasExpired, unchangedSince);
+    // A large value is read when the cursor returns it, and must not be deleted before.
+    const release = this.hold(version);
+    try {
+      return new HoldingCursor(this.cursor(range, version, hasExpired, unchangedSince), release);
+    } catch (error) {
+      release();
+      throw error;
+    }
+  }
+
+  /** Throws THEMIS_KEY_NOT_FOUND. */
+  async *stream(
+    key: Uint8Array,
+    range: ByteRange,
+    version: number,
+  ): AsyncGenerator<Buffer, void, undefined> {
+    const { reader, blobs } = this.#deps;
+    const release = this.hold(version);
+    try {
+      const value = await reader.get(key, version);
+      if (value === undefined) throw notFound(key);
+      if (value instanceof BlobReference) yield* chunksOfKey(key, blobs.readStream(value, range));
+      else yield value.subarray(range.start, range.end);
+    } catch (error) {
+      throw this.#counted(error);
+    } finally {
+      release();
+    }
+  }
+
+  /**
+   * Reads a large value. If it was replaced and deleted before its bytes were read, returns the
+   * key's current value.
+   */
+  async readLarge(
+    key: Uint8Array,
+    version: number,
+    reference: BlobReference,
+  ): Promise<Buffer | undefined> {
+    const { blobs, reader, liveSnapshots, log } = this.#deps;
+    let value: StoredValue | undefined = reference;
+    while (value instanceof BlobReference) {
+      try {
+        return await blobs.read(value);
+      } catch (error) {
+        if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw this.#counted(error);
+        const now = liveSnapshots.holds(version) ? version : log.committedIndex;
+        const { blob } = value;
+        value = await reader.get(key, now);
+        if (value instanceof BlobReference && value.blob === blob) {
+          throw this.#counted(namingKey(key, error));
+        }
+      }
+    }
+    return value;
+  }
+
+  /** Pins a version; the returned function releases it and is idempotent. */
+  hold(version: number): () => void {
+    try {
+      this.#deps.liveSnapshots.acquire(version);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+    let isHeld = true;
+    return () => {
+      if (isHeld) this.#deps.liveSnapshots.release(version);
+      isHeld = false;
+    };
+  }
+
+  cursor(range: KeyRange, version: number, hasExpired?: HasExpired, needed = version): StoreCursor {
+    const { state, reader, liveSnapshots, metrics } = this.#deps;
+    try {
+      if (state.appliedIndex >= needed) return reader.iterate(range, version, hasExpired);
+      liveSnapshots.acquire(version);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+    const opened = state.tryToApply(needed).then((isApplied) => {
+      if (isApplied) return reader.iterate(range, version, hasExpired);
+      return reader.iteratePending(range, version, hasExpired);
+    });
+    const released = opened.finally(() => liveSnapshots.release(version));
+    return new WaitingCursor(released, metrics.countFailure);
+  }
+
+  #counted(error: unknown): unknown {
+    this.#deps.metrics.countFailure(error);
+    return error;
+  }
 }

@@ -5,7 +5,7 @@
 
 import { type Attempt, unfinishedOver } from '../../protocols/transaction/index.js';
 import type { BlobSource, PublicStore } from '../contract/index.js';
-import { readOnlyError } from './backend/read-only-log.js';
+import { readOnlyError } from './backend/read-only-backend.js';
 
 async function refuse(): Promise<never> {
   throw readOnlyError();

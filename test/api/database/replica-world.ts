@@ -3,9 +3,11 @@
  * that moves when a test says so.
  */
 
-import type { GroupListener } from '../../../src/cluster/replica/shards/group-listener.js';
-import { ReplicaNode } from '../../../src/cluster/replica/shards/replica-node.js';
-import type { ReplicaNodeOptions } from '../../../src/cluster/replica/shards/replica-node-options.js';
+import type { GroupListener } from '../../../src/cluster/replica/shards/hosted-replica.js';
+import {
+  ReplicaNode,
+  type ReplicaNodeOptions,
+} from '../../../src/cluster/replica/shards/replica-node.js';
 import {
   type Entry,
   type EntryDraft,

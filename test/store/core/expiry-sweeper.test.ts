@@ -2,8 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Expiry } from '../../../src/storage/state/index.js';
-import { ExpirySweeper, sweepKeysMax } from '../../../src/store/core/expiry-sweeper.js';
-import { steadyMs } from '../../../src/store/core/steady-wall.js';
+import { ExpirySweeper, steadyMs, sweepKeysMax } from '../../../src/store/core/expiry-sweeper.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 /** A list of expiries, and a sweeper over it. */

@@ -2,13 +2,16 @@
  * The memory that the groups of a node share, so that an idle group has next to none and a busy one
  * may have all. It is divided again after a number of applied bytes or missed reads, never by time.
  *
- *   rings, caches   by recent use (memory-shares.ts)
+ *   rings, caches   by recent use (MemoryShares)
  *   entries         the groups that keep most discard their oldest
  *   memtables       the largest is written to a table
  */
+
+import type { PaxosGroup } from '../../../protocols/consensus/index.js';
 import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
-import { MemoryShares, type Share, type SharedBuffer } from './memory-shares.js';
-import { SnapshotTurns } from './snapshot-turns.js';
+import type { ReadCacheMeter } from '../../../storage/state/index.js';
+import type { ReplicaNode } from './replica-node.js';
+import type { ReplicaState } from './replica-state.js';
 
 /** The entries of a group in memory. Those that its state lacks are never discarded. */
 export interface KeptEntries {
@@ -142,5 +145,193 @@ function trimLargest(all: KeptEntries[], bytesMax: number): void {
     const level = left / (all.length - at);
     left -= Math.min(level, entries.bytes);
     entries.trim(level);
+  }
+}
+
+interface SharedBuffer {
+  /** The memory that it has now. */
+  readonly bytes: number;
+  /** Sets its limit, and frees what exceeds it as soon as it can. */
+  resize(bytesMax: number): void;
+}
+
+interface Share {
+  /** Recent use, in any unit; its owner adds to it. */
+  use: number;
+  bytesMax: number;
+}
+
+/** The part of the use that still counts at the next division. */
+const decay = 7 / 8;
+/** A buffer may exceed its part by this factor, so that noise in the use resizes nothing. */
+const slack = 1.25;
+/** A limit is raised by this factor at least, because a full cache is emptied by it. */
+const growthMin = 1.5;
+
+/**
+ * One budget for buffers of the same kind. Each may grow to the whole budget while there is room.
+ * When they exceed it together, those with more than their part of the recent use are cut.
+ */
+class MemoryShares {
+  readonly #bytesMax: number;
+  readonly #shares = new Map<SharedBuffer, Share>();
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  add(buffer: SharedBuffer): Share {
+    const share = { use: 0, bytesMax: this.#bytesMax };
+    this.#shares.set(buffer, share);
+    buffer.resize(share.bytesMax);
+    return share;
+  }
+
+  delete(buffer: SharedBuffer): void {
+    this.#shares.delete(buffer);
+  }
+
+  divide(): void {
+    let [bytes, use] = [0, 0];
+    for (const [buffer, share] of this.#shares) {
+      bytes += buffer.bytes;
+      use += share.use;
+    }
+    if (use === 0) return;
+    for (const [buffer, share] of this.#shares) {
+      const part = Math.max(limits.memoryShareBytesMin, (this.#bytesMax * share.use) / use);
+      const isAbove = Math.min(buffer.bytes, share.bytesMax) > part * slack;
+      const isCut = isAbove && bytes > this.#bytesMax;
+      share.use *= decay;
+      if (!isCut && part < share.bytesMax * growthMin) continue;
+      share.bytesMax = Math.floor(part);
+      buffer.resize(share.bytesMax);
+    }
+  }
+}
+
+export interface SnapshotTaker {
+  /** Whether it writes a snapshot, or is about to. */
+  readonly isBusy: boolean;
+  /** Called when it may ask for a turn again. */
+  retry(): void;
+}
+
+/**
+ * The groups of a node begin their snapshots one after another. Each snapshot takes a thread with a
+ * heap of its own, and a core from the writers.
+ */
+class SnapshotTurns {
+  #last: SnapshotTaker | null = null;
+  readonly #waiting = new Set<SnapshotTaker>();
+
+  /** False while another one is busy. If that one fails, no `retry` follows. */
+  isFreeFor(taker: SnapshotTaker): boolean {
+    if (this.#last?.isBusy !== true) return true;
+    this.#waiting.add(taker);
+    return false;
+  }
+
+  began(taker: SnapshotTaker): void {
+    this.#last = taker;
+  }
+
+  ended(): void {
+    this.#last = null;
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    for (const taker of waiting) taker.retry();
+  }
+
+  leave(taker: SnapshotTaker): void {
+    this.#waiting.delete(taker);
+  }
+}
+
+interface GroupBuffersDeps {
+  readonly group: number;
+  readonly node: ReplicaNode;
+  readonly state: ReplicaState;
+  readonly metrics: { readonly countFailure: (error: unknown) => void };
+}
+
+/** Above every stored key, so that a compaction of it writes the memtable and merges no table. */
+const noKey = Uint8Array.of(0xff, 0xff);
+
+/** The buffers of one replica, as the memory of its node sees them. */
+export function groupBuffers(
+  { group, node, state, metrics }: GroupBuffersDeps,
+  { ring, cache }: Pick<GroupBuffers, 'ring' | 'cache'>,
+): GroupBuffers {
+  return {
+    ring: {
+      get bytes() {
+        return ring.bytes;
+      },
+      resize: (bytesMax) => {
+        ring.resize(bytesMax);
+        state.client.ringResized(bytesMax);
+      },
+    },
+    cache,
+    entries: () => {
+      const replica = node.isRunning ? node.replica(group) : undefined;
+      return replica && new ReplicaEntries(node, replica, state.client.appliedIndex);
+    },
+    // A failure of LevelDB also fails its next write, which restores the state.
+    flush: () => state.store.compact(noKey, noKey).catch(metrics.countFailure),
+  };
+}
+
+/** Counts reads in `meter`, and as use of the node's memory. */
+export function usingMemory(meter: ReadCacheMeter, memory: () => GroupMemory): ReadCacheMeter {
+  const both = ({ hits, misses }: ReadCacheMeter['values']) => ({
+    hits: {
+      inc: () => {
+        hits.inc();
+        memory().hit();
+      },
+    },
+    misses: {
+      inc: () => {
+        misses.inc();
+        memory().missed();
+      },
+    },
+  });
+  return { values: both(meter.values), ranges: both(meter.ranges) };
+}
+
+class ReplicaEntries implements KeptEntries {
+  readonly #node: ReplicaNode;
+  readonly #replica: PaxosGroup;
+  readonly #appliedIndex: number;
+
+  constructor(node: ReplicaNode, replica: PaxosGroup, appliedIndex: number) {
+    this.#node = node;
+    this.#replica = replica;
+    this.#appliedIndex = appliedIndex;
+  }
+
+  get bytes(): number {
+    return this.#replica.memoryBytes;
+  }
+
+  get isSpare(): boolean {
+    const { leader, membership } = this.#replica;
+    if (leader === null || leader === this.#node.self.node) return false;
+    return membership.members.every(({ node }) => this.#node.hears(node));
+  }
+
+  trim(bytesMax: number): void {
+    this.#replica.trim(this.#appliedIndex, bytesMax);
+  }
+
+  trimSettled(bytesMax: number): void {
+    const replica = this.#replica;
+    if (replica.memoryBytes <= bytesMax) return;
+    // A replica that does not lead has 0 for all.
+    const stored = replica.membership.members.map(({ node }) => replica.storedBy(node));
+    if (stored.length > 0) replica.trim(Math.min(this.#appliedIndex, ...stored), bytesMax);
   }
 }

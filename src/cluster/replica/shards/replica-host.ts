@@ -19,13 +19,24 @@ import {
   type SnapshotPart,
   type SnapshotProgress,
 } from '../../../protocols/consensus/index.js';
+import type { SlotMap } from '../../../protocols/metadata/index.js';
+import type { TransactionPeer } from '../../../protocols/transaction/index.js';
 import { isThemisError, must, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { groupName } from '../../../store/contract/index.js';
-import { type Backend, firstRecord } from '../../../store/core/index.js';
+import {
+  type AuditPace,
+  type Backend,
+  type ComputeTarget,
+  type EngineMetrics,
+  firstRecord,
+  stateDirectory,
+} from '../../../store/core/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
-import type { GroupListener } from './group-listener.js';
-import type { ReplicaHostOptions } from './replica-host-options.js';
+import type { ReadJournalChanges } from './group-changes.js';
+import type { GroupListener } from './hosted-replica.js';
+import type { NodeMemory } from './node-memory.js';
 import type { ReplicaNode } from './replica-node.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';
 import {
@@ -37,8 +48,36 @@ import {
 import { ShardReplica } from './shard-replica.js';
 import type { InstalledSnapshot } from './snapshot-receiver.js';
 import { SnapshotTransfers } from './snapshot-transfers.js';
-import { awaitSpace } from './space-wait.js';
 import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failure.js';
+
+export interface ReplicaHostOptions<Host> {
+  readonly backend: Backend;
+  readonly group: number;
+  readonly setting: ComputeTarget;
+  /** Reads the group's entries from the log on disk, including those evicted from memory. */
+  readonly readJournal: () => Promise<RecoveredGroup>;
+  readonly readJournalChanges: ReadJournalChanges;
+  readonly metrics: EngineMetrics;
+  /** Shared by all replicas of the node. */
+  readonly values: ClusterValues;
+  readonly memory: NodeMemory;
+  readonly auditPace: AuditPace | null;
+  /** Called when the membership, the role or the serving status has changed. */
+  readonly changed: (host: Host) => void;
+  /** Other shards, for cross-shard transactions. */
+  readonly peerOf: (shard: number) => TransactionPeer;
+  /** The newest slot map that the node knows. */
+  readonly slots: () => SlotMap | null;
+  readonly commandBytesMax: number;
+  readonly blockBytesMax: number;
+  /** Size of the ring, which holds the entries that the state has not applied. */
+  readonly ringBytes: number;
+  readonly snapshotLogBytes: number;
+  /** The replica is a copy that is only read: expired values are hidden, and not deleted. */
+  readonly isReadOnly?: boolean;
+  /** Frees a part of the log's reserve for a state that found no space to open; never throws. */
+  readonly spendReserve?: () => void;
+}
 
 export class ReplicaHost implements GroupListener {
   readonly #options: ReplicaHostOptions<ReplicaHost>;
@@ -517,4 +556,44 @@ export function isDamage(error: unknown): error is ThemisError {
     isThemisError(error, 'THEMIS_INCARNATION_STALE') ||
     isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')
   );
+}
+
+/** Checks in a row that must have found scarce space before the one that ends the wait. */
+const scarceChecksMin = 2;
+
+interface SpaceWait {
+  readonly backend: Pick<Backend, 'compute'>;
+  readonly setting: ComputeTarget;
+  readonly replica: ShardReplica;
+  readonly failure: StateFailure;
+  /** Whether the host still runs that replica. */
+  readonly isCurrent: () => boolean;
+  readonly restore: () => void;
+}
+
+/**
+ * A state that is closed on a full disk may not open again. So one that has failed for lack of
+ * space stays open until there has been some for a while, and leads if no quorum has room.
+ */
+function awaitSpace(wait: SpaceWait, scarceChecks = 0): void {
+  const { backend, setting, replica, failure, restore } = wait;
+  const { node, group, log } = replica;
+  const isWaiting = () => wait.isCurrent() && node.isRunning && failure.damage === null;
+  const check = async (): Promise<void> => {
+    const query = { ...setting, statePath: stateDirectory(setting.directory) };
+    // The restore reports a fault of the disk.
+    const space = await backend.compute('reopen-space', query).catch(() => 'ample');
+    if (!isWaiting()) return;
+    if (space === 'none') awaitSpace(wait);
+    else if (space === 'scarce' && scarceChecks < scarceChecksMin)
+      awaitSpace(wait, scarceChecks + 1);
+    else restore();
+  };
+  node.stateUsable(
+    group,
+    replica.isStalled && !log.isBusy && node.room?.needsFullDisks(group) === true,
+  );
+  failure.retryLater(() => {
+    if (isWaiting()) void check();
+  }, limits.fullDiskCheckMs);
 }

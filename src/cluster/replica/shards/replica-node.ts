@@ -9,11 +9,18 @@
 
 import {
   areConnected,
+  type Ballot,
+  type ConnectivityTiming,
+  type ConsensusTiming,
+  decodePacket,
   type EntryDraft,
   type EntryName,
   type Envelope,
+  encodePacket,
   type GroupEvent,
   type GroupMessage,
+  type GroupObserver,
+  type JournalRecord,
   type MemberName,
   type MembershipChange,
   type NodeEffect,
@@ -25,18 +32,67 @@ import {
 } from '../../../protocols/consensus/index.js';
 import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { queueMicrotask, type TimerHandle } from '../../../runtime/io/index.js';
-import { spaceLevels } from '../../../storage/wal/index.js';
+import {
+  queueMicrotask,
+  type Runtime,
+  type TimerHandle,
+  type Transport,
+} from '../../../runtime/io/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import { type Log, type LogWriterStatus, spaceLevels } from '../../../storage/wal/index.js';
 import { firstRecord } from '../../../store/core/index.js';
 import type { DiskRoom } from './disk-room.js';
-import { Fitness, fitnessBounds } from './fitness.js';
-import { HostedReplica } from './hosted-replica.js';
-import { Inbox } from './inbox.js';
+import { Fitness, type FitnessBounds, fitnessBounds } from './fitness.js';
+import {
+  diverged,
+  type GroupListener,
+  HostedReplica,
+  Requests,
+  stopped,
+} from './hosted-replica.js';
 import { JournalQueue } from './journal-queue.js';
-import { Outbox } from './outbox.js';
-import { watchPinnedSegments } from './pinned-segments.js';
-import type { HostedGroup, ReplicaNodeOptions } from './replica-node-options.js';
-import { diverged, Requests, stopped } from './replica-requests.js';
+
+export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'> {
+  readonly self: MemberName;
+  readonly clusterId: Uint8Array;
+  /** Higher at every start of this node. */
+  readonly boot: number;
+  /** Ballots below it may be promised; the log raises it. */
+  readonly ballotCeiling: Ballot;
+  readonly log: Log;
+  readonly kernel: Kernel;
+  readonly transport: Transport;
+  readonly connectivity?: ConnectivityTiming;
+  readonly timing?: ConsensusTiming | undefined;
+  readonly fitness?: FitnessBounds;
+  /** Absent: the node stores nothing on a full disk. */
+  readonly room?: DiskRoom;
+  /** Bytes of entries that a group keeps for members that lag behind. */
+  readonly keptBytesMax?: number;
+  /** Bytes of entries in one message and one record, unless a single entry is longer. */
+  readonly blockBytesMax?: number;
+  readonly journalWaitingBytesMax?: number;
+  /** With more segments in the log, groups that pin old ones take a snapshot. Default 0. */
+  readonly logSegmentsMax?: number;
+  /** The same for linked snapshots, which cost little. Absent where the node takes none. */
+  readonly linkedSegmentsMax?: number | undefined;
+  /** Runs a task at the end of this tick. Default: a microtask. */
+  readonly endOfTurn?: (task: () => void) => void;
+  /** Counts the events of the groups. */
+  readonly observer?: GroupObserver;
+  /** Called when the node has stopped after an error, after the listeners of its groups. */
+  readonly failed?: (error: ThemisError) => void;
+}
+
+interface HostedGroup {
+  readonly group: number;
+  readonly recovered: RecoveredGroup;
+  readonly listener: GroupListener;
+  /** Between candidates of one epoch the higher one wins. Default 0. */
+  readonly priority?: number;
+  /** Records to append to the journal first, after the recovered ones. */
+  readonly records?: readonly JournalRecord[];
+}
 
 export class ReplicaNode {
   readonly #options: ReplicaNodeOptions;
@@ -453,4 +509,138 @@ export class ReplicaNode {
     this.#outbox.close();
     for (const { requests } of this.#hosted.values()) requests.fail(why);
   }
+}
+
+type InboxOptions = Pick<OutboxOptions, 'transport' | 'clusterId' | 'kernel'>;
+
+/** Decodes the packets that a node receives, and drops those that are invalid. */
+class Inbox {
+  readonly #options: InboxOptions;
+  #isClosed = false;
+  rejectedPackets = 0;
+
+  constructor(options: InboxOptions, receive: (envelope: Envelope) => void) {
+    this.#options = options;
+    options.transport.receiver = (packets) => {
+      for (const packet of packets) {
+        for (const envelope of this.#decoded(packet)) receive(envelope);
+      }
+    };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #decoded(packet: Uint8Array): Envelope[] {
+    if (this.#isClosed) return [];
+    const { clusterId, kernel } = this.#options;
+    try {
+      return decodePacket(packet, clusterId, kernel);
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_MESSAGE_INVALID')) throw error;
+      this.rejectedPackets++;
+      return [];
+    }
+  }
+}
+
+interface OutboxOptions {
+  readonly transport: Transport;
+  readonly clusterId: Uint8Array;
+  readonly kernel: Kernel;
+  /** Runs a task at the end of this tick. */
+  readonly endOfTurn: (task: () => void) => void;
+}
+
+/**
+ * Collects a node's messages until the end of the tick, and sends one packet to each receiver.
+ * Heartbeats have packets of their own, so that bulk data cannot make a node appear dead.
+ */
+export class Outbox {
+  readonly #options: OutboxOptions;
+  #envelopes = new Map<number, Envelope[]>();
+  #isClosed = false;
+
+  constructor(options: OutboxOptions) {
+    this.#options = options;
+  }
+
+  add(to: number, envelopes: readonly Envelope[]): void {
+    if (this.#isClosed || envelopes.length === 0) return;
+    if (this.#envelopes.size === 0) this.#options.endOfTurn(() => this.#send());
+    const waiting = this.#envelopes.get(to);
+    if (waiting === undefined) this.#envelopes.set(to, [...envelopes]);
+    else waiting.push(...envelopes);
+  }
+
+  /** Drops unsent messages. */
+  close(): void {
+    this.#isClosed = true;
+    this.#envelopes.clear();
+  }
+
+  #send(): void {
+    const { transport, clusterId, kernel } = this.#options;
+    const all = this.#envelopes;
+    this.#envelopes = new Map();
+    for (const [to, envelopes] of all) {
+      const heartbeats = envelopes.filter(({ message }) => message.type === 'heartbeat');
+      const others = envelopes.filter(({ message }) => message.type !== 'heartbeat');
+      if (heartbeats.length > 0) {
+        transport.send(to, encodePacket(heartbeats, clusterId, kernel), true);
+      }
+      if (others.length > 0) transport.send(to, encodePacket(others, clusterId, kernel));
+    }
+  }
+}
+
+interface PinningGroups {
+  /** Undefined once the node has stopped. */
+  readonly hosted: (group: number) => HostedReplica | undefined;
+  readonly rebase: (group: number, bytesMax?: number) => void;
+}
+
+/** With no more segments than these, the current one included, no journal is written again. */
+const unaskedMax = 2;
+
+/**
+ * Frees old segments of a node's log. A group whose journal pins one writes its base again, or
+ * takes a snapshot. A start reads all segments that are not freed.
+ */
+export function watchPinnedSegments(
+  { log, timers, logSegmentsMax = 0, linkedSegmentsMax }: ReplicaNodeOptions,
+  groups: PinningGroups,
+): TimerHandle {
+  const unpin = ({ pinning, needing, segments, longSegments }: LogWriterStatus): void => {
+    const isLinking = longSegments > (linkedSegmentsMax ?? Number.POSITIVE_INFINITY);
+    if (!isLinking && segments <= unaskedMax) return;
+    // Journals that are written again must not fill the next segment by themselves.
+    const rebaseBytes = isLinking ? limits.linkingRebaseBytes / needing.length : undefined;
+    for (const group of isLinking ? needing : pinning) {
+      const hosted = groups.hosted(group);
+      if (hosted === undefined) continue;
+      const { appends, listener } = hosted;
+      // The copy would come out of the reserve, and another program takes the space that it frees.
+      const isScarce = log.spaceLevel >= spaceLevels.scarce;
+      groups.rebase(group, isScarce ? limits.dryRebaseBytesMax : rebaseBytes);
+      // No append: the journal is too long to be written again, and must be shortened first.
+      if (hosted.appends !== appends) continue;
+      if (isLinking) listener.linksWanted?.();
+      if (longSegments > logSegmentsMax && pinning.includes(group)) listener.compactionWanted();
+    }
+  };
+  let checkedBytes = 0;
+  return timers.every(
+    linkedSegmentsMax === undefined ? limits.pinnedPollMs : limits.linkingPollMs,
+    () => {
+      if (log.appendedBytes === checkedBytes) return;
+      checkedBytes = log.appendedBytes;
+      const checked = log.status<LogWriterStatus>().then(unpin);
+      // The log reports its failure to its own listener.
+      checked.catch((error: unknown) => {
+        if (!isThemisError(error)) throw error;
+      });
+    },
+  );
 }

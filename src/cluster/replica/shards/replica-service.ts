@@ -1,13 +1,25 @@
 /** The ShardService of a replica in this process. */
 
+import { votersOf } from '../../../protocols/consensus/index.js';
 import { shardNumber } from '../../../protocols/metadata/index.js';
-import type { ShardCommits, TransactionShard } from '../../../protocols/transaction/index.js';
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import {
+  type ShardCommits,
+  spanOf,
+  type TransactionShard,
+} from '../../../protocols/transaction/index.js';
+import { compareBytes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { kinds } from '../../../runtime/slo/index.js';
+import {
+  type CallMeter,
+  endsCall,
+  type KindNumber,
+  kinds,
+  untimed,
+} from '../../../runtime/slo/index.js';
 import {
   isProbeKey,
   isUserRead,
+  isUserScan,
   isUserWrite,
   type KeyRange,
   readBy,
@@ -41,10 +53,8 @@ import {
   type ValueStat,
 } from '../../../store/contract/index.js';
 import { recordedClear, type Store } from '../../../store/core/index.js';
-import { openRange } from './open-range.js';
 import { ReplicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
-import { ServedCallMeter, type ServedCallMeterDeps } from './served-call-meter.js';
 import type { ShardReplica } from './shard-replica.js';
 
 export class ReplicaService implements ShardService {
@@ -477,4 +487,102 @@ async function valuesOf(
   if (first === undefined) return [];
   if (others.length === 0 && isProbeKey(first)) return [await store.getRecord(first)];
   return others.length === 0 ? [await store.get(first, version)] : store.getMany(keys, version);
+}
+
+/** Answers a RangeRequest at a replica that serves. */
+async function openRange(replica: ShardReplica, request: RangeRequest): Promise<OpenedRange> {
+  const { log, node, group, barriers } = replica;
+  const { ballot, proposedIndex, committedIndex } = log;
+  const voters = votersOf(must(node.replica(group), 'a leader has a group').membership);
+  if (!request.isAlone) replica.store.transactionShard.recorded.keep(limits.scanRecordedMs);
+  const cursor = barriers.isCommittingIn(request.range) ? null : cursorOf(replica, request);
+  // After a refusal the next request must not find the same writes.
+  const version = cursor === null || request.isAlone ? proposedIndex : committedIndex;
+  try {
+    const confirmed = request.confirms && cursor !== null ? replica.confirm() : null;
+    await Promise.all([barriers.whenCommitted(version), confirmed]);
+  } catch (error) {
+    cursor?.close().catch(() => undefined); // The caller gets the first error.
+    throw error;
+  }
+  return { point: { ballot, version }, voters, cursor };
+}
+
+function cursorOf(replica: ShardReplica, request: RangeRequest): StoreCursor | null {
+  const { log, store, appliedIndex } = replica;
+  const { range, since, isAlone } = request;
+  if (isAlone) return store.iterate(range, log.proposedIndex);
+  if (since?.ballot !== log.ballot || since.version > log.committedIndex) return null;
+  const { recentWrites } = store.transactionShard;
+  const reads = { keys: [], spans: [spanOf(range)] };
+  const isUnchanged = (version: number): boolean => {
+    if (version === log.proposedIndex) return true;
+    return recentWrites.floor <= version && recentWrites.isUnchanged(version, reads);
+  };
+  // Mostly the state has all writes of the range, and its thread need not be woken.
+  const oldest = Math.min(appliedIndex, since.version);
+  if (isUnchanged(oldest)) return store.iterate(range, log.committedIndex, undefined, oldest);
+  if (oldest === since.version || !isUnchanged(since.version)) return null;
+  return store.iterate(range, log.committedIndex, undefined, since.version);
+}
+
+interface ServedCallMeterDeps {
+  readonly calls: CallMeter;
+  /** See NodeTelemetry. */
+  readonly timedAt: 'replicas' | 'database';
+}
+
+/** Counts the calls that a replica serves, and times them unless an embedded database does. */
+class ServedCallMeter {
+  readonly #group: number;
+  readonly #counter: CallMeter | undefined;
+  readonly #timer: CallMeter | undefined;
+
+  /** Calls to the metadata shard are the cluster's own, and are left out. */
+  constructor(group: number, deps?: ServedCallMeterDeps) {
+    this.#group = group;
+    this.#counter = group === 0 ? undefined : deps?.calls;
+    this.#timer = deps?.timedAt === 'replicas' ? this.#counter : undefined;
+  }
+
+  /** Counts a call as load of the shard only. */
+  count(): void {
+    this.#counter?.countShard(this.#group);
+  }
+
+  /** See CallMeter. A router may send one call several times. */
+  begin(kind: KindNumber): number {
+    return this.#timer?.beginAttempt(kind) ?? untimed;
+  }
+
+  end<T>(kind: KindNumber, beganMs: number, call: Promise<T>): Promise<T> {
+    this.count();
+    return this.#timer?.endAttempt(kind, beganMs, call) ?? call;
+  }
+
+  /** A read of a transaction, which counts as load of the shard by itself. */
+  tracked<T>(keys: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
+    if (this.#timer === undefined || !isUserRead(keys)) return read();
+    return this.#timer.endAttempt(kinds.read, this.begin(kinds.read), read());
+  }
+
+  /** Its time depends on its range. */
+  cleared<T>(call: Promise<T>): Promise<T> {
+    return this.end(kinds.write, untimed, call);
+  }
+
+  /** In the place of `end`, for a call that has thrown. */
+  refused(kind: KindNumber, error: unknown): void {
+    if (endsCall(kind, error)) this.count();
+    this.#timer?.refusedAttempt(kind, error);
+  }
+
+  /** Each page is a call; a stream reads its key by a cursor. */
+  scanned(range: KeyRange, cursor: StoreCursor): StoreCursor {
+    if (!isUserScan(range)) return cursor;
+    const { gte, lte } = range;
+    const isOneKey = gte !== undefined && lte !== undefined && compareBytes(gte, lte) === 0;
+    const kind = isOneKey ? kinds.read : kinds.scan;
+    return readBy(cursor, (count) => this.end(kind, this.begin(kind), cursor.nextv(count)));
+  }
 }

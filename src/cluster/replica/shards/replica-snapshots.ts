@@ -27,10 +27,9 @@ import {
   type StateClient,
   stateDirectory,
 } from '../../../store/core/index.js';
-import type { NodeMemory } from './node-memory.js';
+import type { NodeMemory, SnapshotTaker } from './node-memory.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ShardLog } from './shard-log.js';
-import type { SnapshotTaker } from './snapshot-turns.js';
 
 export interface ReplicaSnapshotsDeps {
   readonly backend: Backend;

@@ -11,19 +11,37 @@ import {
   type SessionTable,
 } from '../../../protocols/consensus/index.js';
 import type { SlotMap } from '../../../protocols/metadata/index.js';
-import { recordKeys, type TransactionPeer } from '../../../protocols/transaction/index.js';
-import type { ThemisError } from '../../../runtime/base/index.js';
+import {
+  type Participant,
+  recordKeys,
+  type TransactionPeer,
+} from '../../../protocols/transaction/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
 import {
   blobOf,
+  commandHeaderBytes,
+  commandOperations,
+  indexLapsed,
+  isExpiryCommand,
   isUpkeepKey,
+  nextOperation,
+  operationKind,
+  operationKinds,
+  operationValue,
   PendingIndex,
+  pagesOf,
   ReadCache,
+  type StoreCursor,
   VersionedReader,
 } from '../../../storage/state/index.js';
+import { spaceLevels } from '../../../storage/wal/index.js';
 import {
+  ArchiveSlot,
   notLeader,
   type SessionPlace,
   type SessionWrite,
+  SnapshotLeases,
+  ValueWriter,
   type WriteOperation,
 } from '../../../store/contract/index.js';
 import {
@@ -38,25 +56,24 @@ import {
   type ExpirySweeper,
   freeSpace,
   isStateBroken,
+  type Observation,
   type OperationKind,
+  ShardSpace,
   StateAudit,
-  type Store,
+  StateReader,
+  Store,
   stateDirectory,
 } from '../../../store/core/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';
-import { groupBuffers, usingMemory } from './group-buffers.js';
-import type { ReadJournalChanges } from './group-changes.js';
-import type { GroupMemory, NodeMemory } from './node-memory.js';
+import { GroupChanges, type ReadJournalChanges } from './group-changes.js';
+import { type GroupMemory, groupBuffers, type NodeMemory, usingMemory } from './node-memory.js';
 import { ReadBarriers } from './read-barriers.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ReplicaState } from './replica-state.js';
-import { createReplicaStore } from './replica-store.js';
-import { restoreTransactions } from './restored-transactions.js';
 import { ShardLog } from './shard-log.js';
 import { ShardTerritory } from './shard-territory.js';
-import { UnappliedEntries } from './unapplied-entries.js';
 import { WriteSessions } from './write-sessions.js';
 
 export interface ShardReplicaDeps {
@@ -496,4 +513,162 @@ export class ShardReplica {
 function kindOf([first, second]: readonly WriteOperation[]): OperationKind {
   if (first === undefined || second !== undefined) return 'batch';
   return first.type === 'del' ? 'delete' : 'put';
+}
+
+interface ReplicaStoreDeps {
+  readonly backend: Backend;
+  readonly group: number;
+  readonly setting: ComputeTarget;
+  readonly readJournalChanges: ReadJournalChanges;
+  readonly node: ReplicaNode;
+  readonly state: ReplicaState;
+  readonly metrics: EngineMetrics;
+  readonly values: { readonly inlineBytesMax: number };
+}
+
+/** Objects that the replica owns and its store uses. */
+interface SharedWithStore {
+  readonly log: ShardLog;
+  readonly pending: PendingIndex;
+  readonly reader: VersionedReader;
+  readonly committer: Committer;
+  readonly values: ShardValues;
+  readonly territory: ShardTerritory;
+  readonly checkpoint: Checkpoint;
+  readonly audit: StateAudit;
+  readonly expiries: ExpirySweeper;
+  readonly confirm: () => Promise<unknown>;
+}
+
+/** Builds the store of a replica: the same `Store` as a plain one, over the log of a group. */
+function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStore): Store {
+  const { backend, group, node, state, metrics } = deps;
+  const { log, pending, committer, values, territory, checkpoint, expiries, confirm } = parts;
+  const { client, liveSnapshots, store } = state;
+  const reader = new StateReader({
+    reader: parts.reader,
+    pending,
+    backlog: null,
+    findSync: () => ({ kind: 'absent' }),
+    find: async () => ({ kind: 'absent' }),
+    failed: metrics.countFailure,
+    shown: (cursor, version) => territory.shown(cursor, version),
+  });
+  const writer = new ValueWriter({
+    committer,
+    blobs: values,
+    timers: backend.timers,
+    inlineBytesMax: deps.values.inlineBytesMax,
+    rejected: metrics.countFailure,
+  });
+  const changes = new GroupChanges({
+    replica: () => (node.isRunning ? node.replica(group) : undefined),
+    readJournalChanges: deps.readJournalChanges,
+  });
+  return new Store({
+    backend,
+    storeId: Buffer.from(deps.setting.identity.clusterId).toString('hex'),
+    confirm,
+    readChanges: ({ after }, range, upTo) => changes.read(after, range, upTo),
+    log,
+    pending,
+    reader,
+    state: client,
+    liveSnapshots,
+    leases: new SnapshotLeases({ ...backend, secondsMax: 0 }),
+    committer,
+    writer,
+    checkpoint,
+    audit: parts.audit,
+    expiries,
+    space: new ShardSpace({
+      store,
+      kernel: backend.kernel.kernel,
+      state: client,
+      log,
+      liveSnapshots,
+      checkpoint,
+    }),
+    observation: { ...unobserved, archive: new ArchiveSlot(backend.events) },
+    measured: null,
+    metrics,
+    blobs: values,
+    dropHistory: async () => undefined,
+    endLog: async () => undefined,
+    shutDown: () => state.close(),
+  });
+}
+
+/** Replicas are observed through their node. */
+const unobserved: Pick<Observation, 'status' | 'spaceLevel'> = {
+  spaceLevel: spaceLevels.ok,
+  status: () => {
+    throw new ThemisError('THEMIS_ASSERTION', 'A replica has no status of its own.');
+  },
+};
+
+/**
+ * Records per tick. All at once could block a leader until it loses its followers; small pages cost
+ * more calls to LevelDB's threads while the shard does not serve.
+ */
+const recordsAtOnce = 2_048;
+
+/**
+ * Restores, at a new leader, the cross-shard transactions that earlier leaders left unfinished.
+ * `cursor` reads their records, and is closed. Ends early when `isLeading` returns false.
+ */
+async function restoreTransactions(
+  participant: Participant,
+  cursor: StoreCursor,
+  isLeading: () => boolean,
+): Promise<void> {
+  // An earlier attempt restored older records.
+  if (isLeading()) participant.stop();
+  for await (const entries of pagesOf(cursor, recordsAtOnce)) {
+    if (!isLeading()) return;
+    for (const [key, value] of entries) {
+      if (value instanceof Buffer) participant.restore(key, value);
+    }
+  }
+}
+
+/**
+ * The entries in the ring of a replica whose state has no disk space for them. A leader indexes
+ * its own proposals only; with all others in the pending index, too, such a replica can be read,
+ * and can become the leader.
+ */
+class UnappliedEntries {
+  readonly #pending: PendingIndex;
+  readonly #memory: Uint8Array;
+  /** The highest large value that they name; 0 for none. */
+  highestBlob = 0;
+  /** False once the pending index had no room for one. */
+  areIndexed = true;
+
+  constructor(log: ShardLog, pending: PendingIndex, appliedIndex: number) {
+    this.#pending = pending;
+    this.#memory = log.memory;
+    pending.dropAbove(appliedIndex);
+    log.follow((offset, index) => {
+      if (index > appliedIndex) this.#add(offset, index);
+    });
+  }
+
+  #add(offset: number, index: number): void {
+    const memory = this.#memory;
+    const count = commandOperations(memory, offset);
+    this.areIndexed &&= count <= this.#pending.room;
+    if (!this.areIndexed) return;
+    if (isExpiryCommand(memory, offset)) {
+      indexLapsed(this.#pending, memory, offset, index);
+      return;
+    }
+    for (let i = 0, at = offset + commandHeaderBytes; i < count; i++) {
+      this.#pending.add(at, index);
+      if (operationKind(memory, at) === operationKinds.blob) {
+        this.highestBlob = Math.max(this.highestBlob, blobOf(operationValue(memory, at)));
+      }
+      at = nextOperation(memory, at);
+    }
+  }
 }

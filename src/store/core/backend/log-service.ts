@@ -27,14 +27,15 @@ import {
   type Superblock,
   type SyncMode,
   segmentBytesOf,
+  segmentSequence,
   superblockPath,
   type TailLoan,
   writeSuperblock,
 } from '../../../storage/wal/index.js';
 import { type JournalFound, type JournalOptions, JournalRecovery } from './journal-recovery.js';
-import { type BatchLocation, commandStream, isNeeded } from './needed-damage.js';
 
-export { commandStream };
+/** The stream of the engine's own commands. */
+export const commandStream = 0;
 
 /** Plain data, sent to the log thread. */
 export interface LogStart {
@@ -459,4 +460,27 @@ function firstSuperblock(identity: Identity): Superblock {
     logPosition: 0,
     firstSequence: 1,
   };
+}
+
+export interface BatchLocation {
+  /** Sequence number of the segment, and offset of the batch in it. */
+  readonly sequence: number;
+  readonly offset: number;
+}
+
+/**
+ * Decides whether a damage of the log touches records that the state lacks.
+ * `replayFrom`: the batch with the first record that the state lacks.
+ */
+export function isNeeded(
+  damage: Damage,
+  appliedIndex: number,
+  replayFrom: BatchLocation | null,
+): boolean {
+  const { file, offset, lost, blind } = damage;
+  const sequence = segmentSequence(file.slice(file.lastIndexOf('/') + 1));
+  if (sequence === replayFrom?.sequence && offset === replayFrom.offset) return true;
+  const own = lost.filter((range) => range.stream === commandStream);
+  if (own.length === 0) return blind;
+  return own.some(({ lastIndex }) => lastIndex === null || lastIndex > appliedIndex);
 }

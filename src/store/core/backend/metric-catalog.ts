@@ -21,8 +21,13 @@ import {
 } from '../../../runtime/telemetry/index.js';
 import { defineRepairMetrics, type RepairMetrics, shardId } from '../../../storage/blob/index.js';
 import type { ReadCacheMeter } from '../../../storage/state/index.js';
-import { type LeaseKind, leaseKinds, type SnapshotLeases } from '../../contract/index.js';
-import { defineHealthGauges, type ShowHealth } from './health-gauges.js';
+import {
+  type Health,
+  type LeaseKind,
+  leaseKinds,
+  type SnapshotLeases,
+  verdictCodes,
+} from '../../contract/index.js';
 
 /** The values of the label `operation`. */
 export const operationKinds = [
@@ -207,4 +212,26 @@ function defineErrors(arena: MetricsArena): (code: string) => void {
   const known = new Map(Object.keys(errorCodes).map((code) => [code, define(code)] as const));
   const other = define('other');
   return (code) => (known.get(code) ?? other).inc();
+}
+
+/** Null: there is no verdict yet, because the store is being opened. */
+type ShowHealth = (health: Pick<Health, 'verdict' | 'mayFail'> | null) => void;
+
+/** For a node without a verdict. It serves nothing, and must not outvote those that say `failed`. */
+export const unjudgedNode = { verdict: 'failed', mayFail: 0 } as const;
+
+/** The verdict as gauges, for alerts. */
+export function defineHealthGauges(arena: MetricsArena): ShowHealth {
+  const verdict = arena.gauge(
+    'themis_health_verdict',
+    'The verdict: 0 healthy, 1 degraded, 2 failed.',
+  );
+  const mayFail = arena.gauge(
+    'themis_health_nodes_may_fail',
+    'Nodes that may fail while all data stays available.',
+  );
+  return (health) => {
+    verdict.set(verdictCodes[health?.verdict ?? 'degraded']);
+    mayFail.set(health?.mayFail ?? 0);
+  };
 }

@@ -6,6 +6,7 @@
  *   state     a copy in a temporary folder, to which the rest of the log is applied
  *   devices   refuse writes, as a read-only disk does
  */
+
 import { ThemisError } from '../../../runtime/base/index.js';
 import {
   alignedBytes,
@@ -16,13 +17,18 @@ import {
   unchangedFiles,
 } from '../../../runtime/io/index.js';
 import type { DeviceTasks, DeviceThreads } from '../../../storage/device/index.js';
-import { logDirectory, segmentSequence } from '../../../storage/wal/index.js';
+import {
+  Log,
+  type LogDriver,
+  logControlWords,
+  logDirectory,
+  segmentSequence,
+} from '../../../storage/wal/index.js';
 import type { Backend } from './backend.js';
 import { createMemoryBackend } from './backend-memory.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend-node.js';
 import { acquireReadLock } from './folder-lock.js';
-import { examineLog, stagingBytes } from './log-service.js';
-import { ReadOnlyLog } from './read-only-log.js';
+import { examineLog, type LogReport, stagingBytes } from './log-service.js';
 import { ScratchState } from './scratch-state.js';
 
 const readingTasks: ReadonlySet<keyof DeviceTasks> = new Set([
@@ -84,4 +90,32 @@ export function createReadOnlyBackend(location: string, options: NodeBackendOpti
     startState: inline.startState,
     compute: inline.compute,
   };
+}
+
+/** A driver without a loop: no record becomes durable, and every request gets the log's end. */
+function idleDriver({ tail, segmentBytes }: LogReport): LogDriver {
+  const status = { position: tail.sequence * segmentBytes + tail.offset };
+  return {
+    wake: () => undefined,
+    watch: () => undefined,
+    request: async <T>() => status as T,
+    failure: async () => null,
+    close: async () => undefined,
+  };
+}
+
+/** The log of a read-only store: it accepts no record. */
+class ReadOnlyLog extends Log {
+  constructor(memory: Uint8Array, report: LogReport) {
+    super(memory, new Int32Array(new SharedArrayBuffer(logControlWords * 4)), idleDriver(report));
+  }
+
+  override reserve(): never {
+    throw readOnlyError();
+  }
+}
+
+export function readOnlyError(): ThemisError {
+  const message = 'This store is only read: readOnly was given, or its folder cannot be written.';
+  return new ThemisError('THEMIS_READ_ONLY', message);
 }

@@ -37,7 +37,7 @@ import {
   RingReader,
   setSnapshotAside,
 } from '../../../storage/wal/index.js';
-import type { BatchLocation } from './needed-damage.js';
+import type { BatchLocation } from './log-service.js';
 import type { StoredSnapshot } from './snapshot-tasks.js';
 
 /** The folder of the applied state in a data folder. */

@@ -1,7 +1,7 @@
 /** What a turn says to one node goes as one packet. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Outbox } from '../../../../src/cluster/replica/shards/outbox.js';
+import { Outbox } from '../../../../src/cluster/replica/shards/replica-node.js';
 import { decodePacket, type Envelope } from '../../../../src/protocols/consensus/index.js';
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
 

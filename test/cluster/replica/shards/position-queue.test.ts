@@ -1,7 +1,7 @@
 /** Positions by index: taken in order, dropped, and more than fit at first. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { PositionQueue } from '../../../../src/cluster/replica/shards/position-queue.js';
+import { PositionQueue } from '../../../../src/cluster/replica/shards/shard-log.js';
 
 test('what was pushed is found by its index, also after the queue has grown', () => {
   const queue = new PositionQueue(10);

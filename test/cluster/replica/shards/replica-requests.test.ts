@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Requests } from '../../../../src/cluster/replica/shards/replica-requests.js';
+import { Requests } from '../../../../src/cluster/replica/shards/hosted-replica.js';
 import { ThemisError as Failure, type ThemisError } from '../../../../src/runtime/base/index.js';
 import { notLeader } from '../../../../src/store/contract/index.js';
 

@@ -1,0 +1,256 @@
+/** The places where the committer keeps unsettled writes; committer.ts describes their order. */
+
+import type { WriteNumber } from '../../protocols/consensus/index.js';
+import { type Claim, type KeyLocks, nameOf } from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { WriteOperation, WriteSize } from '../contract/index.js';
+
+export type Resolve = () => void;
+export type Reject = (error: unknown) => void;
+
+/** The callbacks of proposed, unsettled writes by log index, in two circular arrays. */
+export class OpenProposals {
+  #mask = 1023;
+  #resolve: (Resolve | undefined)[] = new Array(1024);
+  #reject: (Reject | undefined)[] = new Array(1024);
+  #first: number;
+  #next: number;
+
+  constructor(nextIndex: number) {
+    this.#first = nextIndex;
+    this.#next = nextIndex;
+  }
+
+  get size(): number {
+    return this.#next - this.#first;
+  }
+
+  /** Indexes may have gaps: entries of other kinds or other leaders have no waiting writer. */
+  add(index: number, resolve: Resolve, reject: Reject): void {
+    if (index !== this.#next) this.#skipTo(index);
+    if (this.size > this.#mask) this.#grow();
+    const at = this.#next++ % (this.#mask + 1);
+    this.#resolve[at] = resolve;
+    this.#reject[at] = reject;
+  }
+
+  resolveUpTo(index: number): void {
+    while (this.#first <= index && this.#first < this.#next) {
+      const at = this.#first++ % (this.#mask + 1);
+      const resolve = this.#resolve[at];
+      this.#resolve[at] = undefined;
+      this.#reject[at] = undefined;
+      resolve?.();
+    }
+  }
+
+  rejectAll(errorOf: (index: number) => unknown): void {
+    while (this.#first < this.#next) {
+      const index = this.#first++;
+      const at = index % (this.#mask + 1);
+      const reject = this.#reject[at];
+      this.#resolve[at] = undefined;
+      this.#reject[at] = undefined;
+      reject?.(errorOf(index));
+    }
+  }
+
+  #skipTo(index: number): void {
+    if (this.size <= 0) {
+      this.#first = index;
+      this.#next = index;
+    }
+    for (; this.#next < index; this.#next++) if (this.size > this.#mask) this.#grow();
+  }
+
+  #grow(): void {
+    const size = (this.#mask + 1) * 2;
+    const resolve: (Resolve | undefined)[] = new Array(size);
+    const reject: (Reject | undefined)[] = new Array(size);
+    for (let index = this.#first; index < this.#next; index++) {
+      resolve[index % size] = this.#resolve[index % (this.#mask + 1)];
+      reject[index % size] = this.#reject[index % (this.#mask + 1)];
+    }
+    this.#mask = size - 1;
+    this.#resolve = resolve;
+    this.#reject = reject;
+  }
+}
+
+/**
+ * Builds the operations of a command for the index that it gets. It may be called more than once
+ * and returns the same number of bytes each time. An error that it throws rejects the write.
+ */
+export type OperationsAt = (index: number) => readonly WriteOperation[];
+
+export interface NewWrite extends WriteSize {
+  readonly operationsAt: OperationsAt;
+  /** The operations whose keys must be unlocked; null for a write that ignores locks. */
+  readonly operations: readonly WriteOperation[] | null;
+  /** Called after `operationsAt`. */
+  readonly numberOf: () => WriteNumber | undefined;
+  /** The session whose writes must stay in order. */
+  readonly session?: number | undefined;
+  /** Later marks wait for it, even while its keys are locked. */
+  readonly isOrdered?: true;
+  /** See WriteCheck. */
+  readonly ticket?: number | undefined;
+}
+
+export interface WaitingWrite extends NewWrite {
+  readonly resolve: Resolve;
+  readonly reject: Reject;
+}
+
+/** Writers that wait for room in the ring, in order. */
+export class WriterQueue {
+  #writers: WaitingWrite[] = [];
+  /** Index of the first writer that was not shifted. */
+  #head = 0;
+  /** A field, because every write reads it. */
+  isEmpty = true;
+
+  get size(): number {
+    return this.#writers.length - this.#head;
+  }
+
+  get first(): WaitingWrite | undefined {
+    return this.#writers[this.#head];
+  }
+
+  add(write: WaitingWrite): void {
+    this.#writers.push(write);
+    this.isEmpty = false;
+  }
+
+  /** Removes the first writer, in amortized constant time. */
+  shift(): void {
+    this.#head++;
+    this.isEmpty = this.size === 0;
+    if (this.#head * 2 < this.#writers.length) return;
+    this.#writers.splice(0, this.#head);
+    this.#head = 0;
+  }
+
+  /** Removes the writers of a session, or all of them, and returns them in order. */
+  clear(session?: number): WaitingWrite[] {
+    const waiting = this.#writers.slice(this.#head);
+    const isRemoved = (write: WaitingWrite) => session === undefined || write.session === session;
+    this.#writers = waiting.filter((write) => !isRemoved(write));
+    this.#head = 0;
+    this.isEmpty = this.size === 0;
+    return waiting.filter(isRemoved);
+  }
+}
+
+interface ParkedWritesDeps {
+  readonly locks: KeyLocks;
+  readonly timers: Timers;
+  /** Called when the first parked write of a session has waited too long. */
+  readonly overdue: (session: number) => void;
+}
+
+interface ParkedWrite {
+  readonly write: WaitingWrite;
+  readonly claim: Claim;
+}
+
+interface ParkedSession {
+  count: number;
+  readonly timer: TimerHandle;
+}
+
+/**
+ * Writes that wait for locked keys, out of the way of all others. Each claims its keys, so later
+ * writes of these keys follow it.
+ *
+ * The log takes the writes of a session in their order, so later ones of the same session wait
+ * here, too. After `limits.lockedSessionMs` all of them are refused: the router then sends the one
+ * with the locked key apart from its session.
+ */
+export class ParkedWrites {
+  readonly #deps: ParkedWritesDeps;
+  /** In the order of their calls. */
+  readonly #writes = new Set<ParkedWrite>();
+  readonly #sessions = new Map<number, ParkedSession>();
+  #ordered = 0;
+
+  constructor(deps: ParkedWritesDeps) {
+    this.#deps = deps;
+  }
+
+  get size(): number {
+    return this.#writes.size;
+  }
+
+  /** See NewWrite. Only turns hold these up, or locks for a limited time. */
+  get hasOrdered(): boolean {
+    return this.#ordered > 0;
+  }
+
+  /** Whether a write that is not here yet has to wait here. */
+  mustWait(operations: readonly WriteOperation[], session?: number, ticket?: number): boolean {
+    const { locks } = this.#deps;
+    if (!locks.areHeld) return false;
+    if (session !== undefined && this.#sessions.has(session)) return true;
+    return operations.some(({ key }) => !locks.isWritable(nameOf(key), ticket));
+  }
+
+  add(write: WaitingWrite): void {
+    const { locks, timers, overdue } = this.#deps;
+    const keys = write.operations?.map(({ key }) => nameOf(key)) ?? [];
+    this.#writes.add({ write, claim: locks.claim({ keys, spans: [] }) });
+    if (write.isOrdered) this.#ordered++;
+    const { session } = write;
+    if (session === undefined) return;
+    const known = this.#sessions.get(session) ?? {
+      count: 0,
+      timer: timers.after(limits.lockedSessionMs, () => overdue(session)),
+    };
+    known.count++;
+    this.#sessions.set(session, known);
+  }
+
+  /** Offers the writes that may go on, in order, until `take` returns false: then so does this. */
+  offer(take: (write: WaitingWrite) => boolean): boolean {
+    const { locks } = this.#deps;
+    const stuck = new Set<number | undefined>();
+    for (const parked of this.#writes) {
+      const { write, claim } = parked;
+      if (stuck.has(write.session)) continue;
+      const ticket = write.ticket ?? claim.ticket;
+      if (claim.names.every((name) => locks.isWritable(name, ticket))) {
+        if (!take(write)) return false;
+        this.#remove(parked);
+      } else if (write.session !== undefined) stuck.add(write.session);
+    }
+    return true;
+  }
+
+  /** Removes the writes of a session, or all of them, and returns them in order. */
+  clear(session?: number): WaitingWrite[] {
+    const all = [...this.#writes];
+    const removed = all.filter(({ write }) => session === undefined || write.session === session);
+    for (const parked of removed) this.#remove(parked);
+    return removed.map(({ write }) => write);
+  }
+
+  #remove(parked: ParkedWrite): void {
+    this.#writes.delete(parked);
+    if (parked.write.isOrdered) this.#ordered--;
+    this.#deps.locks.leave(parked.claim);
+    const { session } = parked.write;
+    const known = session === undefined ? undefined : this.#sessions.get(session);
+    if (session === undefined || known === undefined || --known.count > 0) return;
+    known.timer.cancel();
+    this.#sessions.delete(session);
+  }
+}
+
+/** Routers that do not know the hint attach their session again, and repeat the writes. */
+export function sessionHeldUp(isLocked: boolean): ThemisError {
+  const message = 'A write of the session waits for a locked key; attach it, and send it again.';
+  return new ThemisError('THEMIS_SESSION_GAP', message, undefined, isLocked ? { isLocked } : {});
+}
