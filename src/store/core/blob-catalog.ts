@@ -1,4 +1,6 @@
-/** The blobs that readable values name, according to the applied state. */
+/**
+ * Lists the blobs that keys of the applied state refer to, including old versions still readable.
+ */
 import type { Kernel } from '../../runtime/kernel/index.js';
 import {
   type BlobEntry,
@@ -32,7 +34,7 @@ export class BlobCatalog {
     return found;
   }
 
-  /** The highest number, 0 for none. */
+  /** The highest blob number, or 0 without blobs. */
   highest(): Promise<number> {
     return highestBlob(this.#store);
   }

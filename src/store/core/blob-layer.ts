@@ -2,9 +2,9 @@
  * The large values of a plain store: devices, blobs and repair. They open with the store if it has
  * large values, otherwise with the first one.
  *
- * An unreferenced blob is deleted only once the log has that durably: a buffered log is synced
- * first, so that a crash never restores a name without its data. Blobs that could not be deleted
- * take space until the next open; `health` reports them, and no call fails.
+ * An unreferenced blob is deleted only once the write that dropped it is durable. A buffered log is
+ * synced first, so that a crash never restores a key without its data. Blobs that could not be
+ * deleted take space until the next open; `health` reports them, and no call fails.
  */
 
 import { ThemisError } from '../../runtime/base/index.js';
@@ -42,7 +42,7 @@ export interface BlobLayerDeps {
   readonly options: ValidatedOptions;
   readonly identity: Identity;
   readonly catalog: BlobCatalog;
-  /** Resolves when the log as it was at the open is applied. */
+  /** Resolves when the state has applied all records that the open found in the log. */
   readonly recovered: () => Promise<void>;
   /** Resolves when the catalog has every commit, or cannot get it because the disk is full. */
   readonly applied: () => Promise<unknown>;
@@ -50,7 +50,7 @@ export interface BlobLayerDeps {
   readonly unlessStalled: (work: Promise<void>) => Promise<void>;
   /** Makes all committed entries durable. */
   readonly syncLog: () => Promise<void>;
-  /** The current value of a key, or null if that is no blob. */
+  /** The blob that a key refers to now; null if the key is absent or its value is inline. */
   readonly find: (key: Uint8Array) => Promise<BlobEntry | null>;
   readonly metrics: RepairMetrics;
 }
@@ -61,6 +61,9 @@ interface OpenedLayer {
   readonly repair: DeviceRepair;
 }
 
+/**
+ * Invariants: the devices are opened once, and never after `close`; one deletion runs at a time.
+ */
 export class BlobLayer implements BlobSource, BlobSink {
   readonly #deps: BlobLayerDeps;
   #opening: Promise<OpenedLayer> | null = null;
@@ -203,7 +206,7 @@ export class BlobLayer implements BlobSource, BlobSink {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#unreferenced = [];
-    // The call that opened the devices received the error.
+    // If the open failed, its caller has received the error.
     const opened = await this.#opening?.catch(() => null);
     await this.#deleting;
     await this.#collecting;
@@ -289,7 +292,7 @@ export class BlobLayer implements BlobSource, BlobSink {
     });
   }
 
-  /** Inside the data folder, as many as the widest code needs. */
+  /** Device paths inside the data folder, enough for the widest erasure code. */
   #defaultPaths(width: number): readonly string[] {
     const { location } = this.#deps.options;
     const length = Math.max(limits.defaultDevices, width);

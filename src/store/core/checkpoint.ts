@@ -4,13 +4,13 @@
  *
  *   kind    interval                                        kept
  *   copy    the snapshot's size, and 64 MiB at least        two; one on a full disk
- *   links   a sixteenth of the state, from 64 to 256 MiB    one; none while a full disk is relieved
+ *   links   a sixteenth of the state, from 64 to 256 MiB    one; none while a full disk is compacted
  *
  * Intervals are shorter with a small `snapshotLogBytes`, and when little space is free.
  *
  * Order matters: the snapshot is verified and renamed, then the state is synced, then the log is
- * truncated. A crash at any point leaves more data than needed, never less. `shed` is the
- * last resort of a full disk.
+ * truncated. A crash at any point leaves more data than needed, never less. `shed` is the last
+ * resort of a full disk.
  */
 import { isThemisError, MiB, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -53,24 +53,28 @@ export interface CheckpointOptions {
 
 /** Low space does not trigger a snapshot before the log has grown by this many bytes. */
 const spaceIntervalMin = 4 * MiB;
-/** The part of the free space that the log between two snapshots may have. */
+/** The fraction of the free space that the log may use between two snapshots. */
 const spaceParts: Record<SnapshotKind, number> = { copy: 1 / 4, links: 1 / 32 };
 
+/**
+ * Invariants: one snapshot or `alone` task runs at a time; `#snapshots` is newest first; the log is
+ * never truncated past the synced state.
+ */
 export class Checkpoint {
   readonly #options: CheckpointOptions;
   #snapshots: readonly CheckpointResult[];
   #running: Promise<unknown> | null = null;
-  /** Its word is set by `close`, which ends a long snapshot. */
+  /** Shared with the compute thread: `close` sets it to 1, which aborts a long snapshot. */
   readonly stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #failure: ThemisError | null = null;
   #closed = false;
   #shedding: Promise<void> | null = null;
-  /** The log was shed up to here, so earlier snapshots rebuild no state. */
+  /** The log was shed up to this index, so older snapshots cannot rebuild the state. */
   #shedIndex: number;
   #isReplacementQueued = false;
   /** Bytes of log when the last snapshot was taken. */
   #takenAtBytes: number;
-  /** Commits since then. Each ends a batch, which takes whole blocks of the log's files. */
+  /** Commits since the last snapshot. Each one pads its batch to whole blocks of the log. */
   #commits = 0;
   /** Space that was left when a snapshot was last tried. */
   #triedAtSpace = 0;
@@ -147,10 +151,10 @@ export class Checkpoint {
   }
 
   /**
-   * Syncs the state up to a committed `index`, and has `truncate` drop the log up to there; that
-   * returns false to decline. A delete takes a block of the log and may free less, and a snapshot
-   * may not fit beside the log that it replaces. Until the next snapshot, which begins at once, a
-   * damaged state cannot be rebuilt here.
+   * Truncates the log without a snapshot: syncs the state up to the committed `index`, then calls
+   * `truncate`, which returns false to decline. A full disk needs this, because a delete uses a
+   * block of the log and may free less, and a snapshot may not fit beside the log. Until the next
+   * snapshot, which begins at once, a damaged state cannot be rebuilt here.
    */
   shed(index: number, truncate: () => boolean | Promise<boolean>): void {
     if (this.#closed || index <= this.#shedIndex) return;
@@ -195,7 +199,7 @@ export class Checkpoint {
     const done = work().finally(() => {
       this.#running = null;
     });
-    // The caller takes up the rejection.
+    // The caller handles the rejection, through `done`.
     this.#running = done.catch(() => undefined);
     return done;
   }

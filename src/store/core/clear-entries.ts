@@ -16,7 +16,7 @@ interface ClearedStore {
   readonly metrics: Pick<EngineMetrics, 'countFailure'>;
 }
 
-/** Keys that one round deletes. */
+/** Maximum keys that one batch deletes. */
 const keysMax = 1000;
 
 /**
@@ -84,7 +84,7 @@ async function tryToDelete(
       // Bypasses the ValueWriter, which would queue it after writes called later than the clear.
       written = committer.writeChecked(operations, { check });
     } catch (error) {
-      // The committer counts only the errors of its promises.
+      // The committer counts rejections in the metrics, but not the errors that it throws.
       const isRetried = !isUnchanged || isThemisError(error, 'THEMIS_BATCH_TOO_LARGE');
       if (!isRetried) metrics.countFailure(error);
       throw error;
@@ -100,8 +100,9 @@ async function tryToDelete(
 }
 
 /**
- * Records a clear, with the time to restore to if it was a mistake.
- * `shard`: null in a store without replicas. `clear` resolves with the number of deleted keys.
+ * Runs a clear and records it as an event. The event has the start time, which is the point to
+ * restore to if the clear was a mistake. `shard`: null in a store without replicas. `clear`
+ * resolves with the number of deleted keys.
  */
 export async function recordedClear(
   { events, clock }: Pick<Backend, 'events' | 'clock'>,

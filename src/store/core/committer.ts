@@ -1,11 +1,30 @@
 /**
- * The write path: encodes an atomic batch into the shared ring, proposes it, and acknowledges it
- * when it is committed. Writers that find no room wait in a WriterQueue, and those of locked keys
- * in ParkedWrites.
+ * The write path: encodes an atomic batch into the shared ring, proposes it to the log, and
+ * acknowledges it when it is committed.
  *
- * Invariants: each write settles exactly once; only committed writes are acknowledged; writes of a
- * key take effect in call order, and so do those of a session; a failed log rejects every
- * unsettled write.
+ *   1  check     sizes; a batch that can never fit throws
+ *   2  reserve   room in the ring and in the pending index; without room, the write waits
+ *   3  propose   encode into the ring, add to the pending index, take the next log index
+ *   4  settle    `committed` resolves the writes in the order of their indexes
+ *
+ * Without waiting writes, steps 1 to 3 run within the call, and nothing is copied twice. The four
+ * entries differ only in when the batch is final: `put` and `write` at the call, `writeAt` once its
+ * index is known, `writeChecked` after a check in the tick of step 3.
+ *
+ * A write that cannot be proposed waits in one of three queues (write-queues.ts). `roomFreed`
+ * drains them in this order:
+ *
+ *   ahead     writes that take or release locks. Other writes wait for those locks, so a single
+ *             first-in-first-out queue would deadlock
+ *   parked    writes of locked keys, set aside so that they do not block writes of other keys
+ *   waiting   all other writes, in call order. While it is not empty, new writes join it
+ *
+ * Invariants:
+ * - Each write settles exactly once, and only committed writes are acknowledged.
+ * - Writes of one key take effect in call order, and so do the writes of one session.
+ * - Proposals get increasing indexes, and a batch is encoded for the index that it gets.
+ * - Waiting writes hold at most `waitingBytesMax` of memory, beside those in `ahead`.
+ * - Every failure (leadership lost, log blocked or failed) settles every unsettled write.
  */
 
 import type { ReplicatedLog, WriteNumber } from '../../protocols/consensus/index.js';
@@ -80,7 +99,7 @@ export interface CommitterOptions {
   readonly sessionRefused?: (session: number) => void;
   /** Called with the expiry time of each proposed value that has one. */
   readonly expiring: (expiresMs: number) => void;
-  /** Whether the state frees no room until its disk has space. Default: never. */
+  /** Whether the state waits for disk space, and so frees no room in the ring. Default: never. */
   readonly isStalled?: () => boolean;
   /** Memory of writers that may wait for room. Default limits.writersWaitingBytesMax. */
   readonly waitingBytesMax?: number;
@@ -94,7 +113,7 @@ export class Committer {
   readonly #expiring: (expiresMs: number) => void;
   readonly #isStalled: (() => boolean) | undefined;
   readonly #open: OpenProposals;
-  /** Writes that take or release locks: others may wait for them, so they get room first. */
+  /** Writes that take or release locks. */
   readonly #ahead = new WriterQueue();
   readonly #waiting = new WriterQueue();
   readonly #parked: ParkedWrites;
@@ -102,7 +121,10 @@ export class Committer {
   #waitingBytes = 0;
   readonly #waitingBytesMax: number;
   readonly #onProposed = new Waiters();
-  /** Waiting writes are being moved; that releases claims, which calls `roomFreed`. */
+  /**
+   * True while waiting writes leave their queues. That releases claims on keys, which calls
+   * `roomFreed` again.
+   */
   #isMoving = false;
   #onCommitted: CommitWaiter[] = [];
   readonly #onAnswered = new Waiters();
@@ -110,7 +132,7 @@ export class Committer {
   /** Keys of the commands that were proposed here, while a transaction is open. */
   readonly recentWrites = new RecentWrites();
   readonly locks = new KeyLocks();
-  /** How often a version floor was proposed here. */
+  /** Counts proposed writes of the version floor, so that a cached floor can be invalidated. */
   floorWrites = 0;
 
   constructor(options: CommitterOptions) {
@@ -212,11 +234,12 @@ export class Committer {
       return operations;
     };
     const write = { ...size, operations, operationsAt, numberOf, ticket };
-    // Never refused: committing transactions have their own bound, and others wait for their locks.
+    // Never refused as overload: the number of committing transactions is bounded already, and
+    // other writes wait for their locks.
     return isAhead ? this.#enter(this.#ahead, write) : this.#wait(write);
   }
 
-  /** Whether `writeChecked` with `isAhead` would propose these operations at once. */
+  /** Whether `writeChecked` with `isAhead` would propose these operations without waiting. */
   hasRoomAhead(operations: readonly WriteOperation[]): boolean {
     if (this.#ended !== null) throw this.#ended;
     const bytes = checkedBytes(operations, this.#commandBytesMax);
@@ -283,7 +306,10 @@ export class Committer {
     this.#onAnswered.wake();
   }
 
-  /** The log finds no space for the proposed writes; it keeps them, and nobody waits for that. */
+  /**
+   * Rejects all unsettled writes, because the log finds no disk space. The log keeps the proposed
+   * ones and may still write them, so their outcome is unknown.
+   */
   logBlocked(): void {
     const [unknown, refused] = [waitsForSpace(), noSpaceForLog()];
     this.#open.rejectAll(() => {
@@ -412,7 +438,9 @@ export class Committer {
       at = next;
     }
     if (isExpiryCommand(memory, offset)) indexLapsed(this.#pending, memory, offset, index);
-    return this.#log.propose(bytes, number);
+    const proposed = this.#log.propose(bytes, number);
+    assert(proposed === index, 'a command gets the index that it was encoded for');
+    return proposed;
   }
 
   /** Copies the operations: the caller may reuse its buffers after the call. */
@@ -445,7 +473,8 @@ export class Committer {
     }
     const { operations, session, ticket } = write;
     const isLocked = operations !== null && this.#parked.mustWait(operations, session, ticket);
-    // Earlier writes in the queue may have the same keys, unless a turn holds those up.
+    // Earlier writes in `#waiting` may have the same keys, so this one queues behind them. A write
+    // with a ticket is the exception: its claim on the keys blocks those writes.
     const isParked = ticket !== undefined || (isLocked && this.#waiting.isEmpty);
     return this.#enter(isParked ? this.#parked : this.#waiting, write);
   }

@@ -16,13 +16,16 @@ import { commandStream, isNeeded, type LogReport } from './backend/log-service.j
 const firstBatchNumber = 1;
 
 export interface LogVerdict {
-  /** One sentence for each tolerated damage. */
+  /** One sentence for each damaged place that the open tolerates. */
   readonly notes: readonly string[];
   /** The log is damaged, so a snapshot should replace it soon. */
   readonly snapshotWanted: boolean;
   /** The command stream must continue after a gap, at the applied index. */
   readonly restartLog: boolean;
-  /** The loss of the log's end was accepted; the next open must find a record of that. */
+  /**
+   * The loss of the log's end was accepted. A record must follow the gap, or the next open refuses
+   * the log.
+   */
   readonly isLossAccepted: boolean;
 }
 
@@ -95,7 +98,9 @@ function refusal(damage: Damage, appliedIndex: number): ThemisError {
 const copyAdvice =
   'A folder that was copied while its store was open looks like this, too: copy it by db.backup.';
 
-/** Newer segments that do not continue the older ones are often of another copy of the folder. */
+/**
+ * Newer segments that do not continue the older ones often come from another copy of the folder.
+ */
 const mixtureAdvice =
   'Newer records exist. If a backup was copied over this folder, move the folder away and ' +
   'copy the backup again. Otherwise: ';

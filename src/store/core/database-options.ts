@@ -17,7 +17,10 @@ export function databaseOptions(location: string, options: ThemisOptions): Valid
 
 type PathOptions = Pick<ThemisOptions, 'devices' | 'spares' | 'archive' | 'archiveKeyFile' | 'slo'>;
 
-/** Copies what the caller could change later. Values of a wrong type are left to the validation. */
+/**
+ * Makes paths absolute, and copies objects that the caller could change later. Values of a wrong
+ * type are left to the validation.
+ */
 export function wholePaths<Options extends PathOptions>(options: Options): Options {
   if (typeof options !== 'object' || options === null) return options;
   const { devices, spares, archive, archiveKeyFile, slo } = options;
@@ -37,8 +40,8 @@ export function absolute(location: string): string {
 }
 
 /**
- * `path` without the links that lead to `folder`, if it is that folder or lies in it. Files are
- * opened by name as long as a store runs, and must not follow a link to another store meanwhile.
+ * Resolves the symbolic links in `folder`, if `path` is that folder or lies in it. A store opens
+ * files by name as long as it runs, and a link that changes must not lead it into another store.
  */
 export function pinnedIn(folder: string, path = folder): string {
   if (!`${path}/`.startsWith(`${folder}/`)) return path;
@@ -51,7 +54,10 @@ export function pinnedIn(folder: string, path = folder): string {
   }
 }
 
-/** The same for a store and its devices: their table tells those inside its folder by the path. */
+/**
+ * Applies `pinnedIn` to a store and its devices. The device table recognizes the devices inside the
+ * store's folder by their paths.
+ */
 export function pinnedOptions(options: ValidatedOptions): ValidatedOptions {
   const { location, devices, spares } = options;
   const pinned = (path: string): string => pinnedIn(location, path);

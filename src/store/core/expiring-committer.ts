@@ -51,8 +51,9 @@ export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
 }
 
 /**
- * Logs the expiries with those first that delete a value (see `lapsedHeader`). Returns false when
- * it left some for a later round: their keys were written meanwhile, or belong to another shard.
+ * Writes one command that removes the due entries from the expiry list. Entries whose value is
+ * still current come first, and delete it (see `lapsedHeader`). Returns false if some entries
+ * remain for a later round, because their keys were written meanwhile or belong to another shard.
  */
 async function expire(
   { backend, state, store, log, owns = () => true }: ExpiringCommitterDeps,

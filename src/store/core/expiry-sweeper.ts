@@ -17,17 +17,18 @@ export interface ExpirySweeperDeps extends Timing {
   readonly expire: (due: readonly Expiry[]) => Promise<void>;
 }
 
-/** Values of one round ... */
+/** Maximum values that one round deletes. */
 export const sweepKeysMax = 1_000;
-/** ... and bytes of their keys, so that they fit one command of any log. */
+/** Maximum bytes of keys in one round, so that the round fits one command of any log. */
 const sweepBytesMax = 16 * 1024;
 /** Longest delay from an expiry to its deletion, and shortest interval between rounds. */
 const sweepPauseMs = 1_000;
 /** Delay after a failed round. */
 const retryMs = 10_000;
-/** The wall clock may be adjusted while a timer waits. */
+/** Longest timer, because the wall clock may be adjusted while it waits. */
 const timerMsMax = 60_000;
 
+/** Invariants: one sweep runs at a time; there is one timer at most, and none after `stop`. */
 export class ExpirySweeper {
   readonly #deps: ExpirySweeperDeps;
   readonly #wall: SteadyWall;
@@ -99,7 +100,7 @@ export class ExpirySweeper {
       const due = firstRound(earliest.filter(({ expiresMs }) => expiresMs <= nowMs));
       if (due.length > 0 && this.#isRunning) await this.#deps.expire(due);
       last = due.at(-1) ?? last;
-      // A round takes few long keys, and the next would read all the others again.
+      // With long keys a round takes few entries, and the next one would read the rest again.
       count = Math.min(sweepKeysMax, 2 * due.length);
       const next = earliest[due.length];
       if (next !== undefined && next.expiresMs > nowMs) this.#wakeAfter(next.expiresMs - nowMs);
@@ -118,7 +119,7 @@ function firstRound(due: readonly Expiry[]): readonly Expiry[] {
   return end < 0 ? due : due.slice(0, Math.max(1, end));
 }
 
-/** How long a step forward must last. */
+/** How long a forward step of the wall clock must last before it is trusted. */
 export const steadyMs = 60_000;
 /** A larger gain of the wall clock between two readings counts as a step. */
 const gainMsMax = 1_000;
@@ -126,6 +127,8 @@ const gainMsMax = 1_000;
 /**
  * Wall time for irreversible actions. A forward step of the clock is followed once it has lasted a
  * minute, a backward step at once. A resume from sleep looks like a forward step.
+ *
+ * Invariant: the result is never ahead of the wall clock.
  */
 class SteadyWall {
   readonly #clock: Clock;

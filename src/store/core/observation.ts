@@ -37,7 +37,7 @@ export interface ObservedDeps {
   readonly leases: SnapshotLeases;
   readonly checkpoint: Checkpoint;
   readonly recovery: RecoveryReport;
-  /** Since the open. */
+  /** Rebuilds of the state since the open. */
   readonly rebuilds: Pick<StateRenewal, 'rebuilds' | 'lastRebuild'>;
   /** The sync mode of the log. */
   readonly syncMode: string;
@@ -133,7 +133,7 @@ function monitorOf(
   health: () => Health | null,
 ): SloMonitor {
   const { clock, timers, host } = backend;
-  // The last round ends while the store closes.
+  // A closing store has not failed; its last measurement runs during the close.
   const works = (): boolean => (failure()?.code ?? 'THEMIS_CLOSED') === 'THEMIS_CLOSED';
   const store: MonitoredStore = {
     node: 0,

@@ -111,7 +111,7 @@ export const openStore = (
   return openStoreOn(backend, readOnly ? { ...options, createIfMissing: false } : options);
 };
 
-/** Bytes of a command beside key and value, with room to spare. */
+/** Upper bound of a command's bytes beyond its key and value. */
 const commandOverheadBytes = 64;
 
 export async function openStoreOn(backend: Backend, options: ValidatedOptions): Promise<Store> {
@@ -272,7 +272,7 @@ async function startBoth(
     return withWholeReserve(opening.backend.fileSystem, setting.directory, start);
   }
   const starting = [opener.prepare(0), startLog(opening, setting, { appliedIndex: 0 })] as const;
-  // Both have settled before a failure is reported.
+  // Wait for both, so that the undo steps find nothing still running.
   await Promise.allSettled(starting);
   const [first, started] = await Promise.all(starting);
   return { first, ...started };
@@ -376,7 +376,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   observation.health = () => store.health();
   if (options.readOnly) return store;
   await settleDamage(opening, recovered, store, checkpoint);
-  // The log measures only after it has written, and the verdict should not wait for that.
+  // The log measures free space only after a write, but health() must report a full disk at once.
   if (isShortOfSpace(backend.fileSystem, options.location, 2)) await log.makeRoom();
   expiries.start();
   return store;
@@ -594,7 +594,7 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
       });
     },
     prune: async (kept, kind) => {
-      // A rebuild may be reading the snapshot before.
+      // A running rebuild may be reading the previous snapshot.
       await state.whenRestarted();
       await backend.compute('prune-snapshots', { ...setting, kept, kind });
     },
@@ -615,15 +615,15 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
 }
 
 /**
- * A log that still begins with the first record rebuilds the state whatever has happened to it. It
- * stays while watches would keep its files anyway.
+ * Whether to keep a log that still begins with the first record. Such a log can rebuild the state
+ * without any snapshot, and is kept as long as the history for watches would keep its files anyway.
  */
 async function isWholeLogKept(log: Log, { snapshotLogBytes }: ValidatedOptions): Promise<boolean> {
   const { sequence, segments, bytesInUse } = await log.status<LogWriterStatus>();
   return segments === sequence && bytesInUse < Math.min(snapshotLogBytes, log.spaceLeft);
 }
 
-/** After a requested snapshot: cuts the log up to it, and the history of watches. */
+/** After a requested snapshot: truncates the log up to it, and drops the history for watches. */
 async function cutLog({ log }: Recovered, { newest }: Checkpoint): Promise<void> {
   if (newest?.kind === 'links') await log.truncate(commandStream, newest.index);
   await log.dropHistory();
@@ -678,7 +678,7 @@ function watchDisk(
       }),
     failed: metrics.countFailure,
     shed: () => {
-      // One record stays: an empty log would not show the next open that it lacks any.
+      // Keep one record: from an empty log, the next open could not tell that records are missing.
       const index = replicated.committedIndex - 1;
       checkpoint.shed(index, async () => {
         if (marker.isMarked) return false;

@@ -25,7 +25,7 @@ export interface ShardSpaceDeps {
   readonly checkpoint: Pick<Checkpoint, 'newest' | 'take'>;
 }
 
-/** Keys that are counted one by one, in about 50 ms. The rest is estimated from its size. */
+/** Keys that are counted exactly, which takes about 50 ms. The rest is estimated by size. */
 const countedKeysMax = 100_000;
 /** Large values that are read from the state in one call. */
 const listedMax = 256;
@@ -56,7 +56,7 @@ export class ShardSpace implements StoreSpace {
     if (compareBytes(start, end) >= 0) return;
     await state.unlessStalled(state.whenApplied(log.committedIndex));
     await state.unlessStalled(state.whenPruned(liveSnapshots));
-    // Values that were kept for snapshots lie apart from their keys, in the same order.
+    // Old versions for snapshots are stored in separate key ranges, in the same order.
     for (const boundOf of [toStoredKey, historyBound, versionsKey]) {
       await store.compact(boundOf(start), boundOf(end));
     }

@@ -19,19 +19,20 @@ export interface SpaceReliefOptions extends Timing {
   readonly failed: (error: unknown) => void;
 }
 
-/** Deletes within this many milliseconds are handled together ... */
+/** Deletes within this many milliseconds share one compaction. */
 const gatherMs = 100;
-/** ... and later ones after a pause of this multiple of the work's duration. */
+/** The pause before the next compaction, as a multiple of the last one's duration. */
 const pauseFactor = 4;
-/** LevelDB keeps a table that a reader was using until the next compaction. */
+/** Compactions of the same index. The second deletes tables that readers held during the first. */
 const timesMax = 2;
-/** Least pause before a compaction that stopped early goes on. */
+/** Minimum pause before an incomplete compaction resumes. */
 const resumeMs = 1_000;
 
 /** Bounds that enclose every key of the state. */
 const firstKey = new Uint8Array(0);
 const lastKey = Uint8Array.of(0xff, 0xff);
 
+/** Invariant: one compaction runs at a time, and none begins after `close`. */
 export class SpaceRelief {
   readonly #options: SpaceReliefOptions;
   #state:
@@ -110,23 +111,23 @@ export async function freeSpace(freed: FreedState): Promise<boolean> {
     await checkpoint.dropLinks();
     isComplete = await compactInSteps(freed);
   });
-  // A compaction that ran out of space ends without an error, and its tables fill the disk. The
-  // log may wait for that space, so nothing else would write to the state and find the failure.
+  // A compaction that runs out of space reports no error, and its tables fill the disk. Only a
+  // write to the state reveals the failure, and none may come while the log waits for that space.
   await syncState();
   if (isComplete || checkpoint.isBehind) await checkpoint.take();
   return isComplete;
 }
 
 async function compactInSteps({ state, stepAfter }: FreedState): Promise<boolean> {
-  // No table has the first key: that step writes the memtable out, and deletes tables that readers
-  // have left.
+  // No table contains the empty key, so the first step only flushes the memtable and deletes tables
+  // that readers have released.
   let key: Uint8Array = firstKey;
   for (let steps = 0; ; steps++) {
     await state.compact(key, key);
     const step = await stepAfter(key);
     if (step.kind === 'whole') await state.compact(firstKey, lastKey);
     if (step.kind !== 'key') return step.kind !== 'later';
-    // Deletes that go on make new tables, while the log and other states wait for their turn.
+    // Ongoing deletes keep adding tables. Stop, because the log and other states are waiting.
     if (steps > 2 * step.tables) return false;
     key = step.key;
   }

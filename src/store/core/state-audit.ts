@@ -1,7 +1,7 @@
 /**
- * Reads in the background what an open leaves unread, so that rot is repaired before more of it
- * exceeds the parity. A pass begins or resumes after each open, and again a day after its end.
- * backend/audit-step.ts does the reading.
+ * Verifies in the background the files that an open does not read, so that bit rot is repaired
+ * before it exceeds the parity. A pass begins or resumes after each open, and again a day after its
+ * end. backend/audit-step.ts does the reading.
  */
 import { messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -10,7 +10,7 @@ import type { AuditProgress } from '../contract/index.js';
 import type { AuditedStep, AuditFinding } from './backend/audit-step.js';
 import type { Checkpoint } from './checkpoint.js';
 
-/** The rate of all audits of a store or node together. */
+/** Limits the combined read rate of all audits of a store or node. */
 export class AuditPace {
   readonly #clock: Clock;
   readonly #bytesPerMs: number;
@@ -21,12 +21,12 @@ export class AuditPace {
     this.#bytesPerMs = bytesPerSecond / 1000;
   }
 
-  /** Milliseconds until the reads so far are paid for. */
+  /** Milliseconds until the rate allows the next read. */
   get waitMs(): number {
     return Math.max(0, Math.ceil(this.#freeAtMs - this.#clock.monotonicMs()));
   }
 
-  /** Negative to give back bytes that were not read. */
+  /** `bytes` is negative to refund bytes that were reserved and not read. */
   spend(bytes: number): void {
     this.#freeAtMs = Math.max(this.#freeAtMs, this.#clock.monotonicMs()) + bytes / this.#bytesPerMs;
   }
@@ -45,9 +45,10 @@ export interface StateAuditDeps {
   readonly stateDamaged: (error: ThemisError) => void;
 }
 
-/** Pause after a step that failed, as on a disk that is away. */
+/** Delay after a failed step, for example on an unmounted disk. */
 const retryMs = 60_000;
 
+/** Invariant: one step runs at a time, and never during a snapshot. */
 export class StateAudit {
   readonly #deps: StateAuditDeps;
   #timer: TimerHandle | null = null;
@@ -83,7 +84,7 @@ export class StateAudit {
     ];
   }
 
-  /** The checkpoint waits for a running step. */
+  /** Does not wait for a running step; closing the checkpoint does. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -101,7 +102,7 @@ export class StateAudit {
   /** Returns the time until the next step; never rejects. */
   async #step(pace: AuditPace): Promise<number> {
     const { checkpoint, step } = this.#deps;
-    // In advance, so that the audits of a node's other states wait.
+    // Reserve the bytes before the read, so that the audits of a node's other states wait.
     pace.spend(limits.stateFileBytes);
     try {
       const done = await checkpoint.alone(() => step(this.#below));

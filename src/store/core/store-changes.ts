@@ -43,15 +43,22 @@ export interface StoreChangesDeps {
 
 interface LogFollower {
   readonly spans: SpanIndex<null>;
-  /** By the number of the span: removes it from both indexes. */
+  /** By span number, a function that removes the span from both indexes. */
   readonly removals: Map<number, () => void>;
   /** The end of its last page; null before the first. */
   after: number | null;
 }
 
-/** Waiting followers learn this soon that the log has grown, so their place never gets old. */
+/**
+ * Waiting followers are woken this long after unrelated commits, so that their position stays
+ * within the retained log.
+ */
 const progressMs = 1_000;
 
+/**
+ * Invariants: `committed` sees every record once, in order; a follower has one call of `next` at a
+ * time.
+ */
 export class StoreChanges implements ChangeFeed {
   readonly #deps: StoreChangesDeps;
   readonly #ring: RingReader;
@@ -60,7 +67,9 @@ export class StoreChanges implements ChangeFeed {
   #followers = 0;
   /** The end of the committed records in the ring. */
   #position = 0;
-  /** Kept from the first follower on, until it has turned over without one. */
+  /**
+   * Created for the first follower. Dropped after `recentBytesMax` of commits without a follower.
+   */
   #recent: RecentCommands | null = null;
   #unfollowedBytes = 0;
   #tail: TailPages | null = null;
@@ -165,7 +174,7 @@ export class StoreChanges implements ChangeFeed {
     else for (const { key } of changesIn(command)) this.#index.find(nameOf(key), wake);
   }
 
-  /** No command up to `quietUpTo` concerns the follower, if it waits. */
+  /** Resumes a waiting follower. No command up to `quietUpTo` touches its spans. */
   #wake(follower: LogFollower, quietUpTo: number): void {
     const resume = this.#waiting.get(follower);
     if (resume === undefined) return;
@@ -221,12 +230,16 @@ interface CommandRun {
   readonly bytes: number;
 }
 
-/** Bytes that are kept, unless the newest run alone has more. */
+/** Maximum bytes cached, unless the newest commit alone is larger. */
 const recentBytesMax = 4 * MiB;
-/** Memory of a command beside its bytes. */
+/** Heap bytes of the view of one command. */
 const viewBytes = 96;
 
-/** Copies of the newest committed commands, so that a watch that keeps up reads no file. */
+/**
+ * Copies of the newest committed commands, so that a watch that keeps up reads no file.
+ *
+ * Invariant: the cached commands have consecutive versions, from `after` + 1 on.
+ */
 class RecentCommands {
   #runs: CommandRun[] = [];
   #bytes = 0;
@@ -236,13 +249,16 @@ class RecentCommands {
     this.#after = after;
   }
 
-  /** All commands after this version are here. */
+  /** All commands after this version are cached. */
   get after(): number {
     return this.#after;
   }
 
   /** Copies the next commands into one piece of memory; returns the bytes that they take. */
   add(firstVersion: number, views: readonly Uint8Array[]): number {
+    const last = this.#runs.at(-1);
+    const isNext = last === undefined || firstVersion === last.firstVersion + last.commands.length;
+    assert(isNext, 'cached commands have consecutive versions');
     const memory = Buffer.concat(views);
     let at = 0;
     const commands = views.map(({ length }) => {

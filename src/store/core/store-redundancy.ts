@@ -1,6 +1,6 @@
 /**
- * The redundancy of large values: from the options, or else from the last open. The table of
- * devices stores it as JSON.
+ * The redundancy of large values comes from the options, or else from the previous open. The table
+ * of devices stores it as JSON.
  */
 import { must } from '../../runtime/base/index.js';
 import {

@@ -14,7 +14,7 @@ import {
   type TransactionShard,
   type WriteCheck,
 } from '../../protocols/transaction/index.js';
-import { isThemisError } from '../../runtime/base/index.js';
+import { assert, isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   BlobReference,
@@ -58,6 +58,10 @@ interface StoreShardDeps {
   readonly metrics: Pick<EngineMetrics, 'operations' | 'transactions' | 'countFailure'>;
 }
 
+/**
+ * Invariants: a store has one current StoreShard; `next` retires it and passes its locks and
+ * participant on.
+ */
 export class StoreShard implements TransactionShard {
   readonly #store: ReadableStore;
   readonly #deps: StoreShardDeps;
@@ -128,7 +132,9 @@ export class StoreShard implements TransactionShard {
     return this.#deps.committer.locks;
   }
 
-  /** Negative once the shard's slots may have changed since this object was created. */
+  /**
+   * The leader's ballot; negated after `next`, so that running transactions see a change of leader.
+   */
   get ballot(): number {
     return this.#isOver ? -this.#deps.log.ballot : this.#deps.log.ballot;
   }
@@ -143,6 +149,7 @@ export class StoreShard implements TransactionShard {
 
   /** Replaces this object for new transactions; running ones must restart. */
   next(): StoreShard {
+    assert(!this.#isOver, 'only the current shard is replaced');
     this.#isOver = true;
     return new StoreShard(this.#store, this.#deps, this);
   }
@@ -193,14 +200,14 @@ export class StoreShard implements TransactionShard {
   async versionOf(key: Uint8Array, hasExpired: HasExpired): Promise<number> {
     const { state, reader, log } = this.#deps;
     await this.locks.whenReleased([nameOf(key)]);
-    // The state and the pending index have versions; the backlog of a start has none.
+    // The backlog of an open stores no versions, so it must be applied first.
     if (!(await state.tryToApply(this.#openedIndex))) throw this.#counted(noSpaceForState());
     if ((await reader.get(key, log.proposedIndex, hasExpired)) === undefined) return 0;
     const [index = 0] = await reader.newestVersions([key], hasExpired);
     return index === 0 ? 0 : index + (await this.#versionFloor());
   }
 
-  /** Reads the record once for each ballot, and again after it was written. */
+  /** Cached until the ballot changes or the floor is written. */
   async #versionFloor(): Promise<number> {
     const { reader, log, committer } = this.#deps;
     const [ballot, writes, known] = [log.ballot, committer.floorWrites, this.#floor];
@@ -240,7 +247,7 @@ export class StoreShard implements TransactionShard {
       const propose = (timed: WriteCheck) => writer.writeChecked(operations, timed);
       return this.timed.write(check.expiresMs, check, propose);
     } catch (error) {
-      // Leases and sagas write records of their own, which are no calls.
+      // Writes of leases and sagas are internal, and do not count as failed calls.
       throw operations.every(({ key }) => isReserved(key)) ? error : this.#counted(error);
     }
   }

@@ -79,7 +79,7 @@ import type { OperationsAt } from './write-queues.js';
 
 /** The parts of a store; open-store.ts and replicas build them. */
 interface StoreDeps {
-  /** Of the store or cluster, hexadecimal. */
+  /** The id of the store or cluster, in hexadecimal. */
   readonly storeId: string;
   readonly log: ReplicatedLog;
   readonly pending: PendingIndex;
@@ -339,7 +339,7 @@ export class Store {
     return value instanceof BlobReference ? this.#versions.readLarge(key, version, value) : value;
   }
 
-  /** Reads a small record of Themis' own, which the metrics do not count. */
+  /** Reads a small internal record, without counting the read in the metrics. */
   async getRecord(key: Uint8Array): Promise<Buffer | undefined> {
     const value = await this.#deps.reader.get(key, this.#deps.log.committedIndex);
     return isInline(value) ? value : undefined;
@@ -391,7 +391,7 @@ export class Store {
     return this.#deps.reader.get(key, at ?? this.committedIndex, hasExpired);
   }
 
-  /** Whether a read of the newest values has to go through `#inTime`. */
+  /** Whether a read of the newest values may have to wait for a commit; see TimedCommits. */
   #mayWait(version: number | undefined): boolean {
     return version === undefined && !this.transactionShard.timed.isEmpty;
   }
@@ -469,7 +469,7 @@ export class Store {
   async takeSnapshot(): Promise<void> {
     const { state, checkpoint, dropHistory } = this.#deps;
     await state.unlessStalled(checkpoint.take().then(dropHistory)).catch((error: unknown) => {
-      // It is no call of the objectives.
+      // Counted as an error, but not against the service level objectives.
       this.#deps.metrics.countError(codeOf(error) ?? 'other');
       throw error;
     });

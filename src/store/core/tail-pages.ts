@@ -1,20 +1,20 @@
 /**
- * The newest commands for one reader of the whole log, copied from the ring as they commit. The
- * reader returns the memory of each page: buffers that live for a second would cause several full
- * garbage collections in that time.
+ * Buffers the newest commands for one reader of the whole log (the archive), copied from the ring
+ * as they commit. The reader hands each page back for reuse: allocating buffers that live for a
+ * second would cause several full garbage collections a second.
  */
 import { KiB, MiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
 import { type ChangePage, isChangeOf, PageCommands, putsLarge } from '../contract/index.js';
 
-/** A chunk has the list of its commands, and then their bytes. */
+/** A chunk holds an index of its commands (version and end offset), followed by their bytes. */
 const [listBytes, chunkBytes] = [128 * KiB, MiB];
-/** Below this, a loop copies faster than a view is made. */
+/** Up to this many words, a copy loop is faster than creating a view. */
 const loopWordsMax = 64;
 
 interface TailChunk {
-  /** It has the commands after this version. */
+  /** The chunk holds the commands after this version. */
   readonly after: number;
   readonly list: Float64Array;
   readonly words: Int32Array;
@@ -23,6 +23,10 @@ interface TailChunk {
   hasLarge: boolean;
 }
 
+/**
+ * Invariants: the chunks cover consecutive versions up to `version`; a page's memory is reused only
+ * after the reader has handed it back.
+ */
 export class TailPages {
   readonly #ring: Uint8Array;
   readonly #words: Int32Array;
@@ -49,18 +53,21 @@ export class TailPages {
     return this.#version;
   }
 
-  /** The reader has stayed away for twice the memory. */
+  /** Whether the reader has taken no page while twice the buffer's size was committed. */
   get isAbandoned(): boolean {
     return this.#droppedBytes > limits.archiveTailBytes;
   }
 
-  /** Takes the next command, which lies in the ring. */
+  /** Adds the next command, given by its offset and length in the ring. */
   readonly add = (start: number, length: number): void => {
     if (isChangeOf(this.#ring, start, this.#range)) this.#copy(start, length);
     this.#version++;
   };
 
-  /** A page with the command after this version, and maybe earlier ones; null if that is not here. */
+  /**
+   * The page that has the command following `after`, and perhaps earlier ones; null if that command
+   * was dropped. `spent` is the previous page, whose memory is reused.
+   */
   take(after: number, spent: ChangePage): ChangePage | null {
     this.#droppedBytes = 0;
     this.#recycle(spent.memory.buffer);
@@ -114,7 +121,7 @@ export class TailPages {
     return chunk;
   }
 
-  /** Returns the memory of the oldest chunk, in bytes. */
+  /** Drops the oldest chunk, and returns its size in bytes. */
   #drop(): number {
     const { buffer } = (this.#chunks.shift() as TailChunk).words;
     this.#bytes -= buffer.byteLength;

@@ -1,6 +1,7 @@
 /**
- * Proposed commits that were validated before a value that they read expired. They come before that
- * expiry, so a read after it waits for them: it would see the expiry without them.
+ * Tracks proposed transactions that have read a value with a TTL. Such a transaction is ordered
+ * before the expiry of that value. So a read after the expiry waits for the commit; otherwise it
+ * would see the expiry without the transaction's writes.
  */
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import type { WriteCheck } from '../../protocols/transaction/index.js';
@@ -18,10 +19,11 @@ interface TimedCommit {
   ended: Promise<unknown> | null;
 }
 
+/** Invariant: a commit is tracked from its validation until it has settled. */
 export class TimedCommits {
   readonly #deps: TimedCommitsDeps;
   readonly #proposed = new Set<TimedCommit>();
-  /** No proposed commit has an earlier time. */
+  /** A lower bound of `expiresMs` over the proposed commits. */
   #firstMs = Number.POSITIVE_INFINITY;
 
   constructor(deps: TimedCommitsDeps) {
@@ -55,7 +57,10 @@ export class TimedCommits {
     }
   }
 
-  /** Reads as of this call, with the commits whose time is over. `hold` pins a version. */
+  /**
+   * Reads as of this call, including the proposed commits whose `expiresMs` has passed. `hold` pins
+   * a version.
+   */
   async read<T>(
     hold: (version: number) => () => void,
     work: (version: number, hasExpired: HasExpired) => Promise<T>,

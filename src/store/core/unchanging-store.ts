@@ -1,6 +1,6 @@
 /**
- * The one place that refuses the changes of callers under `readOnly`, in every form of the store.
- * Members are listed one by one, so that a new one of PublicStore is not passed on unexamined.
+ * Refuses all writes under `readOnly`, for every kind of store. Members are listed one by one, so
+ * that a new member of PublicStore must be classified here.
  */
 
 import { type Attempt, unfinishedOver } from '../../protocols/transaction/index.js';
@@ -66,7 +66,7 @@ export function unchangingStore(store: PublicStore): PublicStore {
   };
 }
 
-/** A commit may have operations that the attempt has not seen, such as the records of sagas. */
+/** Checks at `commit`, which may get operations that bypassed `write`, such as saga records. */
 function unchangingAttempt(attempt: Attempt): Attempt {
   return {
     get isOpen() {

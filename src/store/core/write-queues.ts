@@ -2,7 +2,7 @@
 
 import type { WriteNumber } from '../../protocols/consensus/index.js';
 import { type Claim, type KeyLocks, nameOf } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { assert, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { WriteOperation, WriteSize } from '../contract/index.js';
@@ -10,7 +10,11 @@ import type { WriteOperation, WriteSize } from '../contract/index.js';
 export type Resolve = () => void;
 export type Reject = (error: unknown) => void;
 
-/** The callbacks of proposed, unsettled writes by log index, in two circular arrays. */
+/**
+ * The callbacks of proposed, unsettled writes by log index, in two circular arrays.
+ *
+ * Invariant: indexes are added in increasing order, and settle in that order.
+ */
 export class OpenProposals {
   #mask = 1023;
   #resolve: (Resolve | undefined)[] = new Array(1024);
@@ -62,6 +66,7 @@ export class OpenProposals {
       this.#first = index;
       this.#next = index;
     }
+    assert(index >= this.#next, 'open proposals have increasing indexes');
     for (; this.#next < index; this.#next++) if (this.size > this.#mask) this.#grow();
   }
 
@@ -87,13 +92,13 @@ export type OperationsAt = (index: number) => readonly WriteOperation[];
 
 export interface NewWrite extends WriteSize {
   readonly operationsAt: OperationsAt;
-  /** The operations whose keys must be unlocked; null for a write that ignores locks. */
+  /** The write waits until the keys of these operations are unlocked. Null: it ignores locks. */
   readonly operations: readonly WriteOperation[] | null;
   /** Called after `operationsAt`. */
   readonly numberOf: () => WriteNumber | undefined;
   /** The session whose writes must stay in order. */
   readonly session?: number | undefined;
-  /** Later marks wait for it, even while its keys are locked. */
+  /** A later `writeAt` must not overtake this write, even while its keys are locked. */
   readonly isOrdered?: true;
   /** See WriteCheck. */
   readonly ticket?: number | undefined;
@@ -109,7 +114,7 @@ export class WriterQueue {
   #writers: WaitingWrite[] = [];
   /** Index of the first writer that was not shifted. */
   #head = 0;
-  /** A field, because every write reads it. */
+  /** A field instead of a getter, because every write reads it. */
   isEmpty = true;
 
   get size(): number {
@@ -163,12 +168,15 @@ interface ParkedSession {
 }
 
 /**
- * Writes that wait for locked keys, out of the way of all others. Each claims its keys, so later
- * writes of these keys follow it.
+ * Writes that wait for locked keys, without blocking writes of other keys. Each one claims its
+ * keys, so that later writes of these keys queue behind it.
  *
- * The log takes the writes of a session in their order, so later ones of the same session wait
- * here, too. After `limits.lockedSessionMs` all of them are refused: the router then sends the one
- * with the locked key apart from its session.
+ * The writes of a session must reach the log in order, so its later writes wait here too. After
+ * `limits.lockedSessionMs` they are all refused, and the router resends the write of the locked key
+ * outside its session.
+ *
+ * Invariants: each parked write holds one claim; a session has a timer exactly while it has a
+ * parked write.
  */
 export class ParkedWrites {
   readonly #deps: ParkedWritesDeps;
@@ -185,12 +193,14 @@ export class ParkedWrites {
     return this.#writes.size;
   }
 
-  /** See NewWrite. Only turns hold these up, or locks for a limited time. */
+  /**
+   * Whether a write with `isOrdered` is parked. It waits for a claim, or for a lock with a timeout.
+   */
   get hasOrdered(): boolean {
     return this.#ordered > 0;
   }
 
-  /** Whether a write that is not here yet has to wait here. */
+  /** Whether a new write must be parked: a key is locked, or its session has a parked write. */
   mustWait(operations: readonly WriteOperation[], session?: number, ticket?: number): boolean {
     const { locks } = this.#deps;
     if (!locks.areHeld) return false;
@@ -213,7 +223,7 @@ export class ParkedWrites {
     this.#sessions.set(session, known);
   }
 
-  /** Offers the writes that may go on, in order, until `take` returns false: then so does this. */
+  /** Passes the unblocked writes to `take`, in order. Stops and returns false when `take` does. */
   offer(take: (write: WaitingWrite) => boolean): boolean {
     const { locks } = this.#deps;
     const stuck = new Set<number | undefined>();
@@ -249,7 +259,7 @@ export class ParkedWrites {
   }
 }
 
-/** Routers that do not know the hint attach their session again, and repeat the writes. */
+/** Older routers ignore the hint `isLocked`; they reattach the session and resend its writes. */
 export function sessionHeldUp(isLocked: boolean): ThemisError {
   const message = 'A write of the session waits for a locked key; attach it, and send it again.';
   return new ThemisError('THEMIS_SESSION_GAP', message, undefined, isLocked ? { isLocked } : {});

@@ -23,14 +23,17 @@ export const fitnessBounds: FitnessBounds = {
 
 export type LogState = 'ok' | 'slow' | 'hung' | 'full';
 
+/** Invariant: `isFit` changes only at an event or at `checkAtMs`. */
 export class Fitness {
-  /** The node is about to stop, and others can lead. */
+  /** Set when the node is about to stop and other nodes can lead. */
   hasResigned = false;
   readonly #bounds: FitnessBounds;
   readonly #isDiskFull: () => boolean;
   /** Start of the current wait for the log; null while every record is durable. */
   #waitingSinceMs: number | null = null;
-  /** From when the current stall is the disk's fault; null until `checked` has seen it. */
+  /**
+   * The time from which the current stall is blamed on the disk; null until `checked` has seen it.
+   */
   #hungAtMs: number | null = null;
   /** Delay of the event loop during the current wait. */
   #lateMs = 0;
@@ -40,7 +43,7 @@ export class Fitness {
   /** The current wait began with an append to an idle log. */
   #wasIdle = true;
 
-  /** `isDiskFull` also holds while the log still takes deletes; such a node may lead. */
+  /** `isDiskFull` is also true while the log still accepts deletes; such a node may lead. */
   constructor(bounds: FitnessBounds, isDiskFull = () => false) {
     this.#isDiskFull = isDiskFull;
     this.#bounds = bounds;
@@ -76,7 +79,7 @@ export class Fitness {
     if (byMs > this.#bounds.loopStallMs) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
   }
 
-  /** `isNeeded`: it leads whatever its log does. */
+  /** With `isNeeded`, the node stays fit whatever the state of its log. */
   isFit(nowMs: number, isNeeded = false): boolean {
     if (this.hasResigned) return false;
     if (isNeeded) return true;
@@ -109,7 +112,7 @@ export class Fitness {
 
   /** Called at or after `checkAtMs`. */
   checked(nowMs: number): void {
-    // If the process stood still, so did the thread that writes: it gets that time again.
+    // If the whole process was paused, so was the log thread, which gets that much extra time.
     const excusedMs = Math.min(this.#lateMs, this.#bounds.logStallMs);
     if (this.#stalls(nowMs)) this.#hungAtMs ??= nowMs + excusedMs;
     if (nowMs >= this.#unfitUntilMs) this.#unfitUntilMs = Number.NEGATIVE_INFINITY;

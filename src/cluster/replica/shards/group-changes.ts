@@ -14,17 +14,20 @@ export type ReadJournalChanges = (
 ) => Promise<ChangePage>;
 
 export interface GroupChangesDeps {
-  /** Undefined once the node has stopped. */
+  /** Returns undefined once the node has stopped. */
   readonly replica: () => Pick<GroupReplica, 'firstIndex' | 'blocksBetween' | 'nameAt'> | undefined;
   readonly readJournalChanges: ReadJournalChanges;
 }
 
-/** Readers of the log whose position is kept. */
+/** Maximum log positions that are cached. */
 const positionsMax = 256;
 
 export class GroupChanges {
   readonly #deps: GroupChangesDeps;
-  /** By the end of a page. Callers get none: they might bring it to another node. */
+  /**
+   * Log positions by the last version of a page. They are not returned to callers, because a
+   * position is valid only at this node.
+   */
   readonly #positions = new Map<number, number | null>();
 
   constructor(deps: GroupChangesDeps) {

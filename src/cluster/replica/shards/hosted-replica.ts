@@ -37,7 +37,9 @@ export interface GroupListener {
   snapshotProgress(from: MemberName, message: SnapshotProgress): void;
   /** The driver needs a snapshot of the state in order to truncate the log. */
   compactionWanted(): void;
-  /** The same, if a linked snapshot can be taken: it would shorten the next start. */
+  /**
+   * Like `compactionWanted`, but only for a linked snapshot, which would shorten the next start.
+   */
   linksWanted?(): void;
   /** A quorum of the members has another state at this index. */
   stateDiverged(index: number): void;
@@ -45,12 +47,13 @@ export interface GroupListener {
   failed(error: ThemisError): void;
 }
 
-/** The driver performs the others itself. */
+/** The effects for the listener; the driver performs the excluded ones itself. */
 type DeliveredEffect = Exclude<
   NodeGroupEffect,
   { type: 'append' | 'truncateJournal' | 'diverged' }
 >;
 
+/** Invariant: committed entries are delivered once, in order, with a gap only after `skipTo`. */
 export class HostedReplica {
   readonly group: number;
   readonly replica: PaxosGroup;
@@ -58,7 +61,7 @@ export class HostedReplica {
   readonly requests: Requests;
   /** The newest journal record at the time when the replica was hosted. */
   readonly firstSequence: number;
-  /** Records appended to its journal since then. */
+  /** Records appended to the journal since the replica was hosted. */
   appends = 0;
   /** The last committed entry that the listener has received. */
   #deliveredIndex: number;
@@ -140,7 +143,11 @@ interface RequestWaiter<T> {
   readonly reject: (error: ThemisError) => void;
 }
 
-/** Pending requests at one replica: reads, leadership transfers and membership changes. */
+/**
+ * Pending requests at one replica: reads, leadership transfers and membership changes.
+ *
+ * Invariants: each request settles exactly once; `fail` settles all of them.
+ */
 export class Requests {
   readonly reads = new Map<number, RequestWaiter<number>>();
   readonly transfers: ((done: boolean) => void)[] = [];

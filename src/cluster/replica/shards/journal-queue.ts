@@ -11,7 +11,7 @@ import {
   recordBytes,
   writeRecord,
 } from '../../../protocols/consensus/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
+import { assert, isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import type { Log } from '../../../storage/wal/index.js';
@@ -23,11 +23,11 @@ export interface JournalQueueOptions {
   readonly ballotCeiling: Ballot;
   /** Bytes that may wait before the node refuses new entries. */
   readonly waitingBytesMax?: number | undefined;
-  /** The disk has no room for the log. */
+  /** Called when the log refuses a record for lack of space. */
   readonly full: () => void;
-  /** Whether records may use the space that is kept back for deletes. Default: never. */
+  /** Whether the log must accept records on a full disk, as it does deletes. Default: never. */
   readonly countsAsDeletes?: () => boolean;
-  /** The log has failed. */
+  /** Called when the log has failed. */
   readonly failed: (error: unknown) => void;
 }
 
@@ -38,6 +38,10 @@ interface QueuedRecord {
   readonly bytes: number;
 }
 
+/**
+ * Invariants: records reach the log in the order of `append`; no promise at or above the durable
+ * ballot ceiling is written; `#waitingBytes` is the size of `#waiting`.
+ */
 export class JournalQueue {
   readonly #options: JournalQueueOptions;
   readonly #waitingBytesMax: number;
@@ -78,6 +82,7 @@ export class JournalQueue {
       written++;
     }
     if (written > 0) this.#waiting.splice(0, written);
+    assert(this.#isEnded || this.isWaiting === this.#waitingBytes > 0, 'waiting bytes are counted');
   }
 
   /** Stops appending. */

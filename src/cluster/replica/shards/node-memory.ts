@@ -1,33 +1,40 @@
 /**
- * The memory that the groups of a node share, so that an idle group has next to none and a busy one
- * may have all. It is divided again after a number of applied bytes or missed reads, never by time.
+ * The memory that the groups of a node share, so that an idle group uses almost none and a busy one
+ * may use all. It is divided again after a number of applied bytes or missed reads, never by time.
  *
  *   rings, caches   by recent use (MemoryShares)
- *   entries         the groups that keep most discard their oldest
+ *   entries         the groups that keep the most discard their oldest entries
  *   memtables       the largest is written to a table
  */
 
+import { assert } from '../../../runtime/base/index.js';
 import type { PaxosGroup } from '../../../protocols/consensus/index.js';
 import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
 import type { ReadCacheMeter } from '../../../storage/state/index.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ReplicaState } from './replica-state.js';
 
-/** The entries of a group in memory. Those that its state lacks are never discarded. */
+/**
+ * The log entries that a group keeps in memory. Entries that its state has not applied are never
+ * discarded.
+ */
 export interface KeptEntries {
   readonly bytes: number;
-  /** Whether it follows a leader and hears all members: they lag little, if at all. */
+  /**
+   * Whether this is a follower that reaches all members, so that none is likely to need old
+   * entries.
+   */
   readonly isSpare: boolean;
   /** Discards the oldest ones, down to `bytesMax`. */
   trim(bytesMax: number): void;
-  /** The same, as far as this replica leads and every member has them. */
+  /** Like `trim`, but only at a leader, and only entries that every member has stored. */
   trimSettled(bytesMax: number): void;
 }
 
 export interface GroupBuffers {
   readonly ring: SharedBuffer;
   readonly cache: SharedBuffer;
-  /** Undefined once the node has stopped. */
+  /** Returns undefined once the node has stopped. */
   entries(): KeptEntries | undefined;
   /** Writes the memtable to a table; never rejects. */
   flush(): Promise<void>;
@@ -37,7 +44,7 @@ export interface GroupBuffers {
 export interface GroupMemory {
   applied(bytes: number): void;
   hit(): void;
-  /** May empty any cache of the node. */
+  /** May resize, and so empty, any cache of the node. */
   missed(): void;
   leave(): void;
 }
@@ -48,11 +55,12 @@ interface JoinedGroup {
   memtableBytes: number;
 }
 
-/** Divisions while the rings are filled once. */
+/** How often memory is divided while one budget of the rings is written. */
 const divisionsPerFill = 8;
-/** The part of the entries' memory that followers use for the case that they must lead. */
+/** The fraction of the entries' memory that followers may use, in case they become leaders. */
 const sparePart = 1 / 4;
 
+/** Invariant: one memtable of the node is flushed at a time. */
 export class NodeMemory {
   readonly #plan: MemoryPlan;
   readonly #rings: MemoryShares;
@@ -125,7 +133,7 @@ export class NodeMemory {
     this.#isFlushing = false;
   }
 
-  /** The largest memtable, if all exceed their memory. */
+  /** The group with the largest memtable, if the memtables together exceed their budget. */
   #tooLarge(): JoinedGroup | null {
     let largest: JoinedGroup | null = null;
     let bytes = 0;
@@ -137,7 +145,7 @@ export class NodeMemory {
   }
 }
 
-/** Trims all to the highest common level at which they fit. */
+/** Trims the groups to the largest common size at which they fit `bytesMax` together. */
 function trimLargest(all: KeptEntries[], bytesMax: number): void {
   if (all.reduce((sum, { bytes }) => sum + bytes, 0) <= bytesMax) return;
   let left = bytesMax;
@@ -149,7 +157,7 @@ function trimLargest(all: KeptEntries[], bytesMax: number): void {
 }
 
 interface SharedBuffer {
-  /** The memory that it has now. */
+  /** Its current size. */
   readonly bytes: number;
   /** Sets its limit, and frees what exceeds it as soon as it can. */
   resize(bytesMax: number): void;
@@ -161,16 +169,19 @@ interface Share {
   bytesMax: number;
 }
 
-/** The part of the use that still counts at the next division. */
+/** The fraction of the recorded use that carries over to the next division. */
 const decay = 7 / 8;
 /** A buffer may exceed its part by this factor, so that noise in the use resizes nothing. */
 const slack = 1.25;
-/** A limit is raised by this factor at least, because a full cache is emptied by it. */
+/** A limit is raised only by this factor or more, because resizing empties a full cache. */
 const growthMin = 1.5;
 
 /**
- * One budget for buffers of the same kind. Each may grow to the whole budget while there is room.
- * When they exceed it together, those with more than their part of the recent use are cut.
+ * Divides one memory budget among buffers of the same kind. Each may grow to the whole budget while
+ * there is room. When they exceed it together, each buffer is shrunk to its share of the recent
+ * use.
+ *
+ * Invariant: each buffer has one share, and was last resized to that share's `bytesMax`.
  */
 class MemoryShares {
   readonly #bytesMax: number;
@@ -181,6 +192,7 @@ class MemoryShares {
   }
 
   add(buffer: SharedBuffer): Share {
+    assert(!this.#shares.has(buffer), 'a buffer has one share');
     const share = { use: 0, bytesMax: this.#bytesMax };
     this.#shares.set(buffer, share);
     buffer.resize(share.bytesMax);
@@ -211,9 +223,9 @@ class MemoryShares {
 }
 
 export interface SnapshotTaker {
-  /** Whether it writes a snapshot, or is about to. */
+  /** Whether it is writing a snapshot, or is about to. */
   readonly isBusy: boolean;
-  /** Called when it may ask for a turn again. */
+  /** Called when the running snapshot has ended. */
   retry(): void;
 }
 
@@ -225,7 +237,9 @@ class SnapshotTurns {
   #last: SnapshotTaker | null = null;
   readonly #waiting = new Set<SnapshotTaker>();
 
-  /** False while another one is busy. If that one fails, no `retry` follows. */
+  /**
+   * False while another group takes a snapshot; `retry` is then called, unless that snapshot fails.
+   */
   isFreeFor(taker: SnapshotTaker): boolean {
     if (this.#last?.isBusy !== true) return true;
     this.#waiting.add(taker);
@@ -255,7 +269,7 @@ interface GroupBuffersDeps {
   readonly metrics: { readonly countFailure: (error: unknown) => void };
 }
 
-/** Above every stored key, so that a compaction of it writes the memtable and merges no table. */
+/** A key above every stored key. Compacting it flushes the memtable and merges no table. */
 const noKey = Uint8Array.of(0xff, 0xff);
 
 /** The buffers of one replica, as the memory of its node sees them. */
@@ -283,7 +297,7 @@ export function groupBuffers(
   };
 }
 
-/** Counts reads in `meter`, and as use of the node's memory. */
+/** Wraps `meter`, so that cache reads also count as the group's use of the node's memory. */
 export function usingMemory(meter: ReadCacheMeter, memory: () => GroupMemory): ReadCacheMeter {
   const both = ({ hits, misses }: ReadCacheMeter['values']) => ({
     hits: {
@@ -330,7 +344,7 @@ class ReplicaEntries implements KeptEntries {
   trimSettled(bytesMax: number): void {
     const replica = this.#replica;
     if (replica.memoryBytes <= bytesMax) return;
-    // A replica that does not lead has 0 for all.
+    // `storedBy` is 0 at a follower, so only a leader trims here.
     const stored = replica.membership.members.map(({ node }) => replica.storedBy(node));
     if (stored.length > 0) replica.trim(Math.min(this.#appliedIndex, ...stored), bytesMax);
   }

@@ -12,12 +12,15 @@ import { notLeader } from '../../../store/contract/index.js';
 import type { Committer, Store } from '../../../store/core/index.js';
 import type { ShardLog } from './shard-log.js';
 
+/** Invariant: a read that begins after a pause sees every write of that pause's version. */
 export class ReadBarriers {
   readonly #log: ShardLog;
   readonly #committer: Committer;
   readonly #store: Store;
   readonly #timers: Timers;
-  /** Of the newest pause. Its cut counts as earlier than later reads, so they must not lack it. */
+  /**
+   * The version of the newest pause. Its cut is ordered before later reads, so they must see it.
+   */
   #pausedVersion = 0;
 
   constructor(log: ShardLog, committer: Committer, store: Store, timers: Timers) {
@@ -64,12 +67,14 @@ export class ReadBarriers {
     return { version: pause.index, end };
   }
 
-  /** Whether a cut has writes that are not committed yet. */
+  /**
+   * Whether the newest cut (a snapshot across shards) includes writes that are not committed yet.
+   */
   get isBehindCut(): boolean {
     return this.#pausedVersion > this.#log.committedIndex;
   }
 
-  /** Resolves when the writes of these keys that a cut has are committed. */
+  /** Resolves when the newest cut's writes of these keys are committed. */
   caughtUp(keys: readonly Uint8Array[]): Promise<void> {
     return this.#store.transactionShard.whenReadCommitted(keys.map(nameOf), this.#pausedVersion);
   }
@@ -102,9 +107,10 @@ export class ReadBarriers {
   }
 
   /**
-   * The version for a read that cannot wait. A transaction is acknowledged when its write here is
-   * proposed; it is committed elsewhere, so that write may be read. Throws THEMIS_NOT_LEADER
-   * while a transaction of the key, which may be acknowledged, is being resolved.
+   * The version for a synchronous read. A cross-shard transaction is acknowledged once its write
+   * here is proposed, because another shard has committed the decision; so that write may be read.
+   * Throws THEMIS_NOT_LEADER while a possibly acknowledged transaction on the key is being
+   * resolved.
    */
   decidedVersion(key: Uint8Array): number {
     const { committedIndex } = this.#log;

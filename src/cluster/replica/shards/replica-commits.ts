@@ -43,7 +43,7 @@ export class ReplicaCommits implements ShardCommits {
   track(request: TrackRequest): Promise<TrackedRead> {
     const { atLeader, counted, ownShard } = this.#deps;
     const read = () => trackedRead(ownShard, request);
-    // Versions are asked for keys that were read before, or as a part of a conditional write.
+    // A request for versions follows a read or belongs to a conditional write, so it is no call.
     return atLeader(() => (request.withVersions ? read() : counted(request.keys, read)));
   }
 
@@ -101,13 +101,15 @@ export class ReplicaCommits implements ShardCommits {
     });
   }
 
-  /** Errors pass unchanged: they may leave the outcome unknown, whichever replica leads next. */
+  /**
+   * Not through `atLeader`: an error may leave the outcome unknown, and must not become a retry.
+   */
   async decide(transaction: string, others: readonly number[]): Promise<void> {
     const { participant } = this.#deps.shard();
     await participant.decide(transaction, others, { check: () => undefined });
   }
 
-  /** Errors pass unchanged, as in `decide`. */
+  /** Not through `atLeader`; see `decide`. */
   async stage(transaction: string, home: number, others: readonly number[]): Promise<void> {
     const { participant } = this.#deps.shard();
     await participant.stage(transaction, home, others, { check: () => undefined });

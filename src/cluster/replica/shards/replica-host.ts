@@ -21,7 +21,7 @@ import {
 } from '../../../protocols/consensus/index.js';
 import type { SlotMap } from '../../../protocols/metadata/index.js';
 import type { TransactionPeer } from '../../../protocols/transaction/index.js';
-import { isThemisError, must, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
+import { assert, isThemisError, must, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { groupName } from '../../../store/contract/index.js';
@@ -73,12 +73,16 @@ export interface ReplicaHostOptions<Host> {
   /** Size of the ring, which holds the entries that the state has not applied. */
   readonly ringBytes: number;
   readonly snapshotLogBytes: number;
-  /** The replica is a copy that is only read: expired values are hidden, and not deleted. */
+  /** Set for a read-only copy: expired values are hidden, but not deleted. */
   readonly isReadOnly?: boolean;
   /** Frees a part of the log's reserve for a state that found no space to open; never throws. */
   readonly spendReserve?: () => void;
 }
 
+/**
+ * Invariants: at most one replica is open; `#changes` serializes every opening and replacement of
+ * it; a failed state does not lead, unless it is only stalled.
+ */
 export class ReplicaHost implements GroupListener {
   readonly #options: ReplicaHostOptions<ReplicaHost>;
   readonly #transfers: SnapshotTransfers;
@@ -87,7 +91,7 @@ export class ReplicaHost implements GroupListener {
   #dormancy: 'dormant' | 'waking' | null = null;
   #node: ReplicaNode | null = null;
   #replica: ShardReplica | null = null;
-  /** Of the replica that was opened last. */
+  /** The snapshots of the most recently opened replica. */
   #snapshots: ReplicaSnapshots | null = null;
   /** Serializes installs, restores and retirements. */
   readonly #changes = new SerialQueue();
@@ -171,7 +175,9 @@ export class ReplicaHost implements GroupListener {
 
   get isBusy(): boolean {
     if (this.#replica !== null) return this.#replica.log.isFlooded;
-    // A new leader serves no read before a quorum has accepted its first entry.
+    // Without a state, entries are dropped. The exception is a state that lacks space in a group
+    // without a quorum with room: a new leader serves no read until a quorum accepts its first
+    // entry.
     return !(this.#failure.lacksSpace && this.node.room?.needsFullDisks(this.group) === true);
   }
 
@@ -270,13 +276,13 @@ export class ReplicaHost implements GroupListener {
     if (this.#replica !== null) this.#snapshots?.link();
   }
 
-  /** Takes a snapshot where those are links, and so cost little. */
+  /** Takes a snapshot, but only if this state uses linked snapshots, which are cheap. */
   async shortenJournal(): Promise<void> {
     const checkpoint = this.#replica?.checkpoint;
     if (checkpoint?.newest?.kind === 'links') await checkpoint.take('links');
   }
 
-  /** Deletes on a full disk need the space of the journal. */
+  /** Truncates the journal without a snapshot, because deletes on a full disk need its space. */
   shedJournal(): void {
     const replica = this.#replica;
     const isSound = () => replica !== null && replica === this.#replica && !this.#failure.isActive;
@@ -312,7 +318,7 @@ export class ReplicaHost implements GroupListener {
   async #retire(epoch: number): Promise<void> {
     const replica = this.#paxos;
     if (replica === undefined || this.#isClosed || this.appliedIndex === 0) return;
-    // The group has added it again since.
+    // The group has added this node again since that epoch.
     if (replica.membership.epoch >= epoch && isIn(replica.membership, this.node.self)) return;
     const { backend, setting } = this.#options;
     const emptied = replica.emptied(epoch);
@@ -325,7 +331,7 @@ export class ReplicaHost implements GroupListener {
     const why = 'The replica moved to another node.';
     await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong: true });
     const prepared = await this.#prepare(0, { isEmptied: true });
-    // The group may have added it again meanwhile.
+    // The group may have added this node again during the awaits above.
     if (this.#paxos?.nextIndex !== 1) return this.#serve(await this.#open(prepared));
     this.#dormancy = 'dormant';
     this.#failure.end();
@@ -372,7 +378,7 @@ export class ReplicaHost implements GroupListener {
     });
   }
 
-  /** Undefined once the node has stopped. */
+  /** Returns undefined once the node has stopped. */
   get #paxos(): PaxosGroup | undefined {
     return this.node.isRunning ? this.node.replica(this.group) : undefined;
   }
@@ -494,7 +500,7 @@ export class ReplicaHost implements GroupListener {
     return this.#prepared;
   }
 
-  /** A snapshot that replaces a sound state does not count. */
+  /** Counts a rebuild after damage. Installing a snapshot over a sound state is no such rebuild. */
   #noteDamage(): void {
     const { rebuilt, wasDamaged } = this.#prepared?.prepared ?? {};
     if (!rebuilt || (wasDamaged !== true && this.#failure.damage === null)) return;
@@ -506,7 +512,7 @@ export class ReplicaHost implements GroupListener {
     const before = this.#replica;
     this.#replica = null;
     await this.#snapshots?.close();
-    // A state that failed may fail to close, too; its failure is among the findings.
+    // A failed state may also fail to close; `findings` reports its failure already.
     await before?.close().catch(() => undefined);
   }
 
@@ -524,6 +530,7 @@ export class ReplicaHost implements GroupListener {
       await replica.close();
       throw entryTruncated(next);
     }
+    assert(this.#replica === null, 'the previous replica is closed before the next one serves');
     this.#replica = replica;
     this.#dormancy = null;
     if (group === undefined || this.#isClosed) return;
@@ -558,7 +565,7 @@ export function isDamage(error: unknown): error is ThemisError {
   );
 }
 
-/** Checks in a row that must have found scarce space before the one that ends the wait. */
+/** With little free space, the wait ends only after this many further checks in a row. */
 const scarceChecksMin = 2;
 
 interface SpaceWait {
@@ -572,8 +579,9 @@ interface SpaceWait {
 }
 
 /**
- * A state that is closed on a full disk may not open again. So one that has failed for lack of
- * space stays open until there has been some for a while, and leads if no quorum has room.
+ * Waits for disk space before a state is restored. A state that is closed on a full disk may not
+ * open again, so a stalled state stays open until space has been free for a while. Meanwhile it may
+ * lead, if its group has no quorum with room.
  */
 function awaitSpace(wait: SpaceWait, scarceChecks = 0): void {
   const { backend, setting, replica, failure, restore } = wait;
@@ -581,7 +589,7 @@ function awaitSpace(wait: SpaceWait, scarceChecks = 0): void {
   const isWaiting = () => wait.isCurrent() && node.isRunning && failure.damage === null;
   const check = async (): Promise<void> => {
     const query = { ...setting, statePath: stateDirectory(setting.directory) };
-    // The restore reports a fault of the disk.
+    // After an I/O error, go ahead: the restore reports it.
     const space = await backend.compute('reopen-space', query).catch(() => 'ample');
     if (!isWaiting()) return;
     if (space === 'none') awaitSpace(wait);

@@ -74,7 +74,7 @@ export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'> {
   readonly journalWaitingBytesMax?: number;
   /** With more segments in the log, groups that pin old ones take a snapshot. Default 0. */
   readonly logSegmentsMax?: number;
-  /** The same for linked snapshots, which cost little. Absent where the node takes none. */
+  /** `logSegmentsMax` for linked snapshots, which are cheap. Absent where the node takes none. */
   readonly linkedSegmentsMax?: number | undefined;
   /** Runs a task at the end of this tick. Default: a microtask. */
   readonly endOfTurn?: (task: () => void) => void;
@@ -103,7 +103,10 @@ export class ReplicaNode {
   readonly #pinnedCheck: TimerHandle;
   readonly fitness: Fitness;
   readonly #hosted = new Map<number, HostedReplica>();
-  /** By group. A replica that replaces another one counts its first records too early. */
+  /**
+   * Durable records by group. Kept here because a replacement replica assumes that its first
+   * records are durable already.
+   */
   readonly #durableRecords = new Map<number, number>();
   #events: NodeEvent[] = [];
   #stepping = false;
@@ -164,12 +167,15 @@ export class ReplicaNode {
     return areConnected(this.#node.view, this.#options.self.node, node);
   }
 
-  /** Whether another node is heard, and says that it may lead. */
+  /** Whether another node is reachable and reports that it is fit to lead. */
   canLead(node: number): boolean {
     return this.hears(node) && this.#node.view.isFit(node);
   }
 
-  /** Rises when a peer comes, goes, restarts or changes its fitness, as any peer sees it. */
+  /**
+   * Rises whenever any peer reports that a node appeared, vanished, restarted or changed its
+   * fitness.
+   */
   get viewVersion(): number {
     return this.#node.view.version;
   }
@@ -436,7 +442,8 @@ export class ReplicaNode {
     const { message } = envelope;
     if (this.#hasRoomFor(envelope)) this.#step({ type: 'receive', envelope });
     else if (message.type === 'accept' && this.#isNewLeader(message)) {
-      // A replica that has lost its state takes no entries, but must know whom to ask for one.
+      // A replica without a state drops entries, but must learn the leader to ask it for a
+      // snapshot.
       const announcement = { ...envelope, message: { ...message, block: null } };
       this.#step({ type: 'receive', envelope: announcement });
     }
@@ -481,7 +488,8 @@ export class ReplicaNode {
 
   #updateFitness(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    // Where no quorum has room, another leader would do no better, and none might be elected.
+    // Without a quorum with room, stay fit: another leader would do no better, and none might be
+    // elected.
     const fit = this.fitness.isFit(nowMs, this.room?.isNeededWhileFull);
     this.fitness.checked(nowMs);
     if (fit !== this.#node.view.fit) this.#step({ type: 'fitness', fit });
@@ -556,6 +564,9 @@ interface OutboxOptions {
 /**
  * Collects a node's messages until the end of the tick, and sends one packet to each receiver.
  * Heartbeats have packets of their own, so that bulk data cannot make a node appear dead.
+ *
+ * Invariants: messages to one node keep their order, except heartbeats; nothing is sent after
+ * `close`.
  */
 export class Outbox {
   readonly #options: OutboxOptions;
@@ -596,17 +607,17 @@ export class Outbox {
 }
 
 interface PinningGroups {
-  /** Undefined once the node has stopped. */
+  /** Returns undefined once the node has stopped. */
   readonly hosted: (group: number) => HostedReplica | undefined;
   readonly rebase: (group: number, bytesMax?: number) => void;
 }
 
-/** With no more segments than these, the current one included, no journal is written again. */
+/** A log with at most this many segments, the current one included, is left alone. */
 const unaskedMax = 2;
 
 /**
- * Frees old segments of a node's log. A group whose journal pins one writes its base again, or
- * takes a snapshot. A start reads all segments that are not freed.
+ * Frees old segments of a node's log. A group whose journal pins a segment rewrites the journal at
+ * the log's end (a rebase), or takes a snapshot. A start reads all segments that are not freed.
  */
 export function watchPinnedSegments(
   { log, timers, logSegmentsMax = 0, linkedSegmentsMax }: ReplicaNodeOptions,
@@ -615,16 +626,16 @@ export function watchPinnedSegments(
   const unpin = ({ pinning, needing, segments, longSegments }: LogWriterStatus): void => {
     const isLinking = longSegments > (linkedSegmentsMax ?? Number.POSITIVE_INFINITY);
     if (!isLinking && segments <= unaskedMax) return;
-    // Journals that are written again must not fill the next segment by themselves.
+    // The rewritten journals must not fill the next segment by themselves.
     const rebaseBytes = isLinking ? limits.linkingRebaseBytes / needing.length : undefined;
     for (const group of isLinking ? needing : pinning) {
       const hosted = groups.hosted(group);
       if (hosted === undefined) continue;
       const { appends, listener } = hosted;
-      // The copy would come out of the reserve, and another program takes the space that it frees.
+      // A long rewrite would use up the reserve, and other programs take the space that it frees.
       const isScarce = log.spaceLevel >= spaceLevels.scarce;
       groups.rebase(group, isScarce ? limits.dryRebaseBytesMax : rebaseBytes);
-      // No append: the journal is too long to be written again, and must be shortened first.
+      // Without a new append, the journal was too long to rewrite, and needs a snapshot first.
       if (hosted.appends !== appends) continue;
       if (isLinking) listener.linksWanted?.();
       if (longSegments > logSegmentsMax && pinning.includes(group)) listener.compactionWanted();

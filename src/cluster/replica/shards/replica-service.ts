@@ -57,6 +57,10 @@ import { ReplicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
 import type { ShardReplica } from './shard-replica.js';
 
+/**
+ * Invariants: a linearizable read returns only after leadership was confirmed; a pinned version is
+ * read from, and released at, a replica that pinned it.
+ */
 export class ReplicaService implements ShardService {
   readonly node: number;
   readonly isRemote = false;
@@ -268,7 +272,7 @@ export class ReplicaService implements ShardService {
     });
   }
 
-  /** Every node compacts its own state. */
+  /** Sizes come from the leader; `compact` acts on this node's state, whichever replica leads. */
   get space(): StoreSpace {
     return {
       approximateSize: (start, end) => this.#read(({ space }) => space.approximateSize(start, end)),
@@ -350,7 +354,10 @@ export class ReplicaService implements ShardService {
     return replica;
   }
 
-  /** Throws THEMIS_SLOT_MOVED, or THEMIS_NOT_LEADER at a replica that was cut off. */
+  /**
+   * Throws THEMIS_SLOT_MOVED if the caller's slot map is older than the shard's generation, and
+   * THEMIS_NOT_LEADER if it is newer: this replica is then a stale leader.
+   */
   #check(generation: number): void {
     if (generation === this.#generation) return;
     if (generation < this.#generation) throw notLeader(null);
@@ -368,7 +375,7 @@ export class ReplicaService implements ShardService {
     });
   }
 
-  /** Reads several keys at one moment, while the replica confirms its leadership. */
+  /** Reads several keys at one version, concurrently with the confirmation of leadership. */
   #readTogether<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[]): Promise<T> {
     return this.#atLeader(async (replica) => {
       this.#check(replica.territory.generation);
@@ -423,7 +430,10 @@ export class ReplicaService implements ShardService {
     return isThemisError(error) && !replica.isServing ? notLeader(this.#host.leader) : error;
   }
 
-  /** Scans the current version, which may be outdated by the time it is read. */
+  /**
+   * Scans the version that is current at the call. The first page waits until leadership is
+   * confirmed.
+   */
   #iterateNewest(replica: ShardReplica, range: KeyRange): StoreCursor {
     const { store } = replica;
     const { version, committed } = replica.barriers.readVersion();
@@ -454,7 +464,7 @@ export class ReplicaService implements ShardService {
     }
   }
 
-  /** A pinned version is lost with the state that has it. */
+  /** Maps an error to THEMIS_UNAVAILABLE if the state that pinned the version was closed. */
   #failureOf(holder: ShardReplica, error: unknown): unknown {
     if (!isThemisError(error) || holder.isReadable) return error;
     const message = `Node ${this.node}, which held this snapshot, had to close its state. Take a new one.`;
@@ -462,7 +472,7 @@ export class ReplicaService implements ShardService {
   }
 }
 
-/** Records of transactions stay with the shard that has them. */
+/** The keys that move with their slots. Transaction records stay with their shard. */
 const movedKeys = { lt: transactionKeysStart };
 
 function pauseOver(limitMs: number): ThemisError {
@@ -477,7 +487,7 @@ function lagging(leader: number | null): ThemisError {
   return new ThemisError('THEMIS_NOT_LEADER', message, undefined, { leader: leader ?? undefined });
 }
 
-/** Without keys it only confirms the leadership. */
+/** Without keys it reads nothing: the caller only wanted leadership confirmed. */
 async function valuesOf(
   store: Store,
   keys: readonly Uint8Array[],
@@ -496,7 +506,7 @@ async function openRange(replica: ShardReplica, request: RangeRequest): Promise<
   const voters = votersOf(must(node.replica(group), 'a leader has a group').membership);
   if (!request.isAlone) replica.store.transactionShard.recorded.keep(limits.scanRecordedMs);
   const cursor = barriers.isCommittingIn(request.range) ? null : cursorOf(replica, request);
-  // After a refusal the next request must not find the same writes.
+  // After a refusal, wait for all proposed writes, so that the retry does not meet them again.
   const version = cursor === null || request.isAlone ? proposedIndex : committedIndex;
   try {
     const confirmed = request.confirms && cursor !== null ? replica.confirm() : null;
@@ -519,7 +529,7 @@ function cursorOf(replica: ShardReplica, request: RangeRequest): StoreCursor | n
     if (version === log.proposedIndex) return true;
     return recentWrites.floor <= version && recentWrites.isUnchanged(version, reads);
   };
-  // Mostly the state has all writes of the range, and its thread need not be woken.
+  // Usually the state has applied all writes of the range, and its thread need not be woken.
   const oldest = Math.min(appliedIndex, since.version);
   if (isUnchanged(oldest)) return store.iterate(range, log.committedIndex, undefined, oldest);
   if (oldest === since.version || !isUnchanged(since.version)) return null;
@@ -538,7 +548,7 @@ class ServedCallMeter {
   readonly #counter: CallMeter | undefined;
   readonly #timer: CallMeter | undefined;
 
-  /** Calls to the metadata shard are the cluster's own, and are left out. */
+  /** Calls to the metadata shard are internal, and are not counted. */
   constructor(group: number, deps?: ServedCallMeterDeps) {
     this.#group = group;
     this.#counter = group === 0 ? undefined : deps?.calls;
@@ -560,24 +570,24 @@ class ServedCallMeter {
     return this.#timer?.endAttempt(kind, beganMs, call) ?? call;
   }
 
-  /** A read of a transaction, which counts as load of the shard by itself. */
+  /** Times a transaction's read. `transactionShard` has already counted it as load. */
   tracked<T>(keys: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
     if (this.#timer === undefined || !isUserRead(keys)) return read();
     return this.#timer.endAttempt(kinds.read, this.begin(kinds.read), read());
   }
 
-  /** Its time depends on its range. */
+  /** Counts a clear without timing it, because its duration depends on its range. */
   cleared<T>(call: Promise<T>): Promise<T> {
     return this.end(kinds.write, untimed, call);
   }
 
-  /** In the place of `end`, for a call that has thrown. */
+  /** Replaces `end` for a call that has thrown synchronously. */
   refused(kind: KindNumber, error: unknown): void {
     if (endsCall(kind, error)) this.count();
     this.#timer?.refusedAttempt(kind, error);
   }
 
-  /** Each page is a call; a stream reads its key by a cursor. */
+  /** Counts each page as a call. A range of one key is a value stream, and counts as a read. */
   scanned(range: KeyRange, cursor: StoreCursor): StoreCursor {
     if (!isUserScan(range)) return cursor;
     const { gte, lte } = range;

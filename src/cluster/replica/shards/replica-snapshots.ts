@@ -53,22 +53,26 @@ export interface ReplicaSnapshotsDeps {
 
 /** A follower waits one more snapshot interval for the leader's mark. */
 const followerIntervals = 2;
-/** Least log between two hashes of a linked state, as a multiple of its size on disk. */
+/** Minimum bytes of log between two hashes of a linked state, as a multiple of the state's size. */
 const hashedStates = 2;
 
+/**
+ * Invariants: the state is paused at a mark for at most `holdMsMax`; one hash runs at a time; the
+ * journal is truncated only up to a committed entry that is durable in a snapshot or the state.
+ */
 export class ReplicaSnapshots implements SnapshotTaker {
   readonly checkpoint: Checkpoint;
   readonly #deps: ReplicaSnapshotsDeps;
-  /** The state waits at a mark for the snapshot that is being taken. */
+  /** Set while the state is paused at a mark, until its snapshot or hash has begun. */
   #held: HeldState | null = null;
   /** Index of the newest mark that was proposed here. */
   #markIndex = 0;
   #isMarking = false;
   /** Bytes of log when the next snapshot was first due. */
   #waitsFromBytes: number | null = null;
-  /** Committed blocks among which the snapshot that is being written ends. */
+  /** Recently committed blocks. One of them has the last entry of the snapshot being written. */
   #since: EntryBlock[] = [];
-  /** Of that snapshot (see HeldState); null once `#since` is complete. */
+  /** The `begun` word of that snapshot (see HeldState); null once `#since` is complete. */
   #begun: Int32Array | null = null;
   /** The running hash of a linked state, and the bytes of log at the last mark. */
   #hashing: Promise<void> | null = null;
@@ -83,7 +87,8 @@ export class ReplicaSnapshots implements SnapshotTaker {
       snapshotLogBytes,
       snapshots: found,
       loggedBytes: 0,
-      // The journal on disk may begin before its base in memory; `shed` leaves no snapshot.
+      // Without a snapshot, the journal was shed up to its base. With one, the base in memory may
+      // be later than the journal's start on disk.
       logStart: found.length === 0 ? deps.journalBase : 0,
       whenApplied: () => state.whenApplied(log.committedIndex),
       write: (order) => this.#write(order),
@@ -143,7 +148,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
   shed(isSound: () => boolean): void {
     const { node, group, log, sessions } = this.#deps;
     const replica = node.isRunning ? node.replica(group) : undefined;
-    // Now, because the entry may be evicted while the state syncs.
+    // Look the entry up now, because it may be evicted while the state syncs.
     const name = replica?.nameAt(Math.min(log.committedIndex, replica.wholeCommit)) ?? null;
     if (name === null || name.index <= this.checkpoint.index) return;
     this.checkpoint.shed(name.index, () => {
@@ -201,7 +206,10 @@ export class ReplicaSnapshots implements SnapshotTaker {
     backend.endOfTurn(() => this.#mark());
   }
 
-  /** A group waits for other snapshots until its log has grown by half an interval. */
+  /**
+   * Whether a snapshot may begin. A group waits for the snapshots of other groups, but only until
+   * its log has grown by half an interval.
+   */
   #hasTurn(): boolean {
     const { log, memory, snapshotLogBytes } = this.#deps;
     this.#waitsFromBytes ??= log.takenBytes;
@@ -214,7 +222,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
     this.#isMarking = false;
     if (!node.isRunning || !this.#isMarkDue || !this.#hasTurn()) return;
     log.flush();
-    // The flush may have used the space for proposals.
+    // After the flush, the replica may accept no more proposals.
     if (log.ballot === 0) return;
     this.#markIndex = node.propose(group, [stateMark]);
     memory.snapshotTurns.began(this);
@@ -230,7 +238,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
       if (canHold) this.#hashing ??= this.#hash(mark);
       return;
     }
-    // An open delivers old commits again.
+    // After an open, old marks are delivered again.
     if (this.checkpoint.isRunning || this.checkpoint.index >= mark) return;
     if (canHold) {
       this.#held = new HeldState(state, backend.timers);
@@ -323,7 +331,7 @@ const holdMsMax = 500;
 /** Interval of checking whether the snapshot has begun, in milliseconds. */
 const checkMs = 1;
 
-/** A state that applies nothing until the snapshot of it has begun. */
+/** Pauses the applying of entries until a snapshot of the state has begun. */
 class HeldState {
   /** Set to 1 once later writes cannot change the snapshot. */
   readonly begun = new Int32Array(new SharedArrayBuffer(4));

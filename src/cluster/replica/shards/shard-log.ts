@@ -53,7 +53,7 @@ export interface ShardLogOptions {
   readonly isOverloaded: () => boolean;
   /** Throws THEMIS_DISK_FULL while the group takes deletes only. Default: it takes all. */
   readonly checkGrowth?: () => void;
-  /** The same while it takes nothing. */
+  /** Throws THEMIS_DISK_FULL while the group refuses deletes too. */
   readonly checkDeletes?: () => void;
   /** Runs a task at the end of this tick. */
   readonly endOfTurn: (task: () => void) => void;
@@ -67,11 +67,15 @@ export interface CommitPause {
 /** Receives the offset of a command in the ring's memory, and its index. */
 type CommandVisitor = (offset: number, index: number) => void;
 
-/** Committed entries that may wait for room, as a part of the ring's whole size. */
+/** Bound of the committed entries that wait for room, as a fraction of the ring's size. */
 const unfedPartMax = 1 / 16;
 
 const noNumber: WriteNumber = { client: 0, sequence: 0 };
 
+/**
+ * Invariants: the reported commit index never falls, and never passes the ring's end, the group's
+ * commit index or a pause; commands are proposed only between `serve` and `leadershipLost`.
+ */
 export class ShardLog implements ReplicatedLog {
   readonly memory: Uint8Array;
   readonly #options: ShardLogOptions;
@@ -129,7 +133,7 @@ export class ShardLog implements ReplicatedLog {
     return this.#takenBytes;
   }
 
-  /** For the memory of the node. */
+  /** The ring, as NodeMemory resizes it. */
   get ring(): Pick<RingWriter, 'bytes' | 'resize' | 'discard'> {
     return this.#ring;
   }
@@ -144,8 +148,8 @@ export class ShardLog implements ReplicatedLog {
   }
 
   /**
-   * True while so many wait that no more are accepted. The leader sends those again after a delay,
-   * so a small window of the ring alone must not cause it.
+   * True while so many committed entries wait for room that new ones are dropped. The leader
+   * resends dropped entries only after a delay, so the bound ignores the ring's current window.
    */
   get isFlooded(): boolean {
     return this.#unfedBytes > this.memory.length * unfedPartMax;
@@ -232,8 +236,8 @@ export class ShardLog implements ReplicatedLog {
   }
 
   /**
-   * Reports no commit of later proposals until `resume`. They need a round of the log anyway, so a
-   * pause of that length delays no writer.
+   * Reports no commit of later proposals until `resume`. Their commit takes a round of replication
+   * anyway, so a pause that short delays no writer.
    */
   pause(): CommitPause {
     const pause = { index: this.#ringIndex };
@@ -342,7 +346,11 @@ export class ShardLog implements ReplicatedLog {
   }
 }
 
-/** The end positions of a ring's records, by index, in a circular buffer. */
+/**
+ * The end positions of a ring's records, by index, in a circular buffer.
+ *
+ * Invariant: it has exactly the indexes from `#first` to `#next` - 1.
+ */
 export class PositionQueue {
   #mask = 1023;
   #ends = new Uint32Array(1024);
@@ -363,6 +371,7 @@ export class PositionQueue {
 
   /** Removes all records up to `index`, which must be present; returns its end position. */
   takeUpTo(index: number): number {
+    assert(index >= this.#first && index < this.#next, 'the ring has the committed record');
     this.#first = index + 1;
     return this.#ends[index % (this.#mask + 1)] as number;
   }

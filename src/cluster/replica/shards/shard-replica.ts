@@ -90,7 +90,7 @@ export interface ShardReplicaDeps {
   readonly auditPace: AuditPace | null;
   /** See StateAuditDeps. */
   readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
-  /** Of the group's committed entries. */
+  /** The session table as of the group's committed entries. */
   readonly sessions: SessionTable;
   readonly commandBytesMax: number;
   readonly blockBytesMax: number;
@@ -106,6 +106,10 @@ export interface ShardReplicaDeps {
   readonly stateFailed: (replica: ShardReplica, error: ThemisError) => void;
 }
 
+/**
+ * Invariants: it serves only under the ballot at which it has restored its transactions and its
+ * slots; its cache, expiry sweeper and repair run only while it serves.
+ */
 export class ShardReplica {
   readonly log: ShardLog;
   readonly store: Store;
@@ -204,7 +208,10 @@ export class ShardReplica {
     });
   }
 
-  /** A failed state would end the store; a replica lets others serve until it is restored. */
+  /**
+   * Wraps the store's listener. A plain store ends when its state fails; a replica is restored
+   * while the others serve.
+   */
   #listenToState(): void {
     const { state, metrics } = this.#deps;
     const { listener } = state.client;
@@ -247,7 +254,7 @@ export class ShardReplica {
     return this.#deps.state.client.appliedIndex;
   }
 
-  /** Pinned versions, whichever replica leads. */
+  /** The number of pinned versions, also at a follower. */
   get liveSnapshots(): number {
     return this.#deps.state.liveSnapshots.count;
   }
@@ -261,17 +268,17 @@ export class ShardReplica {
     return this.log.ballot !== 0 && this.#deps.node.isRunning;
   }
 
-  /** Whether its state can be read, whichever replica leads. */
+  /** Whether the state can be read, also at a follower. */
   get isReadable(): boolean {
     return !this.#hasStateFailed && !this.#isClosed && this.#unapplied?.areIndexed !== false;
   }
 
-  /** Whether its state applies nothing more for lack of disk space, and can be read. */
+  /** Whether the state has stopped applying for lack of disk space, but can still be read. */
   get isStalled(): boolean {
     return this.#unapplied !== null && this.isReadable;
   }
 
-  /** Whether reads see everything up to this version, whichever replica leads. */
+  /** Whether reads here see all writes up to this version, also at a follower. */
   has(version: number): boolean {
     const seen = this.isServing ? this.log.committedIndex : this.appliedIndex;
     return this.isReadable && seen >= version;
@@ -401,7 +408,8 @@ export class ShardReplica {
     await new Promise<void>((resolve) => backend.endOfTurn(resolve));
     this.log.flush();
     if (this.log.ballot === 0) throw notLeader(null);
-    // No write of the session would be taken, and its entry would use the space of elections.
+    // Refuse a session whose writes would all be refused: its entry would use the space kept for
+    // elections.
     this.log.checkDeletes();
     const draft = { payload: new Uint8Array(0), client: 0, clientSequence: 0 };
     const index = node.propose(group, [{ ...draft, kind: entryKinds.sessionStart }]);
@@ -424,7 +432,7 @@ export class ShardReplica {
   }
 
   #serveWhenApplied(ballot: number): void {
-    // `stateFailed` is called when the state failed.
+    // A failure of the state is reported through `stateFailed`.
     this.#serveApplied(ballot).catch(() => undefined);
   }
 
@@ -432,7 +440,7 @@ export class ShardReplica {
     const { state, serves, peerOf } = this.#deps;
     const { committedIndex } = this.log;
     const isApplied = await state.client.tryToApply(committedIndex);
-    // The host has another replica lead.
+    // This state cannot serve; the host hands leadership to another replica.
     if (!isApplied && (!this.isStalled || this.log.isBusy)) return;
     const { participant } = this.store.transactionShard;
     const records = this.#reader[isApplied ? 'iterate' : 'iteratePending'](
@@ -622,7 +630,7 @@ async function restoreTransactions(
   cursor: StoreCursor,
   isLeading: () => boolean,
 ): Promise<void> {
-  // An earlier attempt restored older records.
+  // Drop the records that an earlier attempt restored.
   if (isLeading()) participant.stop();
   for await (const entries of pagesOf(cursor, recordsAtOnce)) {
     if (!isLeading()) return;
@@ -633,16 +641,16 @@ async function restoreTransactions(
 }
 
 /**
- * The entries in the ring of a replica whose state has no disk space for them. A leader indexes
- * its own proposals only; with all others in the pending index, too, such a replica can be read,
- * and can become the leader.
+ * The entries in the ring of a replica whose state has no disk space for them. Normally only a
+ * leader's own proposals are in the pending index. This class adds all other entries, so that the
+ * replica can be read and can lead.
  */
 class UnappliedEntries {
   readonly #pending: PendingIndex;
   readonly #memory: Uint8Array;
-  /** The highest large value that they name; 0 for none. */
+  /** The highest blob number in these entries; 0 for none. */
   highestBlob = 0;
-  /** False once the pending index had no room for one. */
+  /** False once an entry did not fit the pending index. */
   areIndexed = true;
 
   constructor(log: ShardLog, pending: PendingIndex, appliedIndex: number) {

@@ -36,12 +36,18 @@ export interface ShardTerritoryDeps {
   readonly confirm: () => Promise<unknown>;
 }
 
-/** Keys that one page scans, and its bytes before the last entry. */
+/**
+ * Maximum keys that one page scans. A page also ends with the entry that reaches `pageBytesMax`.
+ */
 const pageKeysMax = 1_000;
 const pageBytesMax = 256 * 1024;
 /** Interval of checking whether the transactions have ended, in milliseconds. */
 const pollMs = 2;
 
+/**
+ * Invariant: the generation changes in memory before its record is proposed, so no write of the
+ * former generation follows that record.
+ */
 export class ShardTerritory {
   readonly #deps: ShardTerritoryDeps;
   #current = Territory.whole;
@@ -57,12 +63,15 @@ export class ShardTerritory {
     return this.#current.generation === 0;
   }
 
-  /** Calls with an earlier generation are refused. */
+  /** Rises when slots move. Calls for an earlier generation are refused. */
   get generation(): number {
     return this.#current.generation;
   }
 
-  /** False for the copies of a split: at the former owner, and at the new one before its origin. */
+  /**
+   * Whether the shard owns a key. During a split both shards store it: the old shard stops owning
+   * it when the slot moves, and the new shard begins once the slot map lists it.
+   */
   owns(key: Uint8Array): boolean {
     const territory = this.#current;
     if (territory.lost.length === 0) return this.isWhole || this.#isInSlotMap;
@@ -85,9 +94,9 @@ export class ShardTerritory {
   }
 
   /**
-   * Begins the next generation, without these slots. The former one is refused from the call on.
-   * Resolves when the change is committed and no transaction of the former generation holds a lock.
-   * The shard may have that generation already.
+   * Begins the next generation, without these slots. Calls for the former generation are refused at
+   * once. Resolves when the change is committed and no transaction of the former generation holds a
+   * lock. Idempotent.
    */
   async end(generation: number, slots: readonly number[]): Promise<number> {
     const { committer, log, confirm } = this.#deps;
@@ -191,7 +200,7 @@ export class ShardTerritory {
     }
   }
 
-  /** The generations in which a new shard receives copies are in no map. */
+  /** False while a new shard still receives copies: no slot map lists those generations. */
   get #isInSlotMap(): boolean {
     const { group, slots } = this.#deps;
     return slots()?.shards.includes(shardNumber(group, this.generation)) === true;

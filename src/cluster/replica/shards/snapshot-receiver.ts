@@ -56,6 +56,9 @@ interface Receiving {
   received: number;
 }
 
+/**
+ * Invariants: one snapshot is received or installed at a time; only a verified file is installed.
+ */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
   #receiving: Receiving | null = null;
@@ -84,7 +87,7 @@ export class SnapshotReceiver {
     this.#install(receiving, message)
       .then(() => this.#options.answer(from.node, ballot, index, totalBytes, true))
       .catch(() => {
-        // Damaged in transit, or the disk refused it; the leader offers it again.
+        // The file is damaged or could not be stored. Answering 0 makes the leader send it again.
         this.#options.answer(from.node, ballot, index, 0, false);
       })
       .finally(() => {

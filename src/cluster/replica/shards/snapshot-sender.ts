@@ -14,7 +14,7 @@ import {
   type PaxosGroup,
   type SnapshotProgress,
 } from '../../../protocols/consensus/index.js';
-import { codeOf, viewOf } from '../../../runtime/base/index.js';
+import { assert, codeOf, viewOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   type FileHandle,
@@ -45,24 +45,27 @@ interface Sending {
   /** The snapshot's last entry, which the log may evict meanwhile. */
   readonly name: EntryName;
   readonly head: Uint8Array;
-  /** Stays open, because the next snapshot removes its name. */
+  /** Kept open, because the next snapshot deletes the file. */
   readonly file: FileHandle;
   readonly fileBytes: number;
   sentTo: number;
-  /** Empty parts since the last one with bytes. */
+  /** Probes (empty parts) sent since the last part with bytes. */
   questions: number;
-  /** Answers that are still due to empty parts before that one. */
+  /** Answers to earlier probes that are still outstanding, and must be ignored. */
   stale: number;
   timer: TimerHandle | null;
 }
 
 /**
- * After this many milliseconds without an answer, an empty part asks how far the member is. The
- * part itself is repeated only if it has not arrived: repetitions would choke a slow link.
+ * After this many milliseconds without an answer, an empty part probes the member's progress. The
+ * part itself is resent only if it has not arrived, because duplicates would saturate a slow link.
  */
 const askMs = 500;
 const questionsMax = 60;
 
+/**
+ * Invariants: each member has one transfer at most; each transfer has one open file and one timer.
+ */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   readonly #sending = new Map<number, Sending>();
@@ -83,7 +86,7 @@ export class SnapshotSender {
 
   progress({ node: to }: MemberName, message: SnapshotProgress): void {
     const sending = this.#sending.get(to);
-    // Zero bytes without a transfer is the request of a member that has lost its state.
+    // A member that has lost its state requests a snapshot by reporting zero bytes.
     if (sending === undefined && message.receivedBytes === 0) this.send(to, message.index);
     if (sending === undefined || message.index !== sending.name.index) return;
     if (message.installed) {
@@ -130,6 +133,7 @@ export class SnapshotSender {
       stale: 0,
       timer: null,
     };
+    assert(!this.#sending.has(to), 'a member has one transfer');
     this.#sending.set(to, sending);
     this.#sendPart(sending);
   }

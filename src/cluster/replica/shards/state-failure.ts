@@ -13,6 +13,7 @@ const retryMsMax = 5_000;
  */
 const divergencesMax = 3;
 
+/** Invariants: `damage` is null unless the failure is active; one retry is pending at most. */
 export class StateFailure {
   /** Null while the state serves. */
   #error: ThemisError | null = null;
@@ -87,7 +88,9 @@ export class StateFailure {
     this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
   }
 
-  /** The state was rebuilt as it was opened. Damage that is already known is counted by `end`. */
+  /**
+   * Counts a rebuild during an open. Damage that `begin` has recorded is counted by `end` instead.
+   */
   foundDamaged(why: string): void {
     if (this.#damage !== null) return;
     this.#rebuilds++;
@@ -115,7 +118,7 @@ export class StateFailure {
       );
     }
     if (this.lacksSpace) {
-      // The same for all replicas of the node, so it is listed once.
+      // No group in this sentence, so that the node lists it once for all replicas.
       findings.push(
         `Node ${node}: its drive has no space for the state. Free some; it then goes on.`,
       );

@@ -17,7 +17,7 @@ import { limits } from '../../../runtime/config/index.js';
 export interface LostRun {
   readonly first: number;
   readonly last: number;
-  /** Versions from this entry on lack the slots. */
+  /** The log index from which the shard no longer owns these slots. */
   readonly index: number;
 }
 
@@ -38,7 +38,10 @@ export class Territory {
     this.lost = lost;
   }
 
-  /** `version`: of the record. Throws THEMIS_STATE_CORRUPT or THEMIS_FORMAT_NEWER. */
+  /**
+   * `version` is the log index that wrote the record. Throws THEMIS_STATE_CORRUPT or
+   * THEMIS_FORMAT_NEWER.
+   */
   static decode(bytes: Uint8Array, version: number): Territory {
     const view = viewOf(bytes);
     const runs = (bytes.length - headerBytes) / runBytes;
@@ -91,7 +94,7 @@ export class Territory {
     return bytes;
   }
 
-  /** Whether a version lacks a slot that the state may still have. */
+  /** Whether the slot had moved away at this version. The state may still store its keys. */
   hides(slot: number, version: number): boolean {
     return this.lost.some(({ first, last, index }) => {
       return slot >= first && slot <= last && version >= index;

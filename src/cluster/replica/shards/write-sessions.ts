@@ -14,7 +14,7 @@ import { limits } from '../../../runtime/config/index.js';
 import type { SessionWrite } from '../../../store/contract/index.js';
 
 interface Attached {
-  /** Of the newest accepted write. */
+  /** The sequence number of the newest accepted write. */
   sequence: number;
   /** The outcome of that write. */
   written: Promise<void>;
@@ -22,8 +22,12 @@ interface Attached {
   isOpen: boolean;
 }
 
+/**
+ * Invariant: a write is proposed only if it directly follows the newest accepted write of an open
+ * session.
+ */
 export class WriteSessions {
-  /** Of the committed entries. */
+  /** The session table as of the committed entries. */
   readonly #table: Pick<SessionTable, 'get'>;
   readonly #attached = new Map<number, Attached>();
 
@@ -64,7 +68,7 @@ export class WriteSessions {
     return session.sequence;
   }
 
-  /** Called when an accepted write is rejected after all, or leadership is lost. */
+  /** Closes one session or all, after an accepted write was rejected or leadership was lost. */
   refused(session?: number): void {
     const all = session === undefined ? this.#attached.values() : [this.#attached.get(session)];
     for (const attached of all) if (attached !== undefined) attached.isOpen = false;

@@ -10,7 +10,10 @@ import {
 
 export type Redundancies = Pick<ValidatedOptions, 'redundancy' | 'redundancyByPrefix'>;
 
-/** That of the longest prefix, or else the store's. Undefined: the number of nodes decides. */
+/**
+ * The redundancy of the key's longest matching prefix, or else the store's. Undefined if neither is
+ * set: the number of nodes then decides.
+ */
 export function redundancyOfKey(
   { redundancy, redundancyByPrefix = {} }: Redundancies,
   key: Uint8Array = new Uint8Array(),
@@ -21,7 +24,7 @@ export function redundancyOfKey(
   return longest?.[1] ?? redundancy;
 }
 
-/** A caveat for each redundancy with which so many nodes can store no value. */
+/** A warning for each configured redundancy that needs more than `nodes` nodes. */
 export function tooWideFor(nodes: number, options: Redundancies): string[] {
   const { redundancy, redundancyByPrefix = {} } = options;
   return [redundancy, ...Object.values(redundancyByPrefix)].flatMap((option) => {
@@ -37,11 +40,12 @@ export function tooWideFor(nodes: number, options: Redundancies): string[] {
 }
 
 /**
- * Tolerates as many lost nodes as the log does, at least one, and accepts writes while that many
- * are unreachable. Each fragment is on another node: 1+1 for three nodes, 2+2 for five.
+ * The erasure code for a cluster. It tolerates as many lost nodes as the log does, at least one,
+ * and accepts writes while that many are unreachable. Each fragment is on another node: 1+1 for
+ * three nodes, 2+2 for five.
  *
- * With three zones or more the log survives the loss of any zone. So does a value: it has no more
- * fragments than fit when each zone takes `parity` at most. `zoneSizes`: the nodes of each zone.
+ * With three zones or more the log survives the loss of any zone. A value survives it too, because
+ * no zone gets more than `parity` fragments. `zoneSizes`: the nodes of each zone.
  */
 export function codeOfCluster(
   nodes: number,

@@ -1,6 +1,7 @@
 /**
  * The nodes of a cluster as places that hold fragments, for one leadership of one shard. Searches
- * and deletions carry its fence, so two leaders never delete each other's kept copies.
+ * and deletions carry the leader's ballot as a fencing token, so that a deposed leader cannot
+ * delete a copy that the new one relies on.
  */
 import { must, ThemisError } from '../../../runtime/base/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
@@ -91,7 +92,9 @@ export class ClusterPlaces implements FragmentPlaces {
       .join();
   }
 
-  /** Changes with everything about the nodes after which a survey or a repair may end otherwise. */
+  /**
+   * A fingerprint of the nodes. When it changes, a survey or a repair may have a different result.
+   */
   get membership(): string {
     const zones = this.#deps.zones();
     const nodes = this.#deps.nodes().map(({ node, isLeaving }) => {

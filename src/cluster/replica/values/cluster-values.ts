@@ -6,9 +6,9 @@
  *   name     the manifest is the value of a key in the log of its shard
  *   read     manifest -> find the fragments -> verify, reconstruct missing ones -> bytes
  *
- * A staged value is kept until a write names it, or for `unnamedValueMs`. A write is refused unless
- * its value is kept, so the log never names deleted fragments. Another leader keeps a value after
- * it has found the fragments.
+ * A staged value is *kept* (protected from garbage collection) until a write names it, or for
+ * `unnamedValueMs`. A write is refused unless its value is kept, so the log never refers to deleted
+ * fragments. A new leader first locates the fragments, and then keeps the value.
  */
 
 import { assert, groupBy, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
@@ -59,6 +59,10 @@ export interface ClusterValuesDeps {
   readonly zones: () => ReadonlyMap<number, string>;
 }
 
+/**
+ * Invariant: the fragments of a value are deleted only after this node's running reads of it have
+ * ended.
+ */
 export class ClusterValues implements ValueService {
   readonly pins: BlobPins;
   readonly #deps: ClusterValuesDeps;
@@ -113,7 +117,8 @@ export class ClusterValues implements ValueService {
     const { nodes, zones, options, backend } = this.#deps;
     const beganMs = backend.clock.monotonicMs();
     const all = nodes();
-    // A wider value would keep nodes from leaving. Three never shrink.
+    // Leaving nodes do not count, or the value would keep them from leaving. A cluster never
+    // shrinks below three.
     const staying = all.filter(({ isLeaving }) => !isLeaving);
     const count = Math.max(staying.length, Math.min(all.length, 3));
     const zoneOf = zones();
@@ -128,8 +133,8 @@ export class ClusterValues implements ValueService {
       for await (const chunk of chunks) await stream.write(chunk);
       const { blob, manifest } = await (chunks.isCut === true ? stream.cut() : stream.finish());
       this.#writes.settle(blob, 'committed');
-      // Nodes may have deleted early stripes of a slow value as unnamed. The search also renews the
-      // lease on its earlier parts.
+      // During a slow write, nodes may have collected the first stripes as garbage. The search
+      // detects that, and protects the earlier parts for another period.
       const isLate = backend.clock.monotonicMs() - beganMs > limits.unnamedValueMs / 2;
       if (isLate || before !== undefined) {
         const holders = await this.#holdersOf(manifest);
@@ -152,7 +157,10 @@ export class ClusterValues implements ValueService {
     return this.isKept(value) || this.#writes.isWriting(value);
   }
 
-  /** Called when this node starts to lead a shard, whose previous leader may have released them. */
+  /**
+   * Stops keeping all values. Called when this node starts to lead a shard, because the previous
+   * leader may have deleted them.
+   */
   releaseAll(): void {
     this.#kept.clear();
   }
@@ -220,7 +228,8 @@ export class ClusterValues implements ValueService {
             const isLost = isThemisError(error, 'THEMIS_BLOB_LOST');
             if (!isLost || attempt === limits.blobReadAttempts) throw error;
           }
-          // Nodes return and fragments move. Concurrent chunks share the new search.
+          // Search again: nodes may be back, and fragments may have moved. Concurrent chunks share
+          // the search.
           await heldPause(this.#deps.backend, limits.findFragmentsMs / 2);
           if (holders === known) holders = this.#holdersOf(bytes, this.#deps.nodes());
         }
@@ -315,10 +324,12 @@ const countsPerMs = 16;
 const namesPerMs = 256 * countsPerMs;
 
 /**
- * Numbers for the large values that a node writes. They are unique within a shard even if the
- * clock goes back, because its leader starts above the highest number that the shard names.
+ * Numbers for the large values that a node writes. They are unique within a shard even if the clock
+ * goes back, because its leader starts above the highest number that the shard names.
  *
  *   | milliseconds since 2020 (41 bits) | node (8 bits) | count (4 bits) |
+ *
+ * Invariant: numbers only rise.
  */
 class ValueNames implements BlobNames {
   readonly nonce: Uint8Array;

@@ -7,7 +7,7 @@ import type { FragmentNode, RepairFence } from '../../../store/contract/index.js
 import type { Holder } from './stripe-gathering.js';
 
 interface SearchOptions {
-  /** The default is the reachable ones; asking others takes longer. */
+  /** Default: the reachable nodes. An unreachable one costs a timeout. */
   readonly nodes?: readonly FragmentNode[];
   readonly fence?: RepairFence;
 }

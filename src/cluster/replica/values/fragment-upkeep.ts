@@ -23,6 +23,9 @@ export interface FragmentUpkeepDeps extends Timing {
 /** Most values in one call to the leaders. */
 const askedMax = 1_000;
 
+/**
+ * Invariants: one poll runs at a time; a fragment of a recently touched value is never collected.
+ */
 export class FragmentUpkeep {
   readonly #deps: FragmentUpkeepDeps;
   #timer: TimerHandle | null = null;
@@ -63,7 +66,7 @@ export class FragmentUpkeep {
     }
     if (garbage.size === 0) return 0;
     await this.#visitAll((value, remove) => {
-      // A leader may have searched for it meanwhile, for a write that will name it.
+      // Check `recent` again: a leader may have located the value meanwhile, for a new write.
       if (garbage.has(value) && !fragments.recent.has(value)) remove();
     });
     return garbage.size;

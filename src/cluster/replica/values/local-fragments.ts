@@ -46,9 +46,13 @@ export interface LocalFragmentsDeps {
   readonly hasSnapshot: (group: number) => boolean;
 }
 
+/**
+ * Invariants: the devices are opened once, and never after `close`; a shard's fencing token never
+ * falls.
+ */
 export class LocalFragments implements FragmentNode {
   readonly #deps: LocalFragmentsDeps;
-  /** For fragments that arrive from other nodes. */
+  /** Buffers for fragments that arrive from other nodes. */
   readonly #slab: SharedSlab;
   #opening: Promise<DeviceSet> | null = null;
   #opened: DeviceSet | null = null;
@@ -93,7 +97,7 @@ export class LocalFragments implements FragmentNode {
     return this.#opened?.devices.reduce((sum, { fragments }) => sum + fragments, 0) ?? 0;
   }
 
-  /** A sentence if the node cannot store fragments. */
+  /** For health(): one sentence if the node cannot store fragments. */
   get findings(): string[] {
     const active = this.#opened?.devices.filter(({ role }) => role === 'active') ?? [];
     const [first] = active;
@@ -288,7 +292,7 @@ export class LocalFragments implements FragmentNode {
     place: Parameters<DeviceSet['readPlace']>[0],
     read: FragmentRead,
   ): void {
-    // The device counts as away; if only a volume is missing, the probe loads the others anew.
+    // Treat the device as unmounted. If only one volume is missing, the probe reloads the others.
     if (read.kind === 'failed' && read.code === 'ENOENT') {
       const { path } = devices.readPlace(place);
       devices.reportFault(place.device, new SystemError('ENOENT', 'read', path));
@@ -345,7 +349,10 @@ export class LocalFragments implements FragmentNode {
     return devices;
   }
 
-  /** The node participates. Until then a missing device can be put back, so none is replaced. */
+  /**
+   * Called once the node has joined its groups; recreates missing devices. Until then an operator
+   * can still put a device back.
+   */
   async admit(): Promise<void> {
     this.#isAdmitted = true;
     if (this.#opened !== null) await this.#remakeMissing(this.#opened);
@@ -354,7 +361,7 @@ export class LocalFragments implements FragmentNode {
   async #remakeMissing(devices: DeviceSet): Promise<void> {
     for (const { number, role, state } of devices.devices) {
       if (role !== 'active' || state !== 'failed') continue;
-      // It lies in the node's folder, so a missing one is gone rather than not mounted.
+      // The device is inside the node's folder, so if it is missing it was deleted, not unmounted.
       await devices.remakeDevice(number).catch(() => null); // `findings` reports the device.
     }
   }
@@ -367,6 +374,6 @@ function notSound({ blob, stripe, number }: FragmentName, why: string): ThemisEr
 
 /** Whether the node in this folder has ever stored a fragment. */
 export function hasDevices({ fileSystem }: Pick<Backend, 'fileSystem'>, folder: string): boolean {
-  // Either may be lost: the table of devices is written again, and fragments are rebuilt.
+  // Either file alone is enough: a lost table is rewritten, and lost fragments are rebuilt.
   return ['devices', 'device-0'].some((name) => fileSystem.stat(`${folder}/${name}`) !== null);
 }

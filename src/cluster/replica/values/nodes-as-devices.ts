@@ -57,7 +57,10 @@ export class NodesAsDevices implements WriteDevices {
     );
   }
 
-  /** Writers use it only to report missing fragments, which the leader's survey finds anyway. */
+  /**
+   * Always null. Writers use this only to report missing fragments, which the leader's survey finds
+   * anyway.
+   */
   locate(): null {
     return null;
   }
@@ -74,7 +77,9 @@ export class NodesAsDevices implements WriteDevices {
   }
 }
 
-/** Appends a fragment that is sealed except for its volume. */
+/**
+ * Sends a fragment to a node. Its header still lacks the volume, which the receiving device sets.
+ */
 export function sendFragment(
   kernel: Kernel,
   node: FragmentNode,

@@ -1,7 +1,8 @@
 /**
- * A value that is stored as 1 + 0, as repair sees it in a cluster that asks for parity: as 1 + 1,
- * whose fragment 1 is a copy of fragment 0 on another node. A manifest never changes and has no
- * digest for a real fragment 1; reads of every release take a fragment from any node that has it.
+ * Presents a value that is stored as 1+0 to repair as 1+1, in a cluster that wants parity. Fragment
+ * 1 is then a copy of fragment 0 on another node. A real parity fragment is impossible, because the
+ * manifest is immutable and has no digest for it. Every release reads a fragment from any node that
+ * has it.
  */
 import {
   type FragmentCopy,
@@ -16,7 +17,7 @@ import {
 import type { FragmentName } from '../../../storage/device/index.js';
 
 export class WithSecondCopy implements LocatedValue {
-  /** Its layout only: the digests are those of the stored value. */
+  /** Valid for the layout only: the digests are those of the stored value. */
   readonly manifest: Manifest;
   readonly zones: PlaceZones;
   readonly #stored: LocatedValue;
@@ -29,7 +30,10 @@ export class WithSecondCopy implements LocatedValue {
     this.#slab = slab;
   }
 
-  /** Each copy stands for one of the two fragments, so that neither deletes what the other keeps. */
+  /**
+   * Assigns the best copy to fragment 0 and the rest to fragment 1, so that repair keeps one of
+   * each.
+   */
   copies(name: FragmentName): FragmentCopy[] {
     const rank = ({ state }: FragmentCopy): number => (state === 'sound' ? 0 : 1);
     const all = this.#stored.copies(first(name)).toSorted((a, b) => rank(a) - rank(b));

@@ -78,7 +78,10 @@ export class ShardValues implements BlobSource, BlobSink {
     this.#inUse = true;
   }
 
-  /** Throws THEMIS_SESSION_GAP for a value that is not kept here: an attachment keeps it. */
+  /**
+   * Throws THEMIS_SESSION_GAP for a value that this node does not keep. The client then reattaches
+   * its session, which keeps the value again.
+   */
   checkKept(operations: readonly WriteOperation[]): void {
     for (const operation of operations) {
       if (operation.type !== 'blob') continue;

@@ -30,7 +30,7 @@ export interface StripeSlot {
   readonly manifest: Manifest;
   readonly stripe: number;
   readonly holders: readonly Holder[];
-  /** Of a slot in the slab for the whole stripe. */
+  /** The offset of a slab slot that holds the whole stripe. */
   readonly offset: number;
 }
 
@@ -43,6 +43,7 @@ export function gather(
   return new Gathering(deps, slot).run(wanted);
 }
 
+/** Invariant: each failed attempt removes a source, so `run` ends. */
 class Gathering {
   readonly #stride: number;
   readonly #deps: GatheringDeps;

@@ -1,4 +1,4 @@
-/** Reads that must return with the value, where all nodes are in this process. */
+/** Synchronous reads of large values, for a cluster whose nodes are all in this process. */
 import { must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
@@ -19,7 +19,9 @@ export interface SyncValuesDeps {
   readonly slab: SharedSlab;
 }
 
-/** Throws THEMIS_BLOB_LOST, and THEMIS_VALUE_TOO_LARGE for what is too long for one piece. */
+/**
+ * Throws THEMIS_BLOB_LOST, and THEMIS_VALUE_TOO_LARGE for a value that is too long for one buffer.
+ */
 export function readSync(deps: SyncValuesDeps, bytes: Uint8Array): Buffer {
   const { backend, clusterId, nodes, slab } = deps;
   const manifest = decodeManifest(backend.kernel.kernel, bytes);
@@ -43,10 +45,12 @@ export function readSync(deps: SyncValuesDeps, bytes: Uint8Array): Buffer {
   }
 }
 
-/** More than a node has. */
+/** Upper bound of the devices of one node. */
 const devicesOfNode = 2 ** 20;
 
-/** The devices of all nodes as those of one store: a node's place is part of their numbers. */
+/**
+ * Presents the devices of all nodes as one set. A device's number includes the index of its node.
+ */
 function allDevices(
   nodes: readonly FragmentNode[],
 ): Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'> {

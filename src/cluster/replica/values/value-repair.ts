@@ -46,12 +46,16 @@ interface RepairTerm {
   readonly repair: ShardRepair;
   readonly places: ClusterPlaces;
   readonly timer: TimerHandle;
-  /** At the last poll; null makes the next poll retry. */
+  /** `places.membership` at the last poll; null makes the next poll retry. */
   membership: string | null;
   /** Nodes that the last complete survey asked. */
   surveyed: readonly number[];
 }
 
+/**
+ * Invariant: each leadership has its own ShardRepair, and a step that fails after the leadership
+ * has ended throws THEMIS_NOT_LEADER.
+ */
 export class ValueRepair {
   readonly #deps: ValueRepairDeps;
   #term: RepairTerm | null = null;
@@ -76,7 +80,10 @@ export class ValueRepair {
     return isSafe ? null : { shard: this.#deps.fence().group, surveyed, isFragile, isLost };
   }
 
-  /** The first survey waits for the first poll: a node that starts has not met the others yet. */
+  /**
+   * The first survey waits for the first poll, because a starting node has not reached its peers
+   * yet.
+   */
   start(): void {
     if (this.#term !== null) return;
     const { values, timers } = this.#deps;

@@ -1,6 +1,6 @@
 /**
- * One step of the background audit (state-audit.ts), in a compute thread: it reads about one
- * table's worth of the files that an open leaves unread, and repairs tables by their parity.
+ * One step of the background audit (state-audit.ts), in a compute thread: it verifies about one
+ * table's size of the files that an open does not read, and repairs tables by their parity.
  *
  * A pass goes through the tables of state and snapshot, then through the sealed segments of the
  * log, each from the newest down. So files that are written meanwhile do not prolong it, and one
@@ -50,9 +50,11 @@ import { findSnapshots, type SnapshotOwner, type StoredSnapshot } from './snapsh
 /** Plain data. */
 export interface AuditStep extends SnapshotOwner {
   readonly statePath: string;
-  /** Of a plain store's log. A node reads all of its log when it starts. */
+  /**
+   * The segment size of a plain store's log. Absent for a node, which reads its whole log at start.
+   */
   readonly segmentBytes?: number | undefined;
-  /** From the step before; null for the first step of this process, or of a pass. */
+  /** The rank that the previous step returned; null for the first step of a process or a pass. */
   readonly below: number | null;
 }
 
@@ -66,7 +68,7 @@ export type AuditFinding =
 export interface AuditedStep {
   /** Null at the end of the pass. */
   readonly below: number | null;
-  /** Of this step, of what the pass has yet to read, and of all files. */
+  /** Bytes that this step read, that remain in the pass, and that all files have. */
   readonly bytes: number;
   readonly leftBytes: number;
   readonly totalBytes: number;
@@ -81,7 +83,7 @@ interface AuditedFile {
 
 const format: BlockFormat = { magic: 'THEMISAU', version: 1 };
 const noteBytes = 28;
-/** Above every sequence of a segment. A table's number is added to it. */
+/** The rank of a table is this plus its number, which is above the sequence of any segment. */
 const tablesRank = 2 ** 48;
 
 export function auditStep(step: AuditStep, deps: TableDeps): AuditedStep {
@@ -147,7 +149,7 @@ function snapshotFiles(step: AuditStep, deps: TableDeps): AuditedFile[] {
   return [...unreadable, ...files];
 }
 
-/** A copy of a large state would be too long for a step, and links soon replace it. */
+/** Skips the copy of a large state: it is too long for one step, and links soon replace it. */
 function copiedFiles({ path, bytes }: StoredSnapshot, deps: TableDeps): AuditedFile[] {
   const check = (): AuditFinding | null => {
     try {
@@ -161,7 +163,7 @@ function copiedFiles({ path, bytes }: StoredSnapshot, deps: TableDeps): AuditedF
   return bytes > limits.snapshotIntervalBytesMin ? [] : [{ rank: tablesRank, bytes, check }];
 }
 
-/** Its parity, and the tables that the state no longer has. */
+/** The parity files of a linked snapshot, and those of its tables that the state has deleted. */
 function linkedFiles(
   { path, tables, groups }: LinkedSnapshot,
   { statePath }: AuditStep,
@@ -185,7 +187,7 @@ function linkedFiles(
     const name = parityName(group);
     const check = (): AuditFinding | null => {
       if (hasSoundParity(path, group, deps)) return null;
-      // Otherwise the next snapshot would take it over.
+      // Delete the damaged parity, or the next snapshot would reuse it.
       if (fileSystem.stat(`${path}/${name}`) !== null) fileSystem.unlink(`${path}/${name}`);
       return damaged(name);
     };
@@ -202,7 +204,7 @@ function segmentsOf({ directory, segmentBytes }: AuditStep, deps: TableDeps): Au
   if (segmentBytes === undefined) return [];
   const folder = logDirectory(directory);
   const names = deps.fileSystem.list(folder).filter((name) => segmentSequence(name) !== null);
-  // The last one is being written.
+  // Skip the last segment, which is being written.
   return names.slice(0, -1).map((name) => {
     const rank = segmentSequence(name) ?? 0;
     const check = (): AuditFinding | null => {

@@ -66,9 +66,9 @@ export interface MemoryBackend extends Backend {
   tick(): void;
 }
 
-/** Small enough that records are evicted. */
+/** Small, so that tests exercise eviction. */
 const memoryCacheBytes = 32 * KiB;
-/** So small that the groups of a node compete for it all the time. */
+/** Small, so that the groups of a node always compete for memory. */
 const memoryPlan: MemoryPlan = {
   cacheBytes: 2 * memoryCacheBytes,
   blockCacheBytes: 0,
@@ -132,7 +132,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     },
     cacheBytes: memoryCacheBytes,
     memory: memoryPlan,
-    // Records lie at the start. Filling a whole ring would stall the event loop.
+    // Poisons the start, where the records are. Filling a whole ring would stall the event loop.
     discard: (bytes) => void bytes.fill(0xdd, 0, 256 * KiB),
     openReadHandle: (statePath) => stores.open(statePath),
     startState: (serve, shared, renew) => {

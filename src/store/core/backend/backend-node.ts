@@ -54,7 +54,7 @@ export interface NodeBackendOptions {
   readonly deviceThreads: number;
   /** Size of the read cache, in bytes. */
   readonly cacheBytes: number;
-  /** Of the state's tables. Default true. */
+  /** Whether the state's tables are compressed. Default true. */
   readonly compression?: boolean;
   /** Absent for a plain store. */
   readonly memory?: MemoryPlan;
@@ -64,7 +64,7 @@ export interface NodeBackendOptions {
   readonly shared?: SharedThreads;
 }
 
-/** Tasks that may wait for the threads of all databases together; each has a bound of its own. */
+/** Bound of the compute queue that all databases share. Each database also has its own bound. */
 const sharedQueueMax = 64 * limits.computeQueueMax;
 
 interface SharedThreads {

@@ -27,7 +27,7 @@ export interface Backend extends Runtime {
   readonly fileSystem: FileSystem;
   /** Values expire by the wall time of this clock. */
   readonly expiryClock: Clock;
-  /** Of the store, or of the node that the backend belongs to. */
+  /** The event log of the store or node. */
   readonly events: EventLog;
   readonly kernel: LoadedKernel;
   /** Loaded at the first call: only large values need it. */
@@ -62,11 +62,11 @@ export interface Backend extends Runtime {
   ): Promise<StartedLogClient>;
   /** Size of the read cache of a store, or of all those of a node, in bytes. */
   readonly cacheBytes: number;
-  /** Of a node; a plain store does not use it. */
+  /** The memory budget of a node; a plain store does not use it. */
   readonly memory: MemoryPlan;
   /** Frees the pages of a view, if it can; its contents are undefined afterwards. */
   readonly discard: (bytes: Uint8Array) => void;
-  /** Tables have parity and snapshots can link them: on real files, with the addon. */
+  /** Whether tables have parity and snapshots can link them. Needs real files and the addon. */
   readonly repairsTables: boolean;
   /** Opens the handle that the main loop reads through; before `startState`. */
   openReadHandle(statePath: string): Promise<KeyValueStore>;
@@ -90,7 +90,7 @@ export interface SharedDeps {
   readonly metrics: MetricsArena;
 }
 
-/** The part that a state's loop uses. */
+/** The shared memory that the loop of a state uses. */
 export type StateMemory = Omit<SharedDeps, 'metrics'>;
 
 /** A state that has moved to another folder. */

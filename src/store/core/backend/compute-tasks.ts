@@ -62,7 +62,7 @@ export interface ComputeTarget {
   readonly directory: string;
   readonly kernel: string | undefined;
   readonly identity: Identity;
-  /** Of a state that the task builds. Default true. */
+  /** Whether a state that the task builds is compressed. Default true. */
   readonly compression?: boolean;
 }
 
@@ -172,7 +172,7 @@ const tasks: ComputeTaskTable = {
     packPage(readChanges(query, { fileSystem, kernel, staging: changesStaging() })),
   'read-journal-changes': (query, { fileSystem, kernel }) =>
     packPage(readJournalChanges(query, { fileSystem, kernel, staging: changesStaging() })),
-  // The log may be in use.
+  // Reads without repairing, because the log may be in use.
   'read-journals': (start, { fileSystem, kernel }) => {
     const staging = alignedBytes(stagingBytes);
     return examineLog(start, { fileSystem: unchangedFiles(fileSystem), kernel, staging }).journals;

@@ -59,7 +59,11 @@ export function isStateBroken(error: unknown): error is ThemisError {
   return isThemisError(error, 'THEMIS_STATE_CORRUPT') || isThemisError(error, 'THEMIS_IO');
 }
 
-/** Writes the marker in the background, after the first read that finds damage. */
+/**
+ * Writes the marker in the background, after the first read that finds damage.
+ *
+ * Invariant: the marker is written at most once between two rebuilds, unless the write fails.
+ */
 export class CorruptionMarker {
   readonly #write: (error: ThemisError) => Promise<unknown>;
   #writing: Promise<unknown> | null = null;
@@ -68,7 +72,7 @@ export class CorruptionMarker {
     this.#write = write;
   }
 
-  /** From a failed read until the state is rebuilt. */
+  /** True from a failed read until the state is rebuilt. */
   get isMarked(): boolean {
     return this.#writing !== null;
   }

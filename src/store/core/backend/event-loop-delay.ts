@@ -8,7 +8,7 @@ import { type Clock, nodeClock } from '../../../runtime/io/index.js';
 /** Period of the timer; it is subtracted from each measurement. */
 const resolutionMs = 5;
 const nanosecondsPerSecond = 1e9;
-/** The histogram keeps three digits of each value. */
+/** Relative rounding error of the histogram, which keeps three digits of each value. */
 const roundedShare = 0.002;
 
 /** Quantiles and maximum cover the time since the last sample; count and sum are cumulative. */
@@ -71,8 +71,8 @@ export class EventLoopDelay {
   }
 
   /**
-   * The histogram lacks the periods in which it is reset, so a block next to a sample shows only as
-   * time that its periods do not add up to.
+   * The histogram loses the period in which it is reset. A stall next to a sample therefore shows
+   * only as elapsed time that the recorded periods do not account for.
    */
   #unseenSeconds(): number {
     const { count, mean, monotonicMs } = this.#source;

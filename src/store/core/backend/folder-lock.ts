@@ -7,8 +7,8 @@
  *   claim of the folder           beside LevelDB's, on Linux      release only
  *
  * The first two exclude each other, so different versions do, too. LevelDB creates files beside
- * LOCK before it locks. If such files exist, a holder may remain that has only its claim: the claim
- * is then tried, and the files are removed.
+ * LOCK before it locks. If such files exist, their process may have lost its record lock and still
+ * hold its claim. So the claim is taken first, and then the files are removed.
  *
  * LOCK itself is never removed: a lock on a removed file excludes no other process. Operators do
  * remove it, so on Linux a holder also claims the folder above `lock`, and nobody creates LOCK
@@ -70,7 +70,7 @@ interface LockedUse {
   end: () => void;
 }
 
-/** By the newest lock of each folder: a folder that was removed and recreated may have two. */
+/** By folder, for its newest lock: a folder that was removed and recreated may have two locks. */
 const uses = new Map<string, LockedUse>();
 
 /** Calls `end` before this process unlocks the folder. */
@@ -102,7 +102,7 @@ function makeLockFolder(path: string): void {
   }
 }
 
-/** Null when another holder has it, also one whose LOCK was removed. */
+/** Null if the folder is locked already, even if the holder's LOCK was removed. */
 async function takeClaimed(directory: string, kernel?: string): Promise<FolderLock | null> {
   const unclaim = await claimFolder(directory);
   let lock: FolderLock | null = null;
@@ -119,7 +119,7 @@ async function takeClaimed(directory: string, kernel?: string): Promise<FolderLo
   return { release: async () => void (await Promise.all([unclaim?.(), release()])) };
 }
 
-/** Null when another holder has it. */
+/** Null if the folder is locked already. */
 async function take(path: string, kernel: string | undefined): Promise<FolderLock | null> {
   const file = `${path}/LOCK`;
   // Checked first: opening and closing LOCK would drop the record lock of this process.
@@ -192,7 +192,7 @@ async function hold(path: string): Promise<ClassicLevel> {
   return level;
 }
 
-/** LevelDB's files but LOCK. Other files in the folder are not ours to remove. */
+/** The names of LevelDB's files, except LOCK. Other files in the folder are never removed. */
 const levelNames = /^(CURRENT|LOG|LOG\.old|MANIFEST-\d{6,}|\d{6,}\.(log|ldb|sst|dbtmp))$/;
 
 function remainsOfLevel(path: string): string[] {

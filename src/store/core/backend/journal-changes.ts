@@ -2,8 +2,8 @@
  * Reads the changes of a replicated shard from the files of its node's log, retired ones included.
  * It runs in a compute thread.
  *
- * A journal also has entries that a later leader replaced. So a block counts only once a later
- * record has it committed, or it leads to an entry that the caller knows to be.
+ * A journal also contains entries that a later leader replaced. So a block is returned only if a
+ * later record marks it as committed, or if its hash chain leads to the committed entry `last`.
  */
 
 import {
@@ -20,11 +20,11 @@ import type { LogFiles } from './log-service.js';
 
 /** Plain data. */
 export interface JournalQuery extends Omit<ChangeQuery, 'upTo'> {
-  /** A committed entry, at which the page ends at the latest. */
+  /** A committed entry. The page ends at or before it. */
   readonly last: EntryName;
 }
 
-/** The page ends after `query.after`. Throws THEMIS_REVISION_COMPACTED. */
+/** The page covers at least one entry. Throws THEMIS_REVISION_COMPACTED. */
 export function readJournalChanges(query: JournalQuery, deps: LogFiles): ChangePage {
   return readHistory({ ...query, upTo: query.last.index }, deps, {
     firstIn: (sequence) => firstAcceptedIn(sequence, query, deps),
@@ -32,7 +32,10 @@ export function readJournalChanges(query: JournalQuery, deps: LogFiles): ChangeP
   });
 }
 
-/** A block replaces all entries from its first on, so the journal has every later one after it. */
+/**
+ * An accepted block replaces all entries from its first index on, so a read from this segment finds
+ * every later entry.
+ */
 function firstAcceptedIn(sequence: number, query: JournalQuery, deps: LogFiles): number | null {
   const { log, stream } = query;
   const end = Math.min(log.limit, (sequence + 1) * log.segmentBytes);
@@ -71,12 +74,13 @@ function readPage(query: JournalQuery, deps: LogFiles, position: number): Change
   }
 }
 
+/** Invariant: the page has only committed entries, without a gap. */
 class JournalFold {
   readonly page: ChangePageBuilder;
   readonly #last: EntryName;
   /** Blocks after the end of the page that are not known to be committed; each continues the last. */
   #open: { readonly block: EntryBlock; readonly position: number }[] = [];
-  /** Set when the entry after the page is missing: the journal continues after this one. */
+  /** Set if the journal has a gap after the page: the last index of that gap. */
   nextKept: number | null = null;
 
   constructor({ range, after, last }: JournalQuery) {
@@ -88,7 +92,7 @@ class JournalFold {
     return this.nextKept !== null || this.page.upTo >= this.#last.index;
   }
 
-  /** Of the first record that the next page needs, if that was read already. */
+  /** The log position of the first record that the next page needs, if it was read already. */
   get position(): number | undefined {
     return this.#open[0]?.position;
   }

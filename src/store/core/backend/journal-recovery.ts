@@ -40,16 +40,18 @@ export interface JournalFound {
   readonly lost: string | null;
 }
 
-/** Bytes of one piece of memory for records. */
+/** Size of one buffer of recovered records. */
 const pieceBytes = 256 * KiB;
 
-/** Pieces that are filled, at least, between two searches for unused ones. */
+/** Minimum number of buffers filled between two searches for unused ones. */
 const sweptAfterPieces = 8;
 
 /**
- * The records of one group. In shared pieces, a quiet group would retain those of all others.
- * Pieces whose blocks the replay has discarded are used again: new memory for a long log costs more
- * in page faults and collections than its verification.
+ * Buffers for the records of one group. If groups shared buffers, a quiet group would pin the
+ * records of all others. A buffer is reused once the replay has discarded its blocks: for a long
+ * log, new memory costs more in page faults and garbage collection than verifying the log does.
+ *
+ * Invariant: no buffer is reused while a block of the replay refers to it.
  */
 class RecordPieces {
   readonly #replay: JournalReplay;
@@ -93,6 +95,7 @@ class RecordPieces {
   }
 }
 
+/** Invariants: a group takes no more records after its first invalid one; other groups continue. */
 export class JournalRecovery {
   readonly #kernel: Kernel;
   readonly #options: JournalOptions;

@@ -15,17 +15,17 @@ export interface ChangeQuery {
   readonly log: LogPlace;
   readonly stream: number;
   readonly range: KeyRange;
-  /** Changes after this version ... */
+  /** The page has the changes after this version. */
   readonly after: number;
-  /** ... up to this one, which is committed and before `log.limit`. */
+  /** The last version to read. It is committed, and lies before `log.limit`. */
   readonly upTo: number;
-  /** From the previous page; null to search for it. */
+  /** The log position that the previous page returned; null to search for it. */
   readonly position: number | null;
 }
 
 /** Most bytes of log that one call scans while few changes are in the range. */
 export const scannedBytesMax = 16 << 20;
-/** A fraction of a page: what is read past its end is read again for the next one. */
+/** Small against a page, because bytes read past the page's end are read again for the next. */
 const readAheadBytes = 256 << 10;
 
 /** Throws THEMIS_REVISION_COMPACTED when the log no longer has all of the changes. */

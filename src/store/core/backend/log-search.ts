@@ -4,7 +4,7 @@
  * call is refused only if too many keys are waiting already.
  */
 
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { queueMicrotask } from '../../../runtime/io/index.js';
 import type { KeyOperation } from '../../../storage/state/index.js';
@@ -22,6 +22,7 @@ interface WaitingKey {
   readonly reject: (error: unknown) => void;
 }
 
+/** Invariants: at most `limits.logReadTasksMax` tasks run; keys are dispatched in call order. */
 export class LogSearch {
   readonly #options: LogSearchOptions;
   /** Keys requested in this tick. */
@@ -68,6 +69,7 @@ export class LogSearch {
   }
 
   async #read(wanted: readonly WaitingKey[]): Promise<void> {
+    assert(this.#running < limits.logReadTasksMax, 'reads of the log are bounded');
     this.#running++;
     try {
       const found = await this.#options.find(wanted.map(({ key }) => key));

@@ -39,14 +39,17 @@ export const commandStream = 0;
 
 /** Plain data, sent to the log thread. */
 export interface LogStart {
-  /** The folder shows that it had a log; without that, its creation may have been interrupted. */
+  /**
+   * Whether other files prove that the folder had a log. If not, its creation may have been
+   * interrupted.
+   */
   readonly hasRun?: boolean;
   readonly directory: string;
   readonly identity: Identity;
   readonly syncMode: SyncMode;
-  /** The option of that name; only a log in a thread has a use for it. Default false. */
+  /** See the option `inlineCommit`. Only a log in a thread uses it. Default false. */
   readonly inlineCommit?: boolean;
-  /** Default: that of the log, `newSegmentBytes` for one without a file. */
+  /** Default: the size in the log's files, or `newSegmentBytes` for a new log. */
   readonly segmentBytes?: number | undefined;
   /** Default limits.segmentBytes. */
   readonly newSegmentBytes?: number | undefined;
@@ -57,15 +60,20 @@ export interface LogStart {
   readonly acceptLoss: boolean;
   /** Records after this index go into the backlog. */
   readonly appliedIndex: number;
-  /** Of the state's last record; a log that has another record there is refused. 0: unknown. */
+  /**
+   * The ballot of the state's last record, or 0 if unknown. A log whose record at that index has
+   * another ballot is refused.
+   */
   readonly appliedBallot?: number;
-  /** By how much the ballot rises. Default 1; by chance, it tells copies of a folder apart. */
+  /**
+   * How much the ballot rises. Default 1. A random step makes copies of a folder distinguishable.
+   */
   readonly ballotStep?: number;
   /** A snapshot can bring the state up to this index. Default 0. */
   readonly snapshotIndex?: number;
   /** Index of the newest snapshot; see `grownBytes`. Default 0. */
   readonly checkpointIndex?: number;
-  /** Streams are journals of groups: they are folded, and there is no backlog. */
+  /** Set for a node: its streams are the journals of groups, and are replayed without a backlog. */
   readonly journals?: JournalOptions;
 }
 
@@ -96,7 +104,7 @@ export interface LogReport {
   readonly batchBytesMax: number;
   readonly records: number;
   readonly bytes: number;
-  /** Of the segments that recovery has skipped. */
+  /** Bytes of the segments that recovery has skipped. */
   readonly unreadBytes: number;
   /** Bytes of the records after the newest snapshot; estimated where recovery skipped them. */
   readonly grownBytes: number;
@@ -160,7 +168,7 @@ export function examineLog(start: LogStart, deps: LogFiles): LogReport {
   return reportOf({ ...promisesOf(before, before), mode: start.syncMode, batchBytesMax });
 }
 
-/** Only a log that can be written reports these. */
+/** The fields that differ between a writable log and one that is only examined. */
 type RunReport = Pick<LogReport, keyof Promises | 'mode' | 'batchBytesMax'>;
 
 /** Where a log is cut if its loss is accepted; see RecoverLogDeps. */
@@ -252,13 +260,13 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     replayFrom,
     journals,
   });
-  // With a mark, a new log beside a state would pass for one that a snapshot has emptied.
+  // A new log beside an old state gets no mark, or it would look like a truncated log.
   const isNewBesideState = recovered.tail.batchNumber === 1 && start.appliedIndex > 0;
   const isWanting = isNewBesideState || lacksStart(start, stream?.firstIndex ?? 0, journals);
   return { before, options, recovered, reportOf, replayFrom, isWanting };
 }
 
-/** The files that the log keeps beside its segments. */
+/** The sizes of the log's ballast, reserve and history; see wal/space-plan.ts. */
 function spaceKeeping(
   { reserveBytes = 0, journals, historyBytes }: LogStart,
   segmentBytes: number,
@@ -267,13 +275,13 @@ function spaceKeeping(
     ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
     // Any record may need a whole segment, and votes wait behind it.
     reserveBytes: Math.min(reserveBytes, limits.nodeReserveParts * segmentBytes),
-    // Leaders refuse deletes early, and a node without a log takes part in no election.
+    // A node gives nearly all of its reserve to segments, because it cannot vote without its log.
     keptShare: journals === undefined ? undefined : 1 / limits.nodeReserveParts,
     historyBytes,
   };
 }
 
-/** A node folds its journals from their beginning. */
+/** Where recovery may begin. Undefined for a node, which replays its journals from the start. */
 function appliedRecordOf({ journals, appliedIndex }: LogStart) {
   return journals === undefined ? { stream: commandStream, index: appliedIndex } : undefined;
 }
@@ -302,7 +310,10 @@ function lacksStart(
   });
 }
 
-/** Before the run begins, which would note the end of the wrong log in the superblock. */
+/**
+ * Refuses a log and a state from different copies of a store. It must run before `beginRun`, which
+ * would store the end of the wrong log in the superblock.
+ */
 function requireOwnState(start: LogStart, { stream, index, ballot }: LogRecord): void {
   const { directory, appliedIndex, appliedBallot = 0 } = start;
   if (index !== appliedIndex || stream !== commandStream) return;
@@ -316,19 +327,19 @@ function requireOwnState(start: LogStart, { stream, index, ballot }: LogRecord):
   );
 }
 
-/** A node goes on after a loss, because others have its records. */
+/** A node starts despite lost records, because other nodes have them. */
 function refusesLoss({ acceptLoss, journals }: LogStart): boolean {
   return !acceptLoss && journals === undefined;
 }
 
 /**
- * The superblock keeps where the log begins and how far it has come, so that a loss is detected.
+ * Callbacks that store the log's start and end in the superblock, so that lost files are detected.
  */
 function positionKeeping(start: LogStart, { fileSystem, kernel }: LogFiles) {
   const reached = (position: number) => {
     raiseLogPosition(fileSystem, start.directory, kernel, position, start.identity);
   };
-  // The records are durable: a close that cannot note their end leaves the folder as a crash does.
+  // A failure is ignored: the records are durable, and the folder then looks as after a crash.
   const ended = (position: number) => void outcomeOf(() => reached(position));
   const retires = (sequence: number) => {
     raiseFirstSequence(fileSystem, start.directory, kernel, sequence + 1, start.identity);
@@ -427,7 +438,7 @@ function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
     ballot: before.ballot + (start.ballotStep ?? 1),
     ballotCeiling: ceilingFor(before.ballotCeiling),
     logPosition: log?.position ?? before.logPosition,
-    // A log whose loss was accepted may begin anew.
+    // After an accepted loss, the log may restart at a lower sequence.
     firstSequence: log !== null && log.sequence < before.firstSequence ? 0 : before.firstSequence,
   };
   writeSuperblock(fileSystem, superblockPath(start.directory), kernel, next);
@@ -446,7 +457,7 @@ function promisesOf(before: Superblock, now: Superblock) {
   };
 }
 
-/** Before the first start: nothing was promised. */
+/** The superblock of a new folder, without promises. */
 function firstSuperblock(identity: Identity): Superblock {
   const { clusterId, nodeId } = identity;
   return {

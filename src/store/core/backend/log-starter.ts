@@ -42,6 +42,7 @@ export interface LogStarterOptions {
   readonly prepare: PreparationPool['prepare'];
 }
 
+/** Invariant: it uses one thread at a time. */
 export class LogStarter {
   readonly #options: LogStarterOptions;
   #user: ThreadUser | null = null;
@@ -55,7 +56,7 @@ export class LogStarter {
     if (!this.#options.isNode) this.#user ??= threadFor(directory).use();
   }
 
-  /** The same for a node, whose backend takes no lock. */
+  /** `warm` for a node, which gets a thread of its own. */
   warmAlone(directory: string): void {
     this.#userFor(directory, false);
   }

@@ -60,6 +60,7 @@ interface ServedLog {
   readonly requests: ThreadRequest[];
 }
 
+/** Invariants: `#served` and `#logs` have the same logs; every request is answered or refused. */
 class ServedLogs {
   readonly #port: ThreadPort;
   readonly #words: Int32Array;
@@ -68,7 +69,7 @@ class ServedLogs {
   #fileSystem: FileSystem | null = null;
   /** By part number. */
   readonly #served = new Map<number, ServedLog>();
-  /** The logs that take turns. */
+  /** The logs that `serveLogs` runs in rotation. */
   readonly #logs = new Set<LogThread>();
 
   constructor(port: ThreadPort, words: Int32Array) {
@@ -143,7 +144,9 @@ class ServedLogs {
     for (const request of served.requests) this.#port.refuse(request, endedError());
   }
 
-  /** The logs block the thread, so each one also receives the requests for the others. */
+  /**
+   * The log loop blocks the thread's event loop, so each log also dispatches the others' requests.
+   */
   #portOf(part: number): ThreadPort {
     return {
       ...this.#port,

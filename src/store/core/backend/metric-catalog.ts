@@ -217,7 +217,10 @@ function defineErrors(arena: MetricsArena): (code: string) => void {
 /** Null: there is no verdict yet, because the store is being opened. */
 type ShowHealth = (health: Pick<Health, 'verdict' | 'mayFail'> | null) => void;
 
-/** For a node without a verdict. It serves nothing, and must not outvote those that say `failed`. */
+/**
+ * The gauges of a node that has no verdict yet. It serves nothing, so it must not look healthier
+ * than nodes that report `failed`.
+ */
 export const unjudgedNode = { verdict: 'failed', mayFail: 0 } as const;
 
 /** The verdict as gauges, for alerts. */

@@ -17,9 +17,12 @@ import type {
 
 /** Lines that are written in one tick: about half a millisecond. */
 const linesAtOnce = 150;
-/** A family costs as much as so many lines. */
+/** The fixed cost of a metric family, in lines. */
 const familyLines = 4;
-/** For a line without it, prom-client adds a new object to a WeakMap, which slows the collector. */
+/**
+ * Without this field, prom-client adds an object to a WeakMap for each line, which slows garbage
+ * collection.
+ */
 const sharedLabels = {};
 
 export function nextTick(): Promise<void> {
@@ -85,7 +88,7 @@ interface RegisteredStore {
 
 /** One metric of an application's registry, with the series of all stores that have it. */
 class SharedMetric {
-  /** A registry in OpenMetrics' format removes `_total` from it. */
+  /** Mutable, because a registry in the OpenMetrics format strips the suffix `_total`. */
   name: string;
   readonly type: Collected['type'];
   readonly help: string;
@@ -108,7 +111,7 @@ class SharedMetric {
     return { name, help, type, values, aggregator };
   }
 
-  /** The numbers are the store's, and `resetMetrics` leaves them. */
+  /** Does nothing: the store owns the values, so `resetMetrics` must not change them. */
   reset(): void {}
 }
 
@@ -151,7 +154,7 @@ export async function register(
   };
 }
 
-/** A registry asks all of its metrics at once; they share one scrape. */
+/** A registry collects all of its metrics concurrently; they share one scrape. */
 function shared(scrape: () => Promise<Scrape>): () => Promise<Scrape> {
   let pending: Promise<Scrape> | null = null;
   return () => {

@@ -39,7 +39,7 @@ export interface MetricsOptions {
   readonly sample: () => void;
   /** Its metrics follow those of the arena. */
   readonly archive?: ArchiveSlot | undefined;
-  /** Families whose series come and go. */
+  /** Metric families whose set of series changes at run time. */
   readonly families?: () => readonly MetricFamily[];
 }
 

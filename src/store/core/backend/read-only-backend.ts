@@ -49,7 +49,7 @@ export function readingOnly(threads: DeviceThreads): DeviceThreads {
   };
 }
 
-/** Recovery would begin a new log, which takes a write. */
+/** Refuses a log without files: recovery would create a segment, which needs a write. */
 function requireSegments(fileSystem: FileSystem, directory: string): void {
   const folder = logDirectory(directory);
   const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);

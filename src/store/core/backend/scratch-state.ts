@@ -1,7 +1,7 @@
 /**
- * The state of a read-only store. LevelDB writes when it opens, so it opens a temporary folder with
- * links to the tables, which it never changes, and copies of the other files. A rebuilt state lies
- * beside that.
+ * The state of a read-only store. LevelDB writes when it opens, so it gets a temporary folder. That
+ * folder has links to the tables, which LevelDB never changes, and copies of the other files. A
+ * rebuilt state goes there too.
  */
 import {
   type FileSystem,

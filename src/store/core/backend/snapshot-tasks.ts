@@ -45,7 +45,7 @@ export interface StoredSnapshot {
 }
 
 export interface SnapshotSurvey {
-  /** Newest first. Their descriptions are verified; contents are verified on use. */
+  /** Newest first. Manifests are verified here, and contents when they are used. */
   readonly snapshots: readonly StoredSnapshot[];
   readonly setAside: readonly SnapshotSetAside[];
 }
@@ -84,7 +84,7 @@ export interface SnapshotPruning extends SnapshotOwner {
 type SnapshotFolderDeps = Pick<TableDeps, 'fileSystem' | 'kernel'>;
 type StateReadDeps = TableDeps & { readonly stores: KeyValueStores };
 
-/** For an open: removes what a crash has left first. */
+/** Like `findSnapshots`, but first removes the partial snapshots that a crash has left. */
 export function surveySnapshots(owner: SnapshotOwner, deps: SnapshotFolderDeps): SnapshotSurvey {
   prepareSnapshots(deps.fileSystem, owner.directory);
   deps.fileSystem.removeTree(partialLinkedPath(owner.directory));
@@ -92,8 +92,8 @@ export function surveySnapshots(owner: SnapshotOwner, deps: SnapshotFolderDeps):
 }
 
 /**
- * Moves damaged ones aside. `full` reads all of a copy, and the parity of a linked one. Throws
- * THEMIS_FORMAT_NEWER and THEMIS_FOLDER_FOREIGN.
+ * Lists the snapshots, and moves damaged ones aside. `full` verifies the whole file of a copy, and
+ * the parity of a linked snapshot. Throws THEMIS_FORMAT_NEWER and THEMIS_FOLDER_FOREIGN.
  */
 export function findSnapshots(
   { directory, identity }: SnapshotOwner,
@@ -137,7 +137,7 @@ export function takeSnapshot(order: SnapshotOrder, deps: StateReadDeps): Promise
   return readingState(order, deps, async (store, hooks) => {
     const { tables } = store;
     if (tables !== undefined && (order.kind ?? kindFor(order.statePath, deps)) === 'links') {
-      // Other nodes have what a replica loses.
+      // A replica needs no parity, because other nodes can restore it.
       const hasParity = order.identity.group === undefined;
       const linking = {
         ...order,
@@ -160,7 +160,7 @@ export function takeHash(read: StateRead, deps: StateReadDeps): ReturnType<typeo
 
 function kindFor(statePath: string, { fileSystem, kernel }: SnapshotFolderDeps): SnapshotKind {
   const tables = tablesIn(fileSystem, statePath, kernel)?.live;
-  // A MANIFEST that is being replaced, as only that of a large state is, reads as none.
+  // Undefined while LevelDB replaces its MANIFEST, which happens only in a large state.
   return tables !== undefined && bytesOfTables(tables) <= limits.smallStateBytesMax
     ? 'copy'
     : 'links';

@@ -3,7 +3,7 @@
  * Positions refer to the ring.
  */
 
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { assert, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { holdProcess, isTransient, queueMicrotask } from '../../../runtime/io/index.js';
 import type { BlobReference, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
@@ -55,13 +55,17 @@ export function noSpaceForState(): ThemisError {
   return new ThemisError('THEMIS_DISK_FULL', message);
 }
 
+/**
+ * Invariants: the committed index never falls, and the applied index never passes it; one restart
+ * runs at a time; a failure is final, and rejects every waiter.
+ */
 export class StateClient {
   readonly #control: StateControl;
   #driver: StateDriver;
   readonly #restart: RestartState | null;
   readonly #waiters: AppliedWaiter[] = [];
   readonly #syncs = new Map<number, AppliedWaiter>();
-  /** End the waits of `unlessStalled`. */
+  /** The reject functions of the pending `unlessStalled` calls. */
   readonly #impatient = new Set<(error: ThemisError) => void>();
   readonly #restartWaiters: (() => void)[] = [];
   #wasStalled = false;
@@ -80,7 +84,7 @@ export class StateClient {
   #isClosing = false;
   /** No restart may begin: the folder is about to be unlocked. */
   #isClosed = false;
-  /** The newest commit since the state is held. */
+  /** The newest commit that arrived during `hold`. */
   #next: { readonly position: number; readonly index: number } | null = null;
   /** Called when `isStalled` has become true. */
   onStalled: () => void = () => undefined;
@@ -123,15 +127,15 @@ export class StateClient {
     return this.#isRestartStalled || this.#control.stalled;
   }
 
-  /** An attempt of the running restart has found no space. */
+  /** Called when an attempt to restart the state has found no disk space. */
   restartStalled(): void {
     this.#isRestartStalled = true;
     this.#noteStall();
   }
 
   /**
-   * For callers, who must not wait for disk space: rejects with THEMIS_DISK_FULL when the state
-   * stalls before `work` ends. The work itself goes on.
+   * Keeps user calls from waiting for disk space: rejects with THEMIS_DISK_FULL if the state stalls
+   * before `work` ends. The work itself continues.
    */
   unlessStalled<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -160,6 +164,7 @@ export class StateClient {
       this.#next = { position, index };
       return;
     }
+    assert(index >= this.#committedIndex, 'the committed index never falls');
     this.#committedIndex = index;
     this.#control.publishCommitted(position);
     // Applying can wait, because reads find pending writes.
@@ -239,7 +244,7 @@ export class StateClient {
   /** Resolves when the history of the snapshots that are closed now has been removed. */
   async whenPruned(snapshots: LiveSnapshots): Promise<void> {
     const { released } = snapshots;
-    // The loop prunes after each sync, whose answer is the only progress that can be awaited.
+    // The loop prunes after each sync, and only a sync can be awaited.
     while (snapshots.historyRecords > 0 && ((this.#control.pruned - released) | 0) < 0) {
       await this.sync();
     }
@@ -290,7 +295,7 @@ export class StateClient {
   #changed(): void {
     this.#watching = false;
     if (this.#control.failed) {
-      // A commit that comes meanwhile must not find the same failure again.
+      // Stay in `watching`, so that a commit during the restart does not handle this failure again.
       this.#watching = true;
       this.#restarting = this.#driver
         .failure()

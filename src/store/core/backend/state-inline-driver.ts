@@ -18,6 +18,7 @@ export interface StateInlineDriverOptions {
   readonly defer: (task: () => void) => void;
 }
 
+/** Invariant: one turn of the loop runs at a time, and none after a failure. */
 export class StateInlineDriver implements StateDriver {
   readonly #options: StateInlineDriverOptions;
   #scheduled = false;

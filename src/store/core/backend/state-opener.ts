@@ -14,6 +14,7 @@ import type { LogReport } from './log-service.js';
 import type { SnapshotSurvey } from './snapshot-tasks.js';
 import { type PreparedState, stateDirectory } from './state-service.js';
 
+/** Invariant: the handle is closed whenever the state may be set aside. */
 export class StateOpener {
   readonly #backend: Backend;
   readonly #setting: ComputeTarget;
@@ -36,7 +37,7 @@ export class StateOpener {
     await this.close();
     const audit = await this.#backend.compute('audit-state', this.#setting);
     const prepared = await this.#prepareAfter(audit, logStart, handle);
-    // The tables of a linked snapshot are put back unread.
+    // A restore from a linked snapshot does not read its tables, so the audit must.
     const linked = this.#snapshots.find(({ kind }) => kind === 'links');
     const unreadBytes = (prepared.rebuilt === null ? audit.unreadBytes : linked?.bytes) ?? 0;
     return { ...prepared, checked: { repairs: audit.repairs ?? 0, unreadBytes } };
@@ -65,7 +66,7 @@ export class StateOpener {
     }
   }
 
-  /** The index up to which `closeGap` could bring this state; a rebuilt one is there already. */
+  /** The index that `closeGap` could reach from a snapshot; 0 if the state was just rebuilt. */
   reach({ rebuilt }: PreparedState): number {
     return rebuilt === null ? (this.#snapshots[0]?.index ?? 0) : 0;
   }

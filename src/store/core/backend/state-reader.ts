@@ -86,7 +86,7 @@ export function findInLog(
   return searches.map(({ found }) => found);
 }
 
-/** The newest place of each key that was not read yet: batch, then record. */
+/** Groups the searches by their next log position to read: by batch, then by record index. */
 function nextPlaces(searches: readonly KeySearch[]): Map<number, Map<number, KeySearch[]>> {
   const batches = new Map<number, Map<number, KeySearch[]>>();
   for (const search of searches) {
@@ -114,6 +114,7 @@ export interface StateReaderOptions {
   readonly shown?: (cursor: StoreCursor, version: number) => StoreCursor;
 }
 
+/** Invariant: once the backlog is applied, it is never read again. */
 export class StateReader {
   readonly #options: StateReaderOptions;
   readonly #reader: VersionedReader;
@@ -183,7 +184,7 @@ export class StateReader {
     return this.#options.shown?.(cursor, version) ?? cursor;
   }
 
-  /** See VersionedReader. Throws THEMIS_DISK_FULL while there is a backlog: it has no order. */
+  /** See VersionedReader. Throws THEMIS_DISK_FULL while there is a backlog, which is not sorted. */
   iteratePending(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
     if (this.#backlog !== null) throw noSpaceForState();
     const cursor = this.#reader.iteratePending(range, version, hasExpired);
@@ -222,7 +223,7 @@ export class StateReader {
     return this.#leftBy(own, found, hasExpired);
   }
 
-  /** The value that an operation leaves under its key. */
+  /** The value of a key after this operation. */
   #leftBy(
     key: Uint8Array,
     found: KeyOperation,

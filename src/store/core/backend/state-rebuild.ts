@@ -22,7 +22,7 @@ export interface StateRebuild {
   /** Folder of the new state. */
   readonly to: string;
   readonly log: LogPlace;
-  /** The report of the damage. */
+  /** The message of the error that found the damage. */
   readonly damage: string;
   /** The last record that the damaged state had applied. */
   readonly appliedIndex: number;
@@ -131,7 +131,7 @@ async function replay(
   }
 }
 
-/** Newest first, up to the first segment that cannot be read. */
+/** The possible starts of a replay, newest first, back to the first unreadable segment. */
 function logStarts(log: LogPlace, { fileSystem, kernel }: StateDeps): ReplayStart[] {
   const query = { log, stream: commandStream };
   const deps = { fileSystem, kernel, staging: alignedBytes(stagingBytes) };
@@ -148,7 +148,9 @@ function logStarts(log: LogPlace, { fileSystem, kernel }: StateDeps): ReplayStar
   return starts;
 }
 
-/** Newest first, but snapshots that are no newer than any pinned version come before the others. */
+/**
+ * The snapshots to try, newest first. Those that can rebuild every pinned version are preferred.
+ */
 function snapshotsFor(rebuild: StateRebuild, deps: StateDeps): StoredSnapshot[] {
   const { appliedIndex, versions } = rebuild;
   const [oldest = appliedIndex] = versions;

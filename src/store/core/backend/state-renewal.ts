@@ -40,6 +40,10 @@ export interface StateRenewalDeps {
   readonly rebuilt: () => void;
 }
 
+/**
+ * Invariants: reads switch only to a state that has applied as much as the old one; an old folder
+ * is removed only after its last reader has closed.
+ */
 export class StateRenewal {
   readonly #deps: StateRenewalDeps;
   #number = 0;
@@ -102,7 +106,7 @@ export class StateRenewal {
     appliedIndex: number,
     isWanted: () => boolean,
   ): Promise<RenewedState> {
-    // Such an error lies in the log that is replayed, so no rebuild gets past it.
+    // The same I/O error at the same index comes from the replayed log, so no rebuild gets past it.
     const isRepeated = why.message === this.#last?.why && appliedIndex === this.#lastIndex;
     if (why.code === 'THEMIS_IO' && isRepeated) throw why;
     if (why.code === 'THEMIS_DISK_FULL' && isWanted()) await this.#deps.makeRoom();
@@ -148,7 +152,7 @@ export class StateRenewal {
     const stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
     const stopChecks = timers.every(retryMs, () => Atomics.store(stop, 0, isWanted() ? 0 : 1));
     try {
-      // Snapshots opened from now on pin versions that the new state has yet to replace.
+      // Snapshots opened later read `appliedIndex` or above, which the rebuilt state has.
       const versions = liveSnapshots.versions().filter((version) => version < appliedIndex);
       const state = { ...setting, to: this.#nextPath, appliedIndex, versions, stop };
       const rebuild = { ...state, damage: why.message, log: await findLog() };

@@ -95,7 +95,7 @@ export async function prepareState(start: StatePrepare, deps: StateDeps): Promis
     try {
       const opened = await openFrom(start, deps, snapshot, (reason) => {
         if (start.folder === 'open') throw new ThemisError('THEMIS_STATE_CORRUPT', reason);
-        // Without a source, this state or the one set aside before it is the last copy.
+        // Without a snapshot, this state may be the only copy of the data, and must stay in place.
         if (snapshot === null) noEntries(start);
         unusable ??= reason;
       });
@@ -182,7 +182,7 @@ export type StateServe = StoreServe | ReplicaServe;
 interface PreparedFolder {
   readonly statePath: string;
   readonly meta: StateMeta;
-  /** Of the commands in the ring. */
+  /** The log stream of the commands in the ring. */
   readonly stream: number;
   /** The last committed record, in the log or in the state. */
   readonly lastIndex: number;

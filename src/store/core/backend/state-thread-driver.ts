@@ -19,6 +19,7 @@ export type StateThreadEvent =
 /** The part of the thread's interface that the driver uses. */
 export type StateThread = Omit<ThreadPart, 'request'>;
 
+/** Invariant: the thread keeps the process alive only while a caller waits for it. */
 export class StateThreadDriver implements StateDriver {
   readonly #thread: StateThread;
   readonly #control: StateControl;
@@ -59,7 +60,10 @@ export class StateThreadDriver implements StateDriver {
     });
   }
 
-  /** A lone writer's records are applied together, and do not compete with its syncs. */
+  /**
+   * The delay batches the records of a single writer, and keeps LevelDB from competing with its
+   * syncs.
+   */
   wakeSoon(): void {
     this.#soon ??= this.#timers.after(limits.applyLingerMs, () => {
       this.#soon = null;

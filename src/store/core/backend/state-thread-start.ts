@@ -34,7 +34,10 @@ export interface StateThreadArgument {
   readonly liveSnapshots: SharedArrayBuffer;
 }
 
-/** The entry of the thread; it then waits for tasks, and for states, each of which is a part. */
+/**
+ * The entry of the thread; it then waits for requests. Part 0 carries compute tasks, and every
+ * other part is one state.
+ */
 export function runStateThread(message: { readonly port: MessagePort }): Promise<Outcome<null>> {
   return outcomeOf(() => {
     const port = createThreadPort(message.port);
@@ -53,7 +56,7 @@ async function openState(argument: StateThreadArgument, port: ThreadPort, part: 
   const isStopping = () => control.stopWanted;
   const stalled = (isStalled: boolean) => control.publishStalled(isStalled);
   const gate = { fileSystem, clock: nodeClock(), timers: nodeTimers(), isStopping, stalled };
-  // The few writes that are left at a close go in at once.
+  // No throttling during a close: few writes are left.
   const pace = writePace((ms) => (isStopping() ? undefined : pause(gate.timers, ms)));
   const stores = levelStores(fileSystem, argument.kernel, { pace });
   const serving = await serveState(argument.serve, {
