@@ -279,7 +279,7 @@ function startLog(
 
 function createHost(
   node: ClusterNodeOptions,
-  shared: Pick<ReplicaHostOptions<ReplicaHost>, 'values' | 'memory' | 'auditPace'>,
+  shared: Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditPace'>,
   { setting, prepared }: { setting: ComputeTarget; prepared: PreparedReplica | null },
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,

@@ -125,7 +125,7 @@ export class Committer {
    * True while waiting writes leave their queues. That releases claims on keys, which calls
    * `roomFreed` again.
    */
-  #isMoving = false;
+  #isDraining = false;
   #onCommitted: CommitWaiter[] = [];
   readonly #onAnswered = new Waiters();
   #ended: ThemisError | null = null;
@@ -283,12 +283,12 @@ export class Committer {
 
   /** Proposes waiting writes in order, as long as there is room. */
   roomFreed(): void {
-    if (this.#waitingBytes === 0 || this.#isMoving) return;
-    this.#isMoving = true;
+    if (this.#waitingBytes === 0 || this.#isDraining) return;
+    this.#isDraining = true;
     try {
       this.#proposeWaiting();
     } finally {
-      this.#isMoving = false;
+      this.#isDraining = false;
     }
   }
 
@@ -311,14 +311,7 @@ export class Committer {
    * ones and may still write them, so their outcome is unknown.
    */
   logBlocked(): void {
-    const [unknown, refused] = [waitsForSpace(), noSpaceForLog()];
-    this.#open.rejectAll(() => {
-      this.#rejected(unknown);
-      return unknown;
-    });
-    for (const { reject } of this.#onCommitted.splice(0)) reject(refused);
-    this.#refuseWaiting(refused);
-    this.#onAnswered.wake();
+    this.#rejectAll(waitsForSpace(), noSpaceForLog());
   }
 
   /** After a failure of the log or the state: rejects unsettled writes and refuses new ones. */
@@ -332,13 +325,7 @@ export class Committer {
           error,
         );
     this.#ended ??= failure;
-    this.#open.rejectAll(() => {
-      this.#rejected(failure);
-      return failure;
-    });
-    for (const { reject } of this.#onCommitted.splice(0)) reject(failure);
-    this.#refuseWaiting(failure);
-    this.#onAnswered.wake();
+    this.#rejectAll(failure, failure);
     return failure;
   }
 
@@ -346,6 +333,16 @@ export class Committer {
   close(): void {
     this.#ended ??= new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
     this.#refuseWaiting(this.#ended);
+  }
+
+  #rejectAll(ofProposed: ThemisError, ofOthers: ThemisError): void {
+    this.#open.rejectAll(() => {
+      this.#rejected(ofProposed);
+      return ofProposed;
+    });
+    for (const { reject } of this.#onCommitted.splice(0)) reject(ofOthers);
+    this.#refuseWaiting(ofOthers);
+    this.#onAnswered.wake();
   }
 
   #refuseWaiting(error: ThemisError): void {
@@ -491,10 +488,10 @@ export class Committer {
 
   /** Removes the waiting writers of a session, or all of them. */
   #takeWaiting(session?: number): WaitingWrite[] {
-    const wasMoving = this.#isMoving;
-    this.#isMoving = true;
+    const wasDraining = this.#isDraining;
+    this.#isDraining = true;
     const taken = [this.#ahead, this.#parked, this.#waiting].flatMap((one) => one.clear(session));
-    this.#isMoving = wasMoving;
+    this.#isDraining = wasDraining;
     for (const write of taken) this.#left(write);
     return taken;
   }

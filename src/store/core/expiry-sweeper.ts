@@ -148,8 +148,8 @@ class SteadyWall {
     const offsetMs = this.#clock.wallMs() - monotonicMs;
     if (offsetMs <= this.#offsetMs + gainMsMax) this.#steppedAtMs = null;
     else this.#steppedAtMs ??= monotonicMs;
-    const isBelieved = this.#steppedAtMs === null || monotonicMs - this.#steppedAtMs >= steadyMs;
-    if (isBelieved) {
+    const isTrusted = this.#steppedAtMs === null || monotonicMs - this.#steppedAtMs >= steadyMs;
+    if (isTrusted) {
       this.#offsetMs = offsetMs;
       this.#steppedAtMs = null;
     }

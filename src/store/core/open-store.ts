@@ -39,7 +39,6 @@ import {
 import {
   createLeases,
   type RecoveryReport,
-  type SnapshotLeases,
   skipLostVersions,
   unpackPage,
   ValueWriter,
@@ -66,7 +65,7 @@ import type { Committer } from './committer.js';
 import { judgeLog, type LogVerdict } from './damage-verdict.js';
 import { DiskWatch } from './disk-watch.js';
 import { createExpiringCommitter } from './expiring-committer.js';
-import { Observation } from './observation.js';
+import { Observation, type ObservedDeps } from './observation.js';
 import { ShardSpace } from './shard-space.js';
 import { freeSpace } from './space-relief.js';
 import { AuditPace, StateAudit } from './state-audit.js';
@@ -314,15 +313,16 @@ function syncModeOf(options: ValidatedOptions) {
 
 async function assemble(opening: StoreOpening, recovered: Recovered): Promise<Store> {
   const { backend, shared, undo, metrics, options } = opening;
-  const { log, report, state, replicated } = recovered;
+  const { log, report, state, replicated, readHandle } = recovered;
   const { liveSnapshots } = shared;
+  const { kernel } = backend.kernel;
   const pending = new PendingIndex(shared.ring);
   const commandBytesMax = Math.min(limits.commandBytesMax, report.batchBytesMax - 64);
   const { committer, expiries } = createExpiringCommitter({
     backend,
     log: replicated,
     state,
-    store: recovered.readHandle,
+    store: readHandle,
     pending,
     commandBytesMax,
     rejected: metrics.countFailure,
@@ -333,17 +333,10 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   const audit = createAudit(opening, recovered, checkpoint);
   watchDisk(opening, recovered, checkpoint, committer);
   const leases = createLeases(backend, options, metrics);
-  const observation = createObservation(opening, recovered, {
-    leases,
-    pending,
-    committer,
-    checkpoint,
-    blobs,
-  });
+  const parts = { pending, liveSnapshots, leases, checkpoint, blobs };
+  const observation = createObservation(opening, recovered, parts, committer);
   undo.add(() => observation.close());
   await observation.listen();
-  const shutDown = () => undo.run();
-  const endLog = () => log.close();
   await blobs.openIfUsed();
   const inlineBytesMax = inlineBytesMaxOf(options, commandBytesMax);
   const writer = new ValueWriter({
@@ -353,25 +346,26 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
     inlineBytesMax,
     rejected: metrics.countFailure,
   });
-  const parts = { log: replicated, pending, reader, state, liveSnapshots, leases, blobs };
   const store = new Store({
     ...parts,
+    log: replicated,
+    reader,
+    state,
     backend,
     storeId: Buffer.from(recovered.setting.identity.clusterId).toString('hex'),
     confirm: async () => undefined,
     readChanges: createChangeReader(opening, recovered),
     committer,
     writer,
-    checkpoint,
     audit,
     expiries,
-    space: spaceOf(opening, recovered, checkpoint),
+    space: new ShardSpace({ ...parts, store: readHandle, kernel, state, log: replicated }),
     observation,
     measured: observation.metrics,
     metrics,
     dropHistory: () => cutLog(recovered, checkpoint),
-    endLog,
-    shutDown,
+    endLog: () => log.close(),
+    shutDown: () => undo.run(),
   });
   observation.health = () => store.health();
   if (options.readOnly) return store;
@@ -402,49 +396,22 @@ async function settleDamage(
 function createObservation(
   opening: StoreOpening,
   recovered: Recovered,
-  parts: {
-    readonly leases: SnapshotLeases;
-    readonly pending: PendingIndex;
-    readonly committer: Committer;
-    readonly checkpoint: Checkpoint;
-    readonly blobs: BlobLayer;
-  },
+  parts: Pick<ObservedDeps, 'pending' | 'liveSnapshots' | 'leases' | 'checkpoint' | 'blobs'>,
+  committer: Committer,
 ): Observation {
-  const { backend, shared, metrics, options } = opening;
   const { log, report, state, renewal, replicated } = recovered;
-  const { leases, pending, committer, checkpoint, blobs } = parts;
   return new Observation({
-    options,
-    backend,
-    arena: shared.metrics,
-    metrics,
+    ...opening,
+    ...parts,
+    arena: opening.shared.metrics,
     log,
     replicated,
     state,
-    pending,
-    liveSnapshots: shared.liveSnapshots,
-    leases,
-    checkpoint,
     recovery: recoveryReport(opening, recovered),
     rebuilds: renewal,
     syncMode: report.mode,
     openWriters: () => committer.openWriters,
     failure: () => committer.failure,
-    calls: opening.calls,
-    blobs,
-  });
-}
-
-function spaceOf({ backend, shared }: StoreOpening, recovered: Recovered, checkpoint: Checkpoint) {
-  const { readHandle: store, state, replicated: log } = recovered;
-  const { kernel } = backend.kernel;
-  return new ShardSpace({
-    store,
-    kernel,
-    state,
-    log,
-    checkpoint,
-    liveSnapshots: shared.liveSnapshots,
   });
 }
 

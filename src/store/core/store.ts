@@ -312,7 +312,7 @@ export class Store {
   }
 
   async get(key: Uint8Array, at?: number, hasExpired?: HasExpired): Promise<Buffer | undefined> {
-    if (this.#mayWait(at)) return this.#inTime((...when) => this.get(key, ...when));
+    if (this.#mayWait(at)) return this.#afterDueCommits((...when) => this.get(key, ...when));
     const version = at ?? this.committedIndex;
     this.#count.get.inc();
     const found = this.#deps.reader.get(key, version, hasExpired);
@@ -386,7 +386,8 @@ export class Store {
   }
 
   #stored(key: Uint8Array, at?: number, hasExpired?: HasExpired): ValueOrPromise {
-    if (this.#mayWait(at)) return this.#inTime(async (...when) => this.#stored(key, ...when));
+    if (this.#mayWait(at))
+      return this.#afterDueCommits(async (...when) => this.#stored(key, ...when));
     this.#count.get.inc();
     return this.#deps.reader.get(key, at ?? this.committedIndex, hasExpired);
   }
@@ -396,7 +397,7 @@ export class Store {
     return version === undefined && !this.transactionShard.timed.isEmpty;
   }
 
-  #inTime<T>(read: (version: number, hasExpired: HasExpired) => Promise<T>): Promise<T> {
+  #afterDueCommits<T>(read: (version: number, hasExpired: HasExpired) => Promise<T>): Promise<T> {
     return this.transactionShard.timed.read((version) => this.#versions.hold(version), read);
   }
 
@@ -406,7 +407,7 @@ export class Store {
     at?: number,
     hasExpired?: HasExpired,
   ): Promise<(Buffer | undefined)[]> {
-    if (this.#mayWait(at)) return this.#inTime((...when) => this.getMany(keys, ...when));
+    if (this.#mayWait(at)) return this.#afterDueCommits((...when) => this.getMany(keys, ...when));
     const version = at ?? this.committedIndex;
     this.#count.get_many.inc();
     const values = await this.#deps.reader.getMany(keys, version, hasExpired);
@@ -426,7 +427,7 @@ export class Store {
     at?: number,
     hasExpired?: HasExpired,
   ): Promise<boolean[]> {
-    if (this.#mayWait(at)) return this.#inTime((...when) => this.hasMany(keys, ...when));
+    if (this.#mayWait(at)) return this.#afterDueCommits((...when) => this.hasMany(keys, ...when));
     this.#count.get_many.inc();
     const values = await this.#deps.reader.getMany(keys, at ?? this.committedIndex, hasExpired);
     return values.map((value) => value !== undefined);
@@ -587,19 +588,14 @@ function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   });
 }
 
-type VersionReadsDeps = Pick<
-  StoreDeps,
-  'log' | 'state' | 'reader' | 'liveSnapshots' | 'blobs' | 'metrics'
->;
-
 /**
  * Reads that outlast the version at which they began: cursors, streams and large values. Each pins
  * its version, or retries at a newer one.
  */
 class VersionReads {
-  readonly #deps: VersionReadsDeps;
+  readonly #deps: StoreDeps;
 
-  constructor(deps: VersionReadsDeps) {
+  constructor(deps: StoreDeps) {
     this.#deps = deps;
   }
 

@@ -7,8 +7,8 @@
  *   memtables       the largest is written to a table
  */
 
-import { assert } from '../../../runtime/base/index.js';
 import type { PaxosGroup } from '../../../protocols/consensus/index.js';
+import { assert } from '../../../runtime/base/index.js';
 import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
 import type { ReadCacheMeter } from '../../../storage/state/index.js';
 import type { ReplicaNode } from './replica-node.js';

@@ -19,24 +19,19 @@ import {
   type SnapshotPart,
   type SnapshotProgress,
 } from '../../../protocols/consensus/index.js';
-import type { SlotMap } from '../../../protocols/metadata/index.js';
-import type { TransactionPeer } from '../../../protocols/transaction/index.js';
-import { assert, isThemisError, must, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
+import {
+  assert,
+  isThemisError,
+  must,
+  SerialQueue,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { groupName } from '../../../store/contract/index.js';
-import {
-  type AuditPace,
-  type Backend,
-  type ComputeTarget,
-  type EngineMetrics,
-  firstRecord,
-  stateDirectory,
-} from '../../../store/core/index.js';
+import { type Backend, firstRecord, stateDirectory } from '../../../store/core/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
-import type { ReadJournalChanges } from './group-changes.js';
 import type { GroupListener } from './hosted-replica.js';
-import type { NodeMemory } from './node-memory.js';
 import type { ReplicaNode } from './replica-node.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';
 import {
@@ -45,46 +40,32 @@ import {
   type PreparedReplica,
   prepareReplicaState,
 } from './replica-state.js';
-import { ShardReplica } from './shard-replica.js';
+import { type GroupDeps, ShardReplica } from './shard-replica.js';
 import type { InstalledSnapshot } from './snapshot-receiver.js';
 import { SnapshotTransfers } from './snapshot-transfers.js';
 import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failure.js';
 
-export interface ReplicaHostOptions<Host> {
-  readonly backend: Backend;
-  readonly group: number;
-  readonly setting: ComputeTarget;
+export interface ReplicaHostOptions extends GroupDeps {
   /** Reads the group's entries from the log on disk, including those evicted from memory. */
   readonly readJournal: () => Promise<RecoveredGroup>;
-  readonly readJournalChanges: ReadJournalChanges;
-  readonly metrics: EngineMetrics;
-  /** Shared by all replicas of the node. */
-  readonly values: ClusterValues;
-  readonly memory: NodeMemory;
-  readonly auditPace: AuditPace | null;
   /** Called when the membership, the role or the serving status has changed. */
-  readonly changed: (host: Host) => void;
-  /** Other shards, for cross-shard transactions. */
-  readonly peerOf: (shard: number) => TransactionPeer;
-  /** The newest slot map that the node knows. */
-  readonly slots: () => SlotMap | null;
-  readonly commandBytesMax: number;
-  readonly blockBytesMax: number;
+  readonly changed: (host: ReplicaHost) => void;
   /** Size of the ring, which holds the entries that the state has not applied. */
   readonly ringBytes: number;
   readonly snapshotLogBytes: number;
-  /** Set for a read-only copy: expired values are hidden, but not deleted. */
-  readonly isReadOnly?: boolean;
   /** Frees a part of the log's reserve for a state that found no space to open; never throws. */
   readonly spendReserve?: () => void;
 }
+
+/** With little free space, `#awaitSpace` ends only after this many further checks in a row. */
+const scarceChecksMin = 2;
 
 /**
  * Invariants: at most one replica is open; `#changes` serializes every opening and replacement of
  * it; a failed state does not lead, unless it is only stalled.
  */
 export class ReplicaHost implements GroupListener {
-  readonly #options: ReplicaHostOptions<ReplicaHost>;
+  readonly #options: ReplicaHostOptions;
   readonly #transfers: SnapshotTransfers;
   /** Null until the group has a folder here. */
   #prepared: PreparedReplica | null;
@@ -102,7 +83,7 @@ export class ReplicaHost implements GroupListener {
   #sessions = new SessionTable();
   #isClosed = false;
 
-  constructor(options: ReplicaHostOptions<ReplicaHost>, prepared: PreparedReplica | null) {
+  constructor(options: ReplicaHostOptions, prepared: PreparedReplica | null) {
     this.#options = options;
     this.#prepared = prepared;
     this.#failure = new StateFailure(options.backend.timers);
@@ -436,10 +417,34 @@ export class ReplicaHost implements GroupListener {
     if (replica !== this.#replica || this.#isClosed) return;
     if (this.#failure.isActive && (replica.isStalled || this.#failure.damage !== null)) return;
     this.#failure.begin(error);
-    const restore = () => this.#stopServing();
+    if (replica.isStalled) this.#awaitSpace(replica);
+    else this.#stopServing();
+  }
+
+  /**
+   * A state that is closed on a full disk may not open again, so a stalled state stays open until
+   * space has been free for a while. Meanwhile it may lead, if its group has no quorum with room.
+   */
+  #awaitSpace(replica: ShardReplica, scarceChecks = 0): void {
+    const { backend, setting } = this.#options;
+    const { node, group, log } = replica;
     const isCurrent = () => replica === this.#replica && !this.#isClosed;
-    if (!replica.isStalled) restore();
-    else awaitSpace({ ...this.#options, replica, failure: this.#failure, isCurrent, restore });
+    const isWaiting = () => isCurrent() && node.isRunning && this.#failure.damage === null;
+    const check = async (): Promise<void> => {
+      const query = { ...setting, statePath: stateDirectory(setting.directory) };
+      // After an I/O error, go ahead: the restore reports it.
+      const space = await backend.compute('reopen-space', query).catch(() => 'ample');
+      if (!isWaiting()) return;
+      const isTooEarly = space === 'scarce' && scarceChecks < scarceChecksMin;
+      if (space === 'none') this.#awaitSpace(replica);
+      else if (isTooEarly) this.#awaitSpace(replica, scarceChecks + 1);
+      else this.#stopServing();
+    };
+    const isNeeded = node.room?.needsFullDisks(group) === true;
+    node.stateUsable(group, replica.isStalled && !log.isBusy && isNeeded);
+    this.#failure.retryLater(() => {
+      if (isWaiting()) void check();
+    }, limits.fullDiskCheckMs);
   }
 
   #stopServing(): void {
@@ -563,45 +568,4 @@ export function isDamage(error: unknown): error is ThemisError {
     isThemisError(error, 'THEMIS_INCARNATION_STALE') ||
     isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')
   );
-}
-
-/** With little free space, the wait ends only after this many further checks in a row. */
-const scarceChecksMin = 2;
-
-interface SpaceWait {
-  readonly backend: Pick<Backend, 'compute'>;
-  readonly setting: ComputeTarget;
-  readonly replica: ShardReplica;
-  readonly failure: StateFailure;
-  /** Whether the host still runs that replica. */
-  readonly isCurrent: () => boolean;
-  readonly restore: () => void;
-}
-
-/**
- * Waits for disk space before a state is restored. A state that is closed on a full disk may not
- * open again, so a stalled state stays open until space has been free for a while. Meanwhile it may
- * lead, if its group has no quorum with room.
- */
-function awaitSpace(wait: SpaceWait, scarceChecks = 0): void {
-  const { backend, setting, replica, failure, restore } = wait;
-  const { node, group, log } = replica;
-  const isWaiting = () => wait.isCurrent() && node.isRunning && failure.damage === null;
-  const check = async (): Promise<void> => {
-    const query = { ...setting, statePath: stateDirectory(setting.directory) };
-    // After an I/O error, go ahead: the restore reports it.
-    const space = await backend.compute('reopen-space', query).catch(() => 'ample');
-    if (!isWaiting()) return;
-    if (space === 'none') awaitSpace(wait);
-    else if (space === 'scarce' && scarceChecks < scarceChecksMin)
-      awaitSpace(wait, scarceChecks + 1);
-    else restore();
-  };
-  node.stateUsable(
-    group,
-    replica.isStalled && !log.isBusy && node.room?.needsFullDisks(group) === true,
-  );
-  failure.retryLater(() => {
-    if (isWaiting()) void check();
-  }, limits.fullDiskCheckMs);
 }

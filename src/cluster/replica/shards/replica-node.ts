@@ -519,15 +519,13 @@ export class ReplicaNode {
   }
 }
 
-type InboxOptions = Pick<OutboxOptions, 'transport' | 'clusterId' | 'kernel'>;
-
 /** Decodes the packets that a node receives, and drops those that are invalid. */
 class Inbox {
-  readonly #options: InboxOptions;
+  readonly #options: ReplicaNodeOptions;
   #isClosed = false;
   rejectedPackets = 0;
 
-  constructor(options: InboxOptions, receive: (envelope: Envelope) => void) {
+  constructor(options: ReplicaNodeOptions, receive: (envelope: Envelope) => void) {
     this.#options = options;
     options.transport.receiver = (packets) => {
       for (const packet of packets) {
@@ -613,7 +611,7 @@ interface PinningGroups {
 }
 
 /** A log with at most this many segments, the current one included, is left alone. */
-const unaskedMax = 2;
+const idleSegmentsMax = 2;
 
 /**
  * Frees old segments of a node's log. A group whose journal pins a segment rewrites the journal at
@@ -625,7 +623,7 @@ export function watchPinnedSegments(
 ): TimerHandle {
   const unpin = ({ pinning, needing, segments, longSegments }: LogWriterStatus): void => {
     const isLinking = longSegments > (linkedSegmentsMax ?? Number.POSITIVE_INFINITY);
-    if (!isLinking && segments <= unaskedMax) return;
+    if (!isLinking && segments <= idleSegmentsMax) return;
     // The rewritten journals must not fill the next segment by themselves.
     const rebaseBytes = isLinking ? limits.linkingRebaseBytes / needing.length : undefined;
     for (const group of isLinking ? needing : pinning) {

@@ -68,7 +68,7 @@ export interface CommitPause {
 type CommandVisitor = (offset: number, index: number) => void;
 
 /** Bound of the committed entries that wait for room, as a fraction of the ring's size. */
-const unfedPartMax = 1 / 16;
+const backlogPartMax = 1 / 16;
 
 const noNumber: WriteNumber = { client: 0, sequence: 0 };
 
@@ -93,8 +93,9 @@ export class ShardLog implements ReplicatedLog {
   #copied: CommandVisitor | null = null;
   /** The group's commit index; ahead of `#committed` while the ring has no room. */
   #groupCommitted: number;
-  #unfed: EntryBlock[] = [];
-  #unfedBytes = 0;
+  /** Committed entries that wait for room in the ring. */
+  #backlog: EntryBlock[] = [];
+  #backlogBytes = 0;
   #drafts: EntryDraft[] = [];
   #draftBytes = 0;
   #reserved = 0;
@@ -144,7 +145,7 @@ export class ShardLog implements ReplicatedLog {
 
   /** True while committed entries wait for room. */
   get isBusy(): boolean {
-    return this.#unfed.length > 0;
+    return this.#backlog.length > 0;
   }
 
   /**
@@ -152,12 +153,12 @@ export class ShardLog implements ReplicatedLog {
    * resends dropped entries only after a delay, so the bound ignores the ring's current window.
    */
   get isFlooded(): boolean {
-    return this.#unfedBytes > this.memory.length * unfedPartMax;
+    return this.#backlogBytes > this.memory.length * backlogPartMax;
   }
 
   /** Allows proposals under this ballot. The ring has all committed entries. */
   serve(ballot: Ballot): void {
-    assert(this.#unfed.length === 0, 'a leader has fed what is committed');
+    assert(this.#backlog.length === 0, 'a leader has all committed entries in its ring');
     this.#ballot = ballot;
   }
 
@@ -211,7 +212,7 @@ export class ShardLog implements ReplicatedLog {
   release(position: number): void {
     this.#ring.release(position);
     this.#releasedPosition = position;
-    this.#feed();
+    this.#copyBacklog();
   }
 
   /** Visits the commands in the ring, and from now on those that were not proposed here. */
@@ -227,11 +228,11 @@ export class ShardLog implements ReplicatedLog {
     if (index > this.#ringIndex) {
       for (const block of blocks) {
         if (block.lastIndex <= this.#ringIndex) continue;
-        this.#unfed.push(block);
-        this.#unfedBytes += block.bytes;
+        this.#backlog.push(block);
+        this.#backlogBytes += block.bytes;
       }
     }
-    this.#feed();
+    this.#copyBacklog();
     this.#reportCommits();
   }
 
@@ -284,19 +285,19 @@ export class ShardLog implements ReplicatedLog {
   }
 
   /** Copies committed entries into the ring, as far as it has room. */
-  #feed(): void {
-    let fed = 0;
-    for (const block of this.#unfed) {
-      if (!this.#feedBlock(block)) break;
-      this.#unfedBytes -= block.bytes;
-      fed++;
+  #copyBacklog(): void {
+    let copied = 0;
+    for (const block of this.#backlog) {
+      if (!this.#copyBlock(block)) break;
+      this.#backlogBytes -= block.bytes;
+      copied++;
     }
-    if (fed === 0) return;
-    this.#unfed.splice(0, fed);
+    if (copied === 0) return;
+    this.#backlog.splice(0, copied);
     this.#reportCommits();
   }
 
-  #feedBlock(block: EntryBlock): boolean {
+  #copyBlock(block: EntryBlock): boolean {
     for (const entry of block.entries()) {
       if (entry.index <= this.#ringIndex) continue;
       if (!this.#copy(entry)) {

@@ -76,30 +76,35 @@ import { ShardLog } from './shard-log.js';
 import { ShardTerritory } from './shard-territory.js';
 import { WriteSessions } from './write-sessions.js';
 
-export interface ShardReplicaDeps {
+/** The part of a replica's dependencies that outlives its state. */
+export interface GroupDeps {
   readonly backend: Backend;
   readonly group: number;
   readonly setting: ComputeTarget;
   readonly readJournalChanges: ReadJournalChanges;
-  readonly node: ReplicaNode;
-  readonly state: ReplicaState;
   readonly metrics: EngineMetrics;
   /** Shared by all replicas of the node. */
   readonly values: ClusterValues;
   readonly memory: NodeMemory;
   readonly auditPace: AuditPace | null;
-  /** See StateAuditDeps. */
-  readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
-  /** The session table as of the group's committed entries. */
-  readonly sessions: SessionTable;
   readonly commandBytesMax: number;
   readonly blockBytesMax: number;
-  readonly checkpoint: (replica: ShardReplica) => Checkpoint;
   /** Other shards, for cross-shard transactions. */
   readonly peerOf: (shard: number) => TransactionPeer;
   /** The newest slot map that the node knows. */
   readonly slots: () => SlotMap | null;
+  /** Set for a read-only copy: expired values are hidden, but not deleted. */
   readonly isReadOnly?: boolean;
+}
+
+export interface ShardReplicaDeps extends GroupDeps {
+  readonly node: ReplicaNode;
+  readonly state: ReplicaState;
+  /** See StateAuditDeps. */
+  readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
+  /** The session table as of the group's committed entries. */
+  readonly sessions: SessionTable;
+  readonly checkpoint: (replica: ShardReplica) => Checkpoint;
   /** Called when the replica begins to serve. */
   readonly serves: () => void;
   /** Called when its state cannot be read or written any more. */
@@ -178,20 +183,70 @@ export class ShardReplica {
       store: () => this.store,
       confirm: () => this.confirm(),
     });
-    this.store = createReplicaStore(deps, {
-      log: this.log,
-      pending: this.#pending,
-      reader: this.#reader,
-      committer,
-      values: this.#values,
-      territory: this.territory,
-      checkpoint: this.checkpoint,
-      audit: this.audit,
-      expiries,
-      confirm: () => this.confirm(),
-    });
+    this.store = this.#createStore();
     this.barriers = new ReadBarriers(this.log, committer, this.store, backend.timers);
     this.#listenToState();
+  }
+
+  /** The same `Store` as a plain one, over the log of the group. */
+  #createStore(): Store {
+    const { backend, group, setting, node, state, metrics, values, readJournalChanges } =
+      this.#deps;
+    const { log, checkpoint } = this;
+    const [pending, committer] = [this.#pending, this.#committer];
+    const { client, liveSnapshots, store } = state;
+    const reader = new StateReader({
+      reader: this.#reader,
+      pending,
+      backlog: null,
+      findSync: () => ({ kind: 'absent' }),
+      find: async () => ({ kind: 'absent' }),
+      failed: metrics.countFailure,
+      shown: (cursor, version) => this.territory.shown(cursor, version),
+    });
+    const writer = new ValueWriter({
+      committer,
+      blobs: this.#values,
+      timers: backend.timers,
+      inlineBytesMax: values.inlineBytesMax,
+      rejected: metrics.countFailure,
+    });
+    const changes = new GroupChanges({
+      replica: () => (node.isRunning ? node.replica(group) : undefined),
+      readJournalChanges,
+    });
+    return new Store({
+      backend,
+      storeId: Buffer.from(setting.identity.clusterId).toString('hex'),
+      confirm: () => this.confirm(),
+      readChanges: ({ after }, range, upTo) => changes.read(after, range, upTo),
+      log,
+      pending,
+      reader,
+      state: client,
+      liveSnapshots,
+      leases: new SnapshotLeases({ ...backend, secondsMax: 0 }),
+      committer,
+      writer,
+      checkpoint,
+      audit: this.audit,
+      expiries: this.#expiries,
+      space: new ShardSpace({
+        store,
+        kernel: backend.kernel.kernel,
+        state: client,
+        log,
+        liveSnapshots,
+        checkpoint,
+      }),
+      observation: { ...unobserved, archive: new ArchiveSlot(backend.events) },
+      measured: null,
+      metrics,
+      blobs: this.#values,
+      dropHistory: async () => undefined,
+      endLog: async () => undefined,
+      shutDown: () => state.close(),
+    });
   }
 
   #createAudit(): StateAudit {
@@ -521,90 +576,6 @@ export class ShardReplica {
 function kindOf([first, second]: readonly WriteOperation[]): OperationKind {
   if (first === undefined || second !== undefined) return 'batch';
   return first.type === 'del' ? 'delete' : 'put';
-}
-
-interface ReplicaStoreDeps {
-  readonly backend: Backend;
-  readonly group: number;
-  readonly setting: ComputeTarget;
-  readonly readJournalChanges: ReadJournalChanges;
-  readonly node: ReplicaNode;
-  readonly state: ReplicaState;
-  readonly metrics: EngineMetrics;
-  readonly values: { readonly inlineBytesMax: number };
-}
-
-/** Objects that the replica owns and its store uses. */
-interface SharedWithStore {
-  readonly log: ShardLog;
-  readonly pending: PendingIndex;
-  readonly reader: VersionedReader;
-  readonly committer: Committer;
-  readonly values: ShardValues;
-  readonly territory: ShardTerritory;
-  readonly checkpoint: Checkpoint;
-  readonly audit: StateAudit;
-  readonly expiries: ExpirySweeper;
-  readonly confirm: () => Promise<unknown>;
-}
-
-/** Builds the store of a replica: the same `Store` as a plain one, over the log of a group. */
-function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStore): Store {
-  const { backend, group, node, state, metrics } = deps;
-  const { log, pending, committer, values, territory, checkpoint, expiries, confirm } = parts;
-  const { client, liveSnapshots, store } = state;
-  const reader = new StateReader({
-    reader: parts.reader,
-    pending,
-    backlog: null,
-    findSync: () => ({ kind: 'absent' }),
-    find: async () => ({ kind: 'absent' }),
-    failed: metrics.countFailure,
-    shown: (cursor, version) => territory.shown(cursor, version),
-  });
-  const writer = new ValueWriter({
-    committer,
-    blobs: values,
-    timers: backend.timers,
-    inlineBytesMax: deps.values.inlineBytesMax,
-    rejected: metrics.countFailure,
-  });
-  const changes = new GroupChanges({
-    replica: () => (node.isRunning ? node.replica(group) : undefined),
-    readJournalChanges: deps.readJournalChanges,
-  });
-  return new Store({
-    backend,
-    storeId: Buffer.from(deps.setting.identity.clusterId).toString('hex'),
-    confirm,
-    readChanges: ({ after }, range, upTo) => changes.read(after, range, upTo),
-    log,
-    pending,
-    reader,
-    state: client,
-    liveSnapshots,
-    leases: new SnapshotLeases({ ...backend, secondsMax: 0 }),
-    committer,
-    writer,
-    checkpoint,
-    audit: parts.audit,
-    expiries,
-    space: new ShardSpace({
-      store,
-      kernel: backend.kernel.kernel,
-      state: client,
-      log,
-      liveSnapshots,
-      checkpoint,
-    }),
-    observation: { ...unobserved, archive: new ArchiveSlot(backend.events) },
-    measured: null,
-    metrics,
-    blobs: values,
-    dropHistory: async () => undefined,
-    endLog: async () => undefined,
-    shutDown: () => state.close(),
-  });
 }
 
 /** Replicas are observed through their node. */

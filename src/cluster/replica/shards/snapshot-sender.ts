@@ -50,7 +50,7 @@ interface Sending {
   readonly fileBytes: number;
   sentTo: number;
   /** Probes (empty parts) sent since the last part with bytes. */
-  questions: number;
+  probes: number;
   /** Answers to earlier probes that are still outstanding, and must be ignored. */
   stale: number;
   timer: TimerHandle | null;
@@ -60,8 +60,8 @@ interface Sending {
  * After this many milliseconds without an answer, an empty part probes the member's progress. The
  * part itself is resent only if it has not arrived, because duplicates would saturate a slow link.
  */
-const askMs = 500;
-const questionsMax = 60;
+const probeMs = 500;
+const probesMax = 60;
 
 /**
  * Invariants: each member has one transfer at most; each transfer has one open file and one timer.
@@ -98,8 +98,8 @@ export class SnapshotSender {
       sending.stale--;
       return;
     }
-    sending.stale = Math.max(0, sending.questions - Number(isSame));
-    sending.questions = 0;
+    sending.stale = Math.max(0, sending.probes - Number(isSame));
+    sending.probes = 0;
     sending.sentTo = message.receivedBytes;
     this.#sendPart(sending);
   }
@@ -129,7 +129,7 @@ export class SnapshotSender {
       file,
       fileBytes,
       sentTo: 0,
-      questions: 0,
+      probes: 0,
       stale: 0,
       timer: null,
     };
@@ -147,13 +147,13 @@ export class SnapshotSender {
     sending.timer?.cancel();
     const replica = this.#replica;
     const role = replica?.role;
-    if (replica === undefined || role?.kind !== 'leader' || sending.questions > questionsMax) {
+    if (replica === undefined || role?.kind !== 'leader' || sending.probes > probesMax) {
       this.#end(sending.to, false);
       return;
     }
     const { group, kernel, timers } = this.#options;
     const { name, head, fileBytes, sentTo: offset } = sending;
-    const bytes = sending.questions > 0 ? new Uint8Array(0) : this.#read(sending, offset);
+    const bytes = sending.probes > 0 ? new Uint8Array(0) : this.#read(sending, offset);
     if (bytes === null) {
       this.#end(sending.to, false);
       return;
@@ -171,8 +171,8 @@ export class SnapshotSender {
       checksum: kernel.crc32c(bytes, 0, bytes.length, 0),
       bytes,
     });
-    sending.timer = timers.after(askMs, () => {
-      sending.questions++;
+    sending.timer = timers.after(probeMs, () => {
+      sending.probes++;
       this.#sendPart(sending);
     });
   }

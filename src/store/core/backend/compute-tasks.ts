@@ -66,33 +66,11 @@ export interface ComputeTarget {
   readonly compression?: boolean;
 }
 
-export interface AdoptArgument extends ComputeTarget {
-  /** Index of the received snapshot, which still has its partial name. */
-  readonly index: number;
-}
-
-export interface PrepareArgument extends StatePrepare, ComputeTarget {}
-
-export interface CopyArgument extends StateCopy, ComputeTarget {}
-
-export interface StateRebuildArgument extends StateRebuild, ComputeTarget {}
-
-export interface RemoveArgument extends ComputeTarget {
-  /** A folder that no handle has open. */
-  readonly statePath: string;
-}
-
-export interface MarkCorruptArgument extends ComputeTarget {
+interface MarkCorruptArgument extends ComputeTarget {
   readonly why: string;
   /** Also removes all snapshots, because they were taken of a wrong state. */
   readonly areSnapshotsWrong?: boolean;
 }
-
-export interface FindArgument extends ComputeTarget, LogQuery {}
-
-export interface ChangesArgument extends ComputeTarget, ChangeQuery {}
-
-export interface JournalArgument extends LogStart, Pick<ComputeTarget, 'kernel'> {}
 
 /** Argument and result of every task. */
 export interface ComputeTasks {
@@ -104,19 +82,24 @@ export interface ComputeTasks {
     argument: ComputeTarget & StateRead;
     result: Pick<WrittenSnapshot, 'index' | 'stateHash'>;
   };
-  'adopt-snapshot': { argument: AdoptArgument; result: null };
+  /** Verifies a received snapshot, which still has its partial name, and renames it. */
+  'adopt-snapshot': { argument: ComputeTarget & { readonly index: number }; result: null };
   'prune-snapshots': { argument: ComputeTarget & SnapshotPruning; result: null };
   'plan-compaction': { argument: ComputeTarget & StepQuery; result: CompactionStep };
   'reopen-space': { argument: ComputeTarget & { readonly statePath: string }; result: ReopenSpace };
-  'copy-state': { argument: CopyArgument; result: boolean };
-  'rebuild-state': { argument: StateRebuildArgument; result: RebuiltState | null };
-  'remove-state': { argument: RemoveArgument; result: null };
-  'prepare-state': { argument: PrepareArgument; result: PreparedState };
+  'copy-state': { argument: ComputeTarget & StateCopy; result: boolean };
+  'rebuild-state': { argument: ComputeTarget & StateRebuild; result: RebuiltState | null };
+  /** No handle may have the folder open. */
+  'remove-state': { argument: ComputeTarget & { readonly statePath: string }; result: null };
+  'prepare-state': { argument: ComputeTarget & StatePrepare; result: PreparedState };
   'mark-corrupt': { argument: MarkCorruptArgument; result: null };
-  'find-in-log': { argument: FindArgument; result: KeyOperation[] };
-  'read-changes': { argument: ChangesArgument; result: PackedPage };
+  'find-in-log': { argument: ComputeTarget & LogQuery; result: KeyOperation[] };
+  'read-changes': { argument: ComputeTarget & ChangeQuery; result: PackedPage };
   'read-journal-changes': { argument: ComputeTarget & JournalQuery; result: PackedPage };
-  'read-journals': { argument: JournalArgument; result: readonly JournalFound[] };
+  'read-journals': {
+    argument: LogStart & Pick<ComputeTarget, 'kernel'>;
+    result: readonly JournalFound[];
+  };
 }
 
 export interface ComputeMessage {

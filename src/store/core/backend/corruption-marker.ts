@@ -5,7 +5,7 @@
  * next open.
  */
 import { isThemisError, type ThemisError } from '../../../runtime/base/index.js';
-import { type FileSystem, readWhole, writeWhole } from '../../../runtime/io/index.js';
+import { type FileSystem, readWhole, withFile, writeSmallFile } from '../../../runtime/io/index.js';
 
 const markerBytesMax = 4096;
 
@@ -18,14 +18,10 @@ export function readCorruptionMarker(fileSystem: FileSystem, directory: string):
   const path = markerPath(directory);
   const stat = fileSystem.stat(path);
   if (stat === null) return null;
-  const handle = fileSystem.open(path, { access: 'read' });
-  try {
-    const bytes = Buffer.alloc(Math.min(stat.bytes, markerBytesMax));
-    const length = readWhole(handle, bytes, bytes.length, 0);
-    return bytes.toString('utf8', 0, length);
-  } finally {
-    handle.close();
-  }
+  const bytes = Buffer.alloc(Math.min(stat.bytes, markerBytesMax));
+  return withFile(fileSystem, path, { access: 'read' }, (file) => {
+    return bytes.toString('utf8', 0, readWhole(file, bytes, bytes.length, 0));
+  });
 }
 
 /** Writes the marker durably, unless it exists. */
@@ -36,14 +32,7 @@ export function writeCorruptionMarker(
 ): void {
   const path = markerPath(directory);
   if (fileSystem.stat(path) !== null) return;
-  const bytes = Buffer.from(why).subarray(0, markerBytesMax);
-  const handle = fileSystem.open(path, { access: 'read-write', create: true });
-  try {
-    writeWhole(handle, bytes, bytes.length, 0);
-    handle.sync();
-  } finally {
-    handle.close();
-  }
+  writeSmallFile(fileSystem, path, Buffer.from(why).subarray(0, markerBytesMax));
   fileSystem.syncDirectory(directory);
 }
 

@@ -15,7 +15,13 @@ import {
 } from '../../../protocols/consensus/index.js';
 import type { LogRecord } from '../../../storage/wal/index.js';
 import { type ChangePage, ChangePageBuilder, changesGone } from '../../contract/index.js';
-import { type ChangeQuery, readerAt, readHistory, scannedBytesMax } from './log-changes.js';
+import {
+  type ChangeQuery,
+  firstIndexIn,
+  readerAt,
+  readHistory,
+  scannedBytesMax,
+} from './log-changes.js';
 import type { LogFiles } from './log-service.js';
 
 /** Plain data. */
@@ -37,20 +43,10 @@ export function readJournalChanges(query: JournalQuery, deps: LogFiles): ChangeP
  * every later entry.
  */
 function firstAcceptedIn(sequence: number, query: JournalQuery, deps: LogFiles): number | null {
-  const { log, stream } = query;
-  const end = Math.min(log.limit, (sequence + 1) * log.segmentBytes);
-  const reader = readerAt(sequence * log.segmentBytes, log, deps);
-  let first: number | null = null;
-  const look = ({ stream: own, payload }: LogRecord): void => {
-    const record = first === null && own === stream ? readRecord(payload, deps.kernel) : null;
-    if (record?.type === 'accept') first = record.block.firstIndex;
-  };
-  try {
-    for (let isMore = true; isMore && first === null; ) isMore = reader.next(end, look);
-    return first;
-  } finally {
-    reader.close();
-  }
+  return firstIndexIn(sequence, query, deps, ({ payload }) => {
+    const record = readRecord(payload, deps.kernel);
+    return record.type === 'accept' ? record.block.firstIndex : null;
+  });
 }
 
 function readPage(query: JournalQuery, deps: LogFiles, position: number): ChangePage {

@@ -5,7 +5,12 @@
 
 import { isThemisError } from '../../../runtime/base/index.js';
 import type { KeyRange } from '../../../storage/state/index.js';
-import { historySequence, LogReader, segmentSequence } from '../../../storage/wal/index.js';
+import {
+  historySequence,
+  LogReader,
+  type LogRecord,
+  segmentSequence,
+} from '../../../storage/wal/index.js';
 import { type ChangePage, ChangePageBuilder, changesGone } from '../../contract/index.js';
 import type { LogFiles } from './log-service.js';
 import type { LogPlace } from './state-reader.js';
@@ -133,22 +138,21 @@ function startOf(
   return sequences[from] ?? 0;
 }
 
-/** Index of the stream's first record in a segment; null without one. */
+/** The first index that `indexOf` finds in the stream's records of a segment; null without one. */
 export function firstIndexIn(
   sequence: number,
   { log, stream }: Pick<ChangeQuery, 'log' | 'stream'>,
   deps: LogFiles,
+  indexOf = (record: LogRecord): number | null => record.index,
 ): number | null {
   const end = Math.min(log.limit, (sequence + 1) * log.segmentBytes);
   const reader = readerAt(sequence * log.segmentBytes, log, deps);
   let first: number | null = null;
+  const visit = (record: LogRecord): void => {
+    if (record.stream === stream) first ??= indexOf(record);
+  };
   try {
-    while (first === null && reader.position < end) {
-      const isMore = reader.next(end, (record) => {
-        if (record.stream === stream) first ??= record.index;
-      });
-      if (!isMore) break;
-    }
+    while (first === null && reader.next(end, visit));
     return first;
   } finally {
     reader.close();

@@ -142,9 +142,9 @@ export const stagingBytes = limits.commandBytesMax + limits.batchBytesMax + 64 *
 
 /** Recovers the log and makes it ready to write. Errors are those of recoverLog and superblock. */
 export function startLog(start: LogStart, deps: LogDeps): StartedLog {
-  const { options, recovered, reportOf, isWanting } = readUsable(start, deps);
+  const { options, recovered, reportOf, mayBeRefused } = readUsable(start, deps);
   const writer = new LogWriter(options, recovered.tail);
-  const promised = beginRun(start, deps, writer, recovered, isWanting);
+  const promised = beginRun(start, deps, writer, recovered, mayBeRefused);
   const loop = new LogLoop({
     memory: deps.memory,
     control: deps.control,
@@ -262,8 +262,8 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   });
   // A new log beside an old state gets no mark, or it would look like a truncated log.
   const isNewBesideState = recovered.tail.batchNumber === 1 && start.appliedIndex > 0;
-  const isWanting = isNewBesideState || lacksStart(start, stream?.firstIndex ?? 0, journals);
-  return { before, options, recovered, reportOf, replayFrom, isWanting };
+  const mayBeRefused = isNewBesideState || lacksStart(start, stream?.firstIndex ?? 0, journals);
+  return { before, options, recovered, reportOf, replayFrom, mayBeRefused };
 }
 
 /** The sizes of the log's ballast, reserve and history; see wal/space-plan.ts. */
@@ -353,12 +353,12 @@ function beginRun(
   deps: LogDeps,
   writer: LogWriter,
   log: RecoveredLog,
-  isWanting: boolean,
+  mayBeRefused: boolean,
 ): Promises {
   const isDamaged = log.damages.length > 0;
   try {
     // Writing to a damaged log before the verdict would hide how much was lost.
-    if (!isDamaged && !isWanting) writer.forceMark();
+    if (!isDamaged && !mayBeRefused) writer.forceMark();
     const isKept = log.tail.isEndHidden === true || (isDamaged && refusesLoss(start));
     return typed(start, () => raiseBallot(start, deps, isKept ? null : writer));
   } catch (error) {

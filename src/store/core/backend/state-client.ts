@@ -66,7 +66,7 @@ export class StateClient {
   readonly #waiters: AppliedWaiter[] = [];
   readonly #syncs = new Map<number, AppliedWaiter>();
   /** The reject functions of the pending `unlessStalled` calls. */
-  readonly #impatient = new Set<(error: ThemisError) => void>();
+  readonly #rejectOnStall = new Set<(error: ThemisError) => void>();
   readonly #restartWaiters: (() => void)[] = [];
   #wasStalled = false;
   #isRestartStalled = false;
@@ -139,8 +139,8 @@ export class StateClient {
    */
   unlessStalled<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#impatient.add(reject);
-      work.then(resolve, reject).finally(() => this.#impatient.delete(reject));
+      this.#rejectOnStall.add(reject);
+      work.then(resolve, reject).finally(() => this.#rejectOnStall.delete(reject));
       if (this.isStalled) reject(noSpaceForState());
     });
   }
@@ -324,8 +324,8 @@ export class StateClient {
     const wasStalled = this.#wasStalled;
     this.#wasStalled = this.isStalled;
     if (!this.#wasStalled) return;
-    for (const reject of this.#impatient) reject(noSpaceForState());
-    this.#impatient.clear();
+    for (const reject of this.#rejectOnStall) reject(noSpaceForState());
+    this.#rejectOnStall.clear();
     this.#wakeRestartWaiters();
     if (this.#isClosing) this.#rejectAll(noSpaceForState());
     if (!wasStalled) this.onStalled();

@@ -7,8 +7,6 @@
  * LevelDB's files.
  */
 import { bufferOf } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   Backlog,
   type BacklogData,
@@ -26,6 +24,7 @@ import {
   type VersionedReader,
 } from '../../../storage/state/index.js';
 import { LogReader } from '../../../storage/wal/index.js';
+import type { LogFiles } from './log-service.js';
 import { noSpaceForState } from './state-client.js';
 
 /** The location of a log; plain data. */
@@ -53,14 +52,7 @@ interface KeySearch {
  * Finds the newest operation on each key. A batch of the log is read once for all keys whose newest
  * record is in it; only a collision of hashes leaves a key for a further round.
  */
-export function findInLog(
-  { log, backlog, keys }: LogQuery,
-  deps: {
-    readonly fileSystem: FileSystem;
-    readonly kernel: Kernel;
-    readonly staging: Uint8Array;
-  },
-): KeyOperation[] {
+export function findInLog({ log, backlog, keys }: LogQuery, deps: LogFiles): KeyOperation[] {
   const index = new Backlog(backlog);
   const searches = keys.map((key): KeySearch => {
     return { key, places: index.places(key), found: { kind: 'absent' } };
@@ -135,7 +127,7 @@ export class StateReader {
     const backlog = this.#backlogFor(key, version);
     if (backlog?.mayHold(key) === true) {
       const found = this.#findSync(key);
-      if (found.kind !== 'absent') return this.#leftBy(key, found);
+      if (found.kind !== 'absent') return this.#valueAfter(key, found);
     }
     return this.#reader.getSync(key, version);
   }
@@ -220,11 +212,11 @@ export class StateReader {
     const own = Uint8Array.from(key);
     const found = await this.#find(own);
     if (found.kind === 'absent') return this.#reader.get(own, version, hasExpired);
-    return this.#leftBy(own, found, hasExpired);
+    return this.#valueAfter(own, found, hasExpired);
   }
 
   /** The value of a key after this operation. */
-  #leftBy(
+  #valueAfter(
     key: Uint8Array,
     found: KeyOperation,
     hasExpired = this.#reader.hasExpired,

@@ -137,7 +137,7 @@ export class StateRenewal {
   async #copy(appliedIndex: number, isSpaceShort: boolean): Promise<RenewedState | null> {
     const { backend, setting } = this.#deps;
     const copy = { ...setting, from: this.path, to: this.#nextPath, isSpaceShort };
-    return (await backend.compute('copy-state', copy)) ? this.#moveOn(appliedIndex) : null;
+    return (await backend.compute('copy-state', copy)) ? this.#switchToNext(appliedIndex) : null;
   }
 
   async #rebuild(
@@ -159,7 +159,7 @@ export class StateRenewal {
       const built = await backend.compute('rebuild-state', rebuild);
       if (built === null) return null;
       const { from, firstVersion, historyRecords } = built;
-      const renewed = await this.#moveOn(appliedIndex, () => {
+      const renewed = await this.#switchToNext(appliedIndex, () => {
         liveSnapshots.startAt(firstVersion);
         // Running reads still use the history of the old state.
         const records = Math.max(historyRecords, liveSnapshots.historyRecords);
@@ -180,7 +180,7 @@ export class StateRenewal {
   }
 
   /** Switches reads to the next folder; `before` is called in the same tick. */
-  async #moveOn(appliedIndex: number, before = (): void => undefined): Promise<RenewedState> {
+  async #switchToNext(appliedIndex: number, before = (): void => undefined): Promise<RenewedState> {
     const { backend, handle } = this.#deps;
     const [from, statePath] = [this.path, this.#nextPath];
     const store = await backend.openReadHandle(statePath);
