@@ -170,9 +170,9 @@ export class LogLoop {
     const sealed = this.#monotonicMs();
     const records = isRetry ? writer.retry() : writer.commit();
     this.#unwrittenEnd = null;
-    if (writer.spacePlan.shedsLog)
-      Atomics.or(this.#control, logWords.refusal, refusalBits.shedsLog);
-    else Atomics.and(this.#control, logWords.refusal, ~refusalBits.shedsLog);
+    const { shedsLog } = refusalBits;
+    if (writer.spacePlan.shedsLog) Atomics.or(this.#control, logWords.refusal, shedsLog);
+    else Atomics.and(this.#control, logWords.refusal, ~shedsLog);
     this.#publish(end);
     const bytes = unitsBetween(start, end) * unitBytes;
     const written = this.#monotonicMs();
@@ -183,7 +183,7 @@ export class LogLoop {
     return { kind: 'worked', records, bytes: allBytes, isSpaceLow: this.#isSpaceLow(written) };
   }
 
-  /** Publishes the level of the last measurement, but `least` or a higher one. */
+  /** Publishes the level of the last measurement, raised to `least` if it is lower. */
   refuse(least: SpaceLevel): void {
     const { level, shedsLog } = this.#writer.spacePlan;
     const word = least | level | (shedsLog ? refusalBits.shedsLog : 0);

@@ -10,8 +10,7 @@
  * - A long segment without a spare is allocated instead of filled, and a bulk load keeps no spares.
  * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
  *   the next one goes.
- * - Free space is measured here and judged by space-plan.ts. Only `reclaimSpace` and a write that
- *   the system refuses release a pool.
+ * - Measuring free space deletes nothing: space-plan.ts decides, and `reclaimSpace` acts.
  * - A quota may allow less than the file system reports as free. Once that is detected, free space
  *   is probed by allocating it: only deletes are accepted while there is no ballast.
  */
@@ -434,10 +433,8 @@ export class SegmentStore {
   }
 
   #shortestFor(roomBytes: number): number {
-    return Math.min(
-      alignUp(segmentDataOffset + roomBytes, shortestSegmentBytes),
-      this.#segmentBytes,
-    );
+    const bytes = alignUp(segmentDataOffset + roomBytes, shortestSegmentBytes);
+    return Math.min(bytes, this.#segmentBytes);
   }
 
   /** Fills a spare on the spot: a short one, if one of the next size would take the last space. */

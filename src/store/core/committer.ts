@@ -7,9 +7,9 @@
  *   3  propose   encode into the ring, add to the pending index, take the next log index
  *   4  settle    `committed` resolves the writes in the order of their indexes
  *
- * Without waiting writes, steps 1 to 3 run within the call, and nothing is copied twice. The four
- * entries differ only in when the batch is final: `put` and `write` at the call, `writeAt` once its
- * index is known, `writeChecked` after a check in the tick of step 3.
+ * If no write is waiting, steps 1 to 3 run within the call, and the batch is copied only once. The
+ * four entries differ only in when the batch is final: `put` and `write` at the call, `writeAt`
+ * once its index is known, `writeChecked` after a check in the tick of step 3.
  *
  * A write that cannot be proposed waits in one of three queues (write-queues.ts). `roomFreed`
  * drains them in this order:

@@ -187,7 +187,7 @@ export class Requests {
     this.transfers.shift()?.(done);
   }
 
-  /** Only one change runs at a time. */
+  /** Resolves the oldest pending membership change; only one runs at a time. */
   changed(): void {
     this.changes.shift()?.resolve();
   }

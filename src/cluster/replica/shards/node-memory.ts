@@ -40,7 +40,7 @@ export interface GroupBuffers {
   flush(): Promise<void>;
 }
 
-/** A group reports its use here. */
+/** Receives a group's applied bytes and cache reads, by which the memory is divided. */
 export interface GroupMemory {
   applied(bytes: number): void;
   hit(): void;

@@ -232,7 +232,7 @@ export class ReplicaService implements ShardService {
 
   mark(): Promise<number> {
     return this.#atLeader(async (replica) => {
-      // Orders the mark after all transactions that other shards have committed.
+      // The mark of a clear must follow all transactions that other shards have committed.
       if (replica.barriers.hasLocks) await replica.barriers.allUnlocked();
       this.#check(replica.territory.generation);
       replica.barriers.readVersion();

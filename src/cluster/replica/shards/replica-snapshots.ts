@@ -202,7 +202,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
     const { log, backend } = this.#deps;
     if (log.ballot === 0 || this.#isMarking || this.#markIndex >= log.committedIndex) return;
     this.#isMarking = true;
-    // A replica accepts no proposal during a step.
+    // Wait for the end of the tick: a replica accepts no proposal within a step of consensus.
     backend.endOfTurn(() => this.#mark());
   }
 

@@ -459,7 +459,7 @@ export class ShardReplica {
   /** The index of a session's first entry is its id. */
   async #openSession(): Promise<number> {
     const { node, group, backend } = this.#deps;
-    // A replica accepts no proposal during a step.
+    // Wait for the end of the tick: a replica accepts no proposal within a step of consensus.
     await new Promise<void>((resolve) => backend.endOfTurn(resolve));
     this.log.flush();
     if (this.log.ballot === 0) throw notLeader(null);
@@ -578,7 +578,7 @@ function kindOf([first, second]: readonly WriteOperation[]): OperationKind {
   return first.type === 'del' ? 'delete' : 'put';
 }
 
-/** Replicas are observed through their node. */
+/** A replica has no status of its own; its node reports for it. */
 const unobserved: Pick<Observation, 'status' | 'spaceLevel'> = {
   spaceLevel: spaceLevels.ok,
   status: () => {

@@ -108,7 +108,7 @@ export class ShardTerritory {
     const last = log.proposedIndex;
     await committer.whenCommitted(last);
     await confirm();
-    // A deposed leader holds no locks either.
+    // A deposed leader has dropped its locks, so `#isQuiet` alone proves nothing.
     if (ballot === 0 || log.ballot !== ballot) throw notLeader(null);
     return last;
   }

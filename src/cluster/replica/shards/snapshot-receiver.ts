@@ -44,7 +44,7 @@ export interface InstalledSnapshot {
   readonly entryBallot: number;
   readonly chain: number;
   readonly membership: Membership;
-  /** Encoded. */
+  /** The encoded session table. */
   readonly sessions: Uint8Array;
 }
 
@@ -125,7 +125,7 @@ export class SnapshotReceiver {
     return receiving;
   }
 
-  /** The first part is the whole head. */
+  /** The first part is the whole head (see snapshot-sender.ts); the others belong to the file. */
   #take(receiving: Receiving, bytes: Uint8Array): void {
     if (receiving.received === 0) receiving.head = Uint8Array.from(bytes);
     else {

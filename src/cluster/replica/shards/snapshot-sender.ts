@@ -114,7 +114,7 @@ export class SnapshotSender {
     const replica = this.#replica;
     const found = fileSystem.stat(snapshotPath(directory, index));
     const name = replica?.nameAt(index) ?? null;
-    // A snapshot that the log does not continue is useless.
+    // The member could not continue from a snapshot whose last entry this log no longer has.
     if (replica === undefined || found === null || name === null) {
       this.#end(to, false);
       return;

@@ -83,7 +83,7 @@ export class WriteSessions {
   }
 }
 
-/** The sender of the write receives the error. */
+/** Ignores the failure of a write, whose own caller receives it. Rethrows defects. */
 function ignoreRefusal(error: unknown): void {
   if (!isThemisError(error)) throw error;
 }

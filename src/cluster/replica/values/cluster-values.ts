@@ -70,7 +70,7 @@ export class ClusterValues implements ValueService {
   readonly #writes: BlobWrites;
   readonly #slab: SharedSlab;
   readonly #search: FragmentSearch;
-  /** Values that a write may name. */
+  /** Staged values that a write may still refer to. */
   readonly #kept: RecentValues;
   #isClosed = false;
 
@@ -165,7 +165,7 @@ export class ClusterValues implements ValueService {
     this.#kept.clear();
   }
 
-  /** Called when a write has named the value. */
+  /** Stops keeping a value, because a committed write now refers to it. */
   release(value: number): void {
     this.#kept.delete(value);
   }

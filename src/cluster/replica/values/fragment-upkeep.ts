@@ -1,9 +1,10 @@
 /**
- * Upkeep of the fragments on a node's own devices: deletes those that no shard names, and scrubs
- * the others. The scrub deletes a damaged fragment, and the leader of its shard rebuilds it.
+ * Upkeep of the fragments on a node's own devices: deletes those that no key of any shard refers
+ * to, and scrubs the others. The scrub deletes a damaged fragment, and the leader of its shard
+ * rebuilds it.
  *
- * A node need not have a replica of a fragment's shard, so it scrubs in the order of its index,
- * not of a catalog. Positions in the index do not survive a restart.
+ * A node need not have a replica of a fragment's shard, so it scrubs in the order of its index, not
+ * of a catalog. Positions in the index do not survive a restart.
  */
 import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';

@@ -1,4 +1,7 @@
-/** Large values touched within `unnamedValueMs`; a write may be about to name them. */
+/**
+ * Large values that were written or located within `unnamedValueMs`. They are no garbage yet,
+ * because a write may be about to refer to them.
+ */
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
 

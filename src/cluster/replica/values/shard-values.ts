@@ -103,7 +103,7 @@ export class ShardValues implements BlobSource, BlobSink {
     return unnamed;
   }
 
-  /** Called when the log names the values. */
+  /** Called when a committed write refers to the values. */
   named(values: readonly number[]): void {
     for (const value of values) this.#deps.values.release(value);
   }

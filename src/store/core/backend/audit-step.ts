@@ -47,7 +47,7 @@ import {
 import { stagingBytes } from './log-service.js';
 import { findSnapshots, type SnapshotOwner, type StoredSnapshot } from './snapshot-tasks.js';
 
-/** Plain data. */
+/** Plain data, sent between threads. */
 export interface AuditStep extends SnapshotOwner {
   readonly statePath: string;
   /**

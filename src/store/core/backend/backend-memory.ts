@@ -122,7 +122,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
         control,
         meter: logMeter(attachLane(shared.metrics.layout(), 'log')),
       };
-      // Errors are converted as they are between threads.
+      // Converts errors in the same way as a real log thread would.
       const { loop, writer, report } = outcomeValue(
         await outcomeOf(() => startLog(start, logDeps)),
         'log',

@@ -111,7 +111,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     eventLoopDelay: () => new EventLoopDelay(monitorEventLoop()),
     lock: async (directory) => {
       const lock = await acquireFolderLock(directory, kernel);
-      // The data folder is the first to be locked.
+      // The first lock is that of the data folder, so only that call starts a thread.
       logs.warm(directory);
       return () => lock.release();
     },

@@ -82,7 +82,7 @@ export interface Backend extends Runtime {
   close(): Promise<void>;
 }
 
-/** Memory and words that the main loop, the log and the state share. */
+/** Shared memory of the main loop, the log thread and the state thread. */
 export interface SharedDeps {
   readonly ring: Uint8Array;
   readonly stateControl: StateControl;

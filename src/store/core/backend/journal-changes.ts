@@ -24,7 +24,7 @@ import {
 } from './log-changes.js';
 import type { LogFiles } from './log-service.js';
 
-/** Plain data. */
+/** Plain data, sent between threads. */
 export interface JournalQuery extends Omit<ChangeQuery, 'upTo'> {
   /** A committed entry. The page ends at or before it. */
   readonly last: EntryName;

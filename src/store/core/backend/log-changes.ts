@@ -15,7 +15,7 @@ import { type ChangePage, ChangePageBuilder, changesGone } from '../../contract/
 import type { LogFiles } from './log-service.js';
 import type { LogPlace } from './state-reader.js';
 
-/** Plain data. */
+/** Plain data, sent between threads. */
 export interface ChangeQuery {
   readonly log: LogPlace;
   readonly stream: number;

@@ -10,7 +10,7 @@ import { queueMicrotask } from '../../../runtime/io/index.js';
 import type { KeyOperation } from '../../../storage/state/index.js';
 
 export interface LogSearchOptions {
-  /** Reads the log in a compute thread: one result per key, in order. */
+  /** Reads the log in a compute thread; returns one result per key, in order. */
   readonly find: (keys: readonly Uint8Array[]) => Promise<readonly KeyOperation[]>;
   /** False once the state has applied the backlog; the log need not be read then. */
   readonly isNeeded: () => boolean;
@@ -35,7 +35,7 @@ export class LogSearch {
     this.#options = options;
   }
 
-  /** The newest operation on the key; `absent` means that the state decides. */
+  /** The newest operation on the key. After `absent`, the caller reads the state. */
   find(key: Uint8Array): Promise<KeyOperation> {
     const waiting = this.#waiting.length - this.#next;
     if (waiting >= limits.logReadsWaitingMax) {

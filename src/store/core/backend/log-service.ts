@@ -187,7 +187,7 @@ function readUsable(start: LogStart, deps: LogFiles) {
   if (firstIndex > Math.max(appliedIndex, snapshotIndex) + 1) {
     return readLog(start, deps, { dropsAll: true });
   }
-  // A lost end leaves nothing to cut.
+  // If the last damage is the lost end of the log, no record follows it, and nothing is cut.
   const inside = isEndLost ? damages.slice(0, -1) : damages;
   const keptDamages = inside.findIndex((one) => isNeeded(one, appliedIndex, whole.replayFrom));
   return keptDamages < 0 ? whole : readLog(start, deps, { keptDamages });
@@ -273,7 +273,7 @@ function spaceKeeping(
 ) {
   return {
     ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
-    // Any record may need a whole segment, and votes wait behind it.
+    // Room for a few whole segments: any record may need one, and votes queue behind it.
     reserveBytes: Math.min(reserveBytes, limits.nodeReserveParts * segmentBytes),
     // A node gives nearly all of its reserve to segments, because it cannot vote without its log.
     keptShare: journals === undefined ? undefined : 1 / limits.nodeReserveParts,

@@ -27,7 +27,7 @@ import { type LogReport, type LogStart, stagingBytes, startLog } from './log-ser
 /** A new segment is opened, and its folder synced, before the last one is closed. */
 const descriptorsKept = 2;
 
-/** Opens a log: sent to the thread for each of them. */
+/** The argument of the request `open`, sent once for each log. */
 export interface LogThreadArgument {
   readonly start: LogStart;
   readonly kernel: string | undefined;
@@ -67,7 +67,7 @@ class ServedLogs {
   readonly #clock = nodeClock();
   /** Shared by all logs, because each instance reserves descriptors. */
   #fileSystem: FileSystem | null = null;
-  /** By part number. */
+  /** By the number of the thread's part (see SharedThread) that each log has. */
   readonly #served = new Map<number, ServedLog>();
   /** The logs that `serveLogs` runs in rotation. */
   readonly #logs = new Set<LogThread>();

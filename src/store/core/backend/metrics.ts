@@ -65,7 +65,7 @@ export class Metrics {
     this.#eventLoop ??= backend.eventLoopDelay();
     sample();
     const delay = this.#eventLoop.sample();
-    // At 64 shards, each of the steps takes milliseconds until it is optimized.
+    // Yield between the steps: at 64 shards each takes milliseconds until V8 has optimized it.
     await nextTick();
     const ofArchive = archive?.running?.metrics();
     const sampled = [

@@ -56,7 +56,7 @@ export interface SnapshotOwner {
   readonly identity: Identity;
 }
 
-/** Plain data. */
+/** Plain data, sent between threads. */
 export interface StateRead extends SnapshotOwner {
   readonly statePath: string;
   /** The task sets its first word to 1 once later writes cannot change the result. */

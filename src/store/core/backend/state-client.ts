@@ -79,7 +79,7 @@ export class StateClient {
   #eagerBytes: number = limits.applyEagerBytes;
   #interruption: ThemisError | null = null;
   #restarting: Promise<void> | null = null;
-  /** A read found damage, but LevelDB still accepts writes. */
+  /** Whether a failed rebuild may fall back to the current LevelDB, which still accepts writes. */
   #canStay = false;
   #isClosing = false;
   /** No restart may begin: the folder is about to be unlocked. */
@@ -167,7 +167,7 @@ export class StateClient {
     assert(index >= this.#committedIndex, 'the committed index never falls');
     this.#committedIndex = index;
     this.#control.publishCommitted(position);
-    // Applying can wait, because reads find pending writes.
+    // Applying may be delayed, because reads find unapplied writes in the pending index.
     const mayWait =
       this.#waiters.length === 0 &&
       index - this.#appliedIndex < limits.applyEagerRecords &&

@@ -45,7 +45,7 @@ export function adoptMovedState(fileSystem: FileSystem, directory: string): void
   fileSystem.syncDirectory(directory);
 }
 
-/** Plain data. */
+/** Plain data, sent between threads. */
 export interface StateCopy {
   readonly directory: string;
   readonly from: string;

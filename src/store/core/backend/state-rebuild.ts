@@ -14,7 +14,7 @@ import { copyingPath } from './state-copy.js';
 import type { LogPlace } from './state-reader.js';
 import { prepareState, type StateDeps } from './state-service.js';
 
-/** Plain data. */
+/** Plain data, sent between threads. */
 export interface StateRebuild {
   /** The data folder. */
   readonly directory: string;

@@ -176,7 +176,7 @@ function noEntries(start: StatePrepare): readonly never[] {
   );
 }
 
-/** Plain data. */
+/** Plain data, sent between threads. */
 export type StateServe = StoreServe | ReplicaServe;
 
 interface PreparedFolder {

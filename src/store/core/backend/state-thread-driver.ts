@@ -13,7 +13,7 @@ import type { StateDriver } from './state-client.js';
 
 /** Events of the state thread: unreferenced blobs, and the end of its loop with the reason. */
 export type StateThreadEvent =
-  /** Manifests. */
+  /** The manifests of the blobs. */
   { readonly unreferenced: readonly Uint8Array[] } | { readonly ended: Outcome<null> };
 
 /** The part of the thread's interface that the driver uses. */
