@@ -1,7 +1,7 @@
 /** The log of a shard: a ring before a group, with a scripted replica in the group's place. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ShardLog } from '../../../../src/cluster/replica/shards/shard-log.js';
+import { PositionQueue, ShardLog } from '../../../../src/cluster/replica/shards/shard-log.js';
 import {
   blockOf,
   type EntryBlock,
@@ -281,6 +281,23 @@ test('a log that refuses deletes takes the steps of accepted transactions', () =
     'THEMIS_DISK_FULL',
   );
   assert.ok(log.reserve(64, true, true) >= 0);
+});
+
+test('a position is found by its index, also after the queue has grown', () => {
+  const queue = new PositionQueue(10);
+  for (let i = 0; i < 3_000; i++) queue.push(i * 2);
+  assert.is(queue.takeUpTo(10), 0);
+  assert.is(queue.takeUpTo(2_010), 4_000);
+  for (let i = 0; i < 2_000; i++) queue.push(7);
+  assert.is(queue.takeUpTo(5_009), 7);
+});
+
+test('a cleared queue of positions continues at the given index', () => {
+  const queue = new PositionQueue(1);
+  queue.push(4);
+  queue.clear(20);
+  queue.push(9);
+  assert.is(queue.takeUpTo(20), 9);
 });
 
 test.run();
