@@ -4,7 +4,7 @@
  *
  *   kind    interval                                        kept
  *   copy    the snapshot's size, and 64 MiB at least        two; one on a full disk
- *   links   a sixteenth of the state, from 64 to 256 MiB    one; none while a full disk is compacted
+ *   links   a sixteenth of the state, from 64 to 256 MiB    one; none while space is being freed
  *
  * Intervals are shorter with a small `snapshotLogBytes`, and when little space is free.
  *

@@ -40,12 +40,12 @@ import {
   type PreparedReplica,
   prepareReplicaState,
 } from './replica-state.js';
-import { type GroupDeps, ShardReplica } from './shard-replica.js';
+import { type HostedDeps, ShardReplica } from './shard-replica.js';
 import type { InstalledSnapshot } from './snapshot-receiver.js';
 import { SnapshotTransfers } from './snapshot-transfers.js';
 import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failure.js';
 
-export interface ReplicaHostOptions extends GroupDeps {
+export interface ReplicaHostOptions extends HostedDeps {
   /** Reads the group's entries from the log on disk, including those evicted from memory. */
   readonly readJournal: () => Promise<RecoveredGroup>;
   /** Called when the membership, the role or the serving status has changed. */

@@ -77,7 +77,7 @@ import { ShardTerritory } from './shard-territory.js';
 import { WriteSessions } from './write-sessions.js';
 
 /** The part of a replica's dependencies that outlives its state. */
-export interface GroupDeps {
+export interface HostedDeps {
   readonly backend: Backend;
   readonly group: number;
   readonly setting: ComputeTarget;
@@ -97,7 +97,7 @@ export interface GroupDeps {
   readonly isReadOnly?: boolean;
 }
 
-export interface ShardReplicaDeps extends GroupDeps {
+export interface ShardReplicaDeps extends HostedDeps {
   readonly node: ReplicaNode;
   readonly state: ReplicaState;
   /** See StateAuditDeps. */
