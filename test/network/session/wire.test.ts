@@ -1,0 +1,282 @@
+/**
+ * The bytes of every call and answer, which released builds rely on. wire.txt has for each step the
+ * calls (`>` method, arguments), their answers (`<`), the calls that reach the stubs behind the
+ * other end, and the result (`=`). `--rewrite` writes it anew: lines may be added, never changed.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { methods } from '../../../src/network/session/calls.js';
+import {
+  askNodes,
+  callerOver,
+  givenUpSender,
+  RelayedPort,
+  RemoteFragments,
+  RemoteNode,
+  RemoteShard,
+  RemoteStore,
+  sendSagaCounts,
+} from '../../../src/network/session/index.js';
+import { SessionTransaction } from '../../../src/network/session/session-transaction.js';
+import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
+import { asInternal, BlobReference, type StoreCursor } from '../../../src/storage/state/index.js';
+import { type ChangeFeed, StreamSource } from '../../../src/store/contract/index.js';
+import { b, Recorder, shown, stubbedNode, stubbedStore, timers } from './recorded-ends.js';
+
+type Steps = Readonly<Record<string, () => unknown>>;
+
+const recorder = new Recorder();
+const loop = { timers, hold: holdProcess };
+const serveNode = stubbedNode(recorder);
+const connect = () => recorder.connect(serveNode);
+const node = new RemoteNode({ ...loop, number: 1, connect, lost: () => undefined });
+const shard = new RemoteShard(node, 130);
+const { commits, coordinator, moves, values } = shard;
+const caller = callerOver(recorder.connect(stubbedStore(recorder)), loop);
+const store = new RemoteStore(caller, { inUse: true, devices: [] });
+const policy = { clock: nodeClock(), timers } as never;
+const peer = { isLeaving: false, lossMark: () => '', isHeard: () => true };
+const fragments = new RemoteFragments({ ...peer, remote: node, policy });
+
+const newest = { kind: 'newest' } as const;
+const keys = [b('a'), b('none'), b('empty')];
+const range = { gte: b('a'), lt: b('z'), reverse: true };
+const span = { low: 'a', high: null };
+const point = { ballot: 3, version: 300 };
+const put = { type: 'put', key: b('a'), value: b('1'), expiresMs: 5_000 } as const;
+const operations = [put, asInternal({ type: 'del', key: b('b') } as const)];
+const large = { type: 'blob', key: b('c'), value: b('manifest') } as const;
+const untracked = {
+  keys: [{ key: b('a'), version: 200 }],
+  ranges: [{ span, version: 201 }],
+  tracked: null,
+};
+const tracked = { keys: [], ranges: [], tracked: { ...point, keys: ['a'], spans: [span] } };
+const part = { reads: { ...tracked, expiresMs: 7 }, operations, ticket: 6 };
+const fragment = { blob: 200, stripe: 1, number: 2 };
+const fence = { group: 1, ballot: 3 };
+const end = (transaction: string) => ({ transaction, isCommitted: true });
+
+async function turns(): Promise<void> {
+  for (let turn = 0; turn < 12; turn++) await new Promise(setImmediate);
+}
+
+async function scan(cursor: StoreCursor | null): Promise<unknown> {
+  const first = await cursor?.nextv(1);
+  cursor?.seek(b('b'));
+  const pages = [first, await cursor?.nextv(5), await cursor?.nextv(5)];
+  await cursor?.close();
+  return pages;
+}
+
+async function all(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
+  const read: Uint8Array[] = [];
+  for await (const chunk of chunks) read.push(chunk);
+  return read;
+}
+
+async function follow(feed: ChangeFeed): Promise<unknown> {
+  const follower = feed.follow();
+  const first = await follower.next({ removed: [], added: [{ number: 1, span }] });
+  const second = await follower.next({ removed: [1], added: [] });
+  follower.wake();
+  follower.close();
+  return [first, second];
+}
+
+function openRange(count: number): Promise<unknown> {
+  const request = { range, count, isAlone: true, since: count > 0 ? point : null, confirms: false };
+  return shard.openRange(request).then(async (one) => ({ ...one, cursor: await scan(one.cursor) }));
+}
+
+const shardSteps: Steps = {
+  get: () => Promise.all(keys.map((key) => shard.getMany([key], newest))),
+  getMany: () => shard.getMany(keys, { kind: 'applied', from: 200 }),
+  'no keys': () => shard.getMany([], newest),
+  'no such shard': () => new RemoteShard(node, 9).mark(),
+  stat: () => Promise.all([shard.stat(b('a')), shard.stat(b('none'))]),
+  scan: () => scan(shard.iterate(asInternal({ gt: b('a'), lte: b('z') }), newest)),
+  hold: async () => {
+    const at = { kind: 'held', version: await shard.hold() } as const;
+    const read = [await shard.getMany(keys, at), await scan(shard.iterate(range, at))];
+    shard.release(at.version);
+    return read;
+  },
+  pause: async () => {
+    const paused = await shard.pause(250);
+    await paused.resume();
+    paused.close();
+    return paused;
+  },
+  'refused range': () => openRange(0),
+  'open range': () => openRange(1),
+  'whole range': () => openRange(5),
+  size: () => shard.space.approximateSize(b('a'), b('z')),
+  compact: () => shard.space.compact(b('a'), b('z')),
+  totals: () => shard.space.totals(),
+  feed: async () => {
+    const feed = await shard.changes(range);
+    const page = await feed.read({ after: 200, position: 0 }, { gte: b('b') });
+    return [feed.version, page, await feed.areGone(keys)];
+  },
+  follow: async () => follow(await shard.changes({})),
+  'follow by polling': async () => {
+    recorder.lacked.add(methods.nextChanges);
+    return follow(await shard.changes({})).finally(() => recorder.lacked.clear());
+  },
+  history: () => shard.history(200, range),
+  origin: () => shard.origin(),
+  attach: () => Promise.all([shard.attachSession(null), shard.attachSession(200)]),
+  write: () => shard.write({ client: 200, sequence: 4, after: 3, operations }),
+  'write a manifest': () => {
+    return shard.write({ client: 200, sequence: 5, after: 4, operations: [put, large] });
+  },
+  mark: () => shard.mark(),
+  confirm: () => shard.confirm(),
+  promised: () => shard.promised(),
+  clear: () => Promise.all([shard.clear(300, range), shard.clear(300, keys)]),
+  'unnamed values': () => Promise.all([shard.unnamedValues([1, 200]), shard.unnamedValues([1])]),
+  'repair values': () => shard.repairValues('scrub', { after: 1, value: 2, stripes: 3 }),
+  'end a generation': () => moves.end(2, [1, 4_000]),
+  'entries of slots': () => moves.entries(b('a'), [1, 4_000]),
+  'changes of slots': () => moves.changes(null),
+  'clear slots': () => moves.clear(b('a')),
+};
+
+const commitSteps: Steps = {
+  track: () => commits.track({ keys, span, withVersions: true, keepMs: 2_000 }),
+  read: () => commits.read(keys),
+  turn: async () => commits.leaveTurn((await commits.takeTurn({ keys: ['a'], spans: [] })) ?? 0),
+  check: () => Promise.all([commits.checkReads(tracked), commits.checkReads(untracked)]),
+  prepare: () => commits.prepare('a', { ...part, home: 1 }),
+  'prepare untracked': () => {
+    return commits.prepare('a', { reads: untracked, operations, ticket: null, home: null });
+  },
+  decide: () => commits.decide('a', [2, 130]),
+  stage: () => commits.stage('a', 1, [2, 130]),
+  forget: () => commits.forget('a'),
+  committed: () => Promise.all([commits.areCommitted(['a']), commits.areCommitted(['a', 'b'])]),
+  staged: () => Promise.all([commits.areStaged(['b']), commits.areStaged(['a', 'b'])]),
+  finish: () => Promise.all([['a'], ['a', 'b']].map((names) => commits.finishAll(names.map(end)))),
+  vote: () => commits.ask('a', { kind: 'attempt', number: 2, verdict: 'commit' }),
+  parts: () => commits.parts({ id: 'a' } as never),
+  resolve: () => commits.resolve('a'),
+  commit: () => {
+    const parts = [1, 130].map((number) => ({ ...part, shard: number }));
+    return coordinator.commit({ name: 'a', protocol: 'three-phase', parts });
+  },
+  'commit a manifest': () => {
+    const parts = [{ ...part, shard: 1, operations: [large] }];
+    return coordinator.commit({ name: 'b', protocol: 'percolator', parts });
+  },
+  outcome: () => Promise.all([coordinator.outcomeOf('a'), coordinator.outcomeOf('b')]),
+  cut: async () => {
+    const [cut, ofRange] = [coordinator.cut(null), coordinator.cut(range)];
+    await Promise.all([cut.taken, ofRange.taken]);
+    const read = [await cut.getMany(keys), await scan(cut.iterate(range)), await cut.places()];
+    cut.release();
+    ofRange.release();
+    return read;
+  },
+  lease: () => coordinator.arbiterOf(130).ask({ kind: 'acquire' } as never),
+  'status of a lease': () => coordinator.arbiterOf(130).statusOf('job'),
+};
+
+function readFragment(bytes: number): Promise<unknown> {
+  const slab = { bytes: b('......') };
+  const room = { slab, offset: 1, bytes } as never;
+  return fragments.read({ ...fragment, digest: 300 }, room).then((isRead) => [isRead, slab]);
+}
+
+const nodeSteps: Steps = {
+  'stage a value': () => values.stage([b('one'), b('two')]),
+  'continue a value': () => values.stage(Object.assign([b('one')], { isCut: true }), b('begun')),
+  'keep values': () => Promise.all([values.keep(keys, false), values.keep(keys, true)]),
+  'abandon a value': () => values.abandon(b('manifest')),
+  'read a value': () => all(values.read(b('manifest'), { start: 2, end: 200 })),
+  'append a fragment': () => {
+    const memory = { bytes: b('.frag.') };
+    return fragments.append(fragment, { memory, offset: 1, bytes: 4 } as never);
+  },
+  'read a fragment': () => Promise.all([readFragment(4), readFragment(3)]),
+  'find fragments': () => Promise.all([fragments.find(keys), fragments.find(keys, fence)]),
+  'verify fragments': () => fragments.verify(1, 200, b('manifest')),
+  'has a snapshot': () => fragments.hasSnapshot(130),
+  'drop a fragment': () => fragments.drop(fragment, fence),
+  'remove fragments': () => fragments.remove([{ blob: 200, stripes: 2, width: 6 }]),
+  report: () => node.report(),
+  events: () => node.events({ level: 'info' }),
+  clock: () => node.wallClock(),
+  snapshot: () => node.takeSnapshot(),
+  observe: () => askNodes([node], { sums: [60], slotSeconds: 0 }, { timers }),
+  'count sagas': () => sendSagaCounts(node, [['called', 'running', true]]),
+  'count abandoned calls': () => givenUpSender(() => [node])(),
+  relay: async () => {
+    const port = new RelayedPort(node.caller(), 2);
+    const echoed = new Promise((received) => {
+      port.listener = { received, drained: () => undefined, ended: () => undefined };
+    });
+    port.send(Buffer.from('01000000020100000022', 'hex'));
+    const frame = await echoed;
+    await turns();
+    port.end();
+    return frame;
+  },
+};
+
+const storeSteps: Steps = {
+  put: () => store.put(b('a'), b('1')),
+  delete: () => store.delete(b('a')),
+  batch: () => store.write(operations),
+  'get from a store': () => Promise.all(keys.map((key) => store.get(key))),
+  has: () => store.hasMany(keys),
+  'clear a store': () => Promise.all([store.clear(range, 200), store.clear({}, 1 / 0)]),
+  'at a snapshot': async () => {
+    const [snapshot, backup] = [store.acquireSnapshot(), store.acquireForBackup()];
+    const read = [await store.has(b('a'), snapshot), await store.getMany(keys, snapshot)];
+    await store.clear(range, 0, snapshot);
+    store.releaseSnapshot(snapshot);
+    store.releaseSnapshot(backup);
+    return read;
+  },
+  'put a stream': () => store.putStream(b('a'), new StreamSource([b('one')]), 5_000),
+  'restore a stream': () => store.putStream(b('a'), new StreamSource([b('one')], {}, 'owner')),
+  'get a stream': () => all(store.getStream(b('a'), {})),
+  'get a large value': () => store.whole(new BlobReference(b('manifest'))),
+  repair: () => store.blobs.repair({ kind: 'key', key: b('a') }, () => undefined),
+  metrics: () => store.metrics(),
+  'lease of a store': () => store.arbitration.statusOf('job'),
+  transaction: async () => {
+    const budget = { timeoutMs: 2_000, attemptsMax: 3 };
+    const leader = new SessionTransaction(caller, 0, budget, 'percolator');
+    const read = [await leader.getMany(1, keys), await leader.versionOf(1, b('a'))];
+    const scanned = await scan(await leader.iterate(1, range));
+    const ends = [await leader.end(1, null), await leader.end(2, operations)];
+    return [read, scanned, ends, await leader.outcome];
+  },
+};
+
+test('every call and its answer have the recorded bytes, and arrive as they were sent', async () => {
+  const lines: string[] = [];
+  const steps = { ...shardSteps, ...commitSteps, ...nodeSteps, ...storeSteps };
+  const release = holdProcess();
+  try {
+    for (const [name, step] of Object.entries(steps)) {
+      const result = await (async () => step())().catch((error: unknown) => error);
+      await turns();
+      lines.push(`# ${name}`, ...recorder.take(), `= ${shown(result)}`, '');
+    }
+  } finally {
+    node.close();
+    caller.close();
+    release();
+  }
+  const file = new URL('../../../../test/network/session/wire.txt', import.meta.url);
+  if (process.argv.includes('--rewrite')) writeFileSync(file, lines.join('\n'));
+  assert.fixture(lines.join('\n'), readFileSync(file, 'utf8'));
+  const missing = Object.entries(methods).filter(([, number]) => !recorder.methods.has(number));
+  assert.equal(missing, []);
+});
+
+test.run();
