@@ -13,7 +13,17 @@ import { OpenCalls } from './open-calls.js';
 /** Reads an answer; `null` for a call that succeeded and answers nothing. */
 export type Decode<T> = (body: BodyReader | null) => T;
 
+/** The release at the other end of a connection. */
+export interface PeerRelease {
+  /** Of the package. */
+  readonly version: string;
+  /** Its feature level, which says which calls it has. */
+  readonly level: number;
+}
+
 export interface CallerDeps extends ConnectionDeps {
+  /** Reads the release from the greeting of the other end. */
+  readonly releaseIn?: ((greeting: BodyReader | null) => PeerRelease) | undefined;
   /** To be called for every call: keeps the process alive until it is answered. */
   readonly keep: () => void;
 }
@@ -39,6 +49,7 @@ export class Caller {
   #next = 0;
   #resources = 0;
   #pins = 0;
+  #peer: PeerRelease | null = null;
   #ended: ThemisError | null = null;
 
   constructor(port: FramePort, deps: CallerDeps) {
@@ -46,6 +57,9 @@ export class Caller {
     this.#timers = deps.timers;
     const listener = {
       isBusy: false,
+      greeted: (greeting: BodyReader | null) => {
+        this.#peer = deps.releaseIn?.(greeting) ?? null;
+      },
       received: (kind: number, number: number, body: BodyReader) =>
         this.#received(kind, number, body),
       ended: (error: ThemisError) => this.#end(error),
@@ -78,9 +92,9 @@ export class Caller {
     return ++this.#resources;
   }
 
-  /** See Connection. */
-  get hasGreeting(): boolean {
-    return this.#connection.hasGreeting;
+  /** Null until the hello of the other end has arrived, and without `releaseIn`. */
+  get peer(): PeerRelease | null {
+    return this.#peer;
   }
 
   /** Why the connection ended; null while it is open. */

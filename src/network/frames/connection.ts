@@ -21,6 +21,8 @@ export interface ConnectionDeps {
 }
 
 export interface ConnectionListener {
+  /** The first callback: the hello of the other end has arrived, with this greeting or none. */
+  greeted?(greeting: BodyReader | null): void;
   /** A message of one of the kinds that carry calls. The body may be read during the call only. */
   received(kind: number, number: number, body: BodyReader): void;
   /** Whether to stop reading until the other end has read the pending output. */
@@ -44,8 +46,6 @@ interface Parts {
 }
 
 export class Connection {
-  /** Whether the hello of the other end has come, with a greeting. */
-  hasGreeting = false;
   readonly out: FrameOutbox;
   readonly #port: FramePort;
   readonly #listener: ConnectionListener;
@@ -193,8 +193,10 @@ export class Connection {
     }
     const [oldest, newest] = [body.u8(), body.u8()];
     this.#isGreeted = true;
-    this.hasGreeting = body.left > 0;
-    if (oldest <= protocols.newest && newest >= protocols.oldest) return;
+    if (oldest <= protocols.newest && newest >= protocols.oldest) {
+      this.#listener.greeted?.(body.left > 0 ? body : null);
+      return;
+    }
     throw new ThemisError(
       'THEMIS_FORMAT_NEWER',
       `One end speaks the protocols ${oldest} to ${newest}, the other one ${protocols.oldest} to ` +

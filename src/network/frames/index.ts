@@ -24,7 +24,7 @@ export {
   remoteCalls,
   servedCalls,
 } from './call-table.js';
-export { Caller, type Decode } from './caller.js';
+export { Caller, type CallerDeps, type PeerRelease } from './caller.js';
 export { greetingOf } from './connection.js';
 export { readError, writeError } from './message.js';
 export { RefusedCalls } from './refused-calls.js';

@@ -1,12 +1,26 @@
 /**
- * The cluster and number of a node, which it sends in the hello of every session. Session ids and
- * versions are log indexes, so they have another meaning in every other cluster.
+ * The greeting that a node sends in the hello of every session. It names the cluster, because
+ * session ids and versions are log indexes and mean something else in every other cluster.
  *
- *   | cluster id as text | node varint |     empty and 0 before the node has joined a cluster
+ *   | cluster id as text | node varint | feature level varint | package version as text |
+ *
+ * The id is empty and the node 0 before the node has joined a cluster. Readers ignore later bytes.
+ *
+ *   level  release  greeting
+ *   0      0.1.0b   none
+ *   1      0.1.0c   ends after the node
+ *   2      0.2.0    all fields
  */
 import { ThemisError } from '../../runtime/base/index.js';
-import { bodyOf } from '../../runtime/codec/index.js';
-import { greetingOf } from '../frames/index.js';
+import { type BodyReader, bodyOf } from '../../runtime/codec/index.js';
+import { packageVersion } from '../../runtime/io/index.js';
+import { greetingOf, type PeerRelease } from '../frames/index.js';
+
+/** Rises with each release that adds a call. */
+const featureLevel = 2;
+
+/** The version of the releases whose greeting has none. */
+const firstVersion = '0.1.0';
 
 export interface NodeIdentity {
   /** In hexadecimal digits. */
@@ -19,13 +33,26 @@ export function nodeGreeting(identity: NodeIdentity | null): Uint8Array {
   return bodyOf((body) => {
     body.text(identity?.clusterId ?? '');
     body.varint(identity?.node ?? 0);
+    body.varint(featureLevel);
+    body.text(packageVersion());
   });
 }
 
-/** The identity in the first frame of a session. Null: earlier releases send none. */
+/** The identity in the first frame of a session. Null for feature level 0. */
 export function identityIn(frame: Buffer): NodeIdentity | null {
   const greeting = greetingOf(frame);
-  return greeting && { clusterId: greeting.text(), node: greeting.varint() };
+  return greeting && readIdentity(greeting);
+}
+
+export function releaseIn(greeting: BodyReader | null): PeerRelease {
+  if (greeting === null) return { level: 0, version: firstVersion };
+  readIdentity(greeting);
+  if (greeting.left === 0) return { level: 1, version: firstVersion };
+  return { level: greeting.varint(), version: greeting.text() };
+}
+
+function readIdentity(greeting: BodyReader): NodeIdentity {
+  return { clusterId: greeting.text(), node: greeting.varint() };
 }
 
 /** Throws THEMIS_CLUSTER_FOREIGN, or THEMIS_UNAVAILABLE for a node that has no cluster yet. */

@@ -42,7 +42,7 @@ export class RelayedPort implements FramePort {
 
   send(whole: Uint8Array): boolean {
     if (this.#isEnded) return false;
-    const frame = this.#caller.hasGreeting ? whole : this.#withoutNewerCalls(whole);
+    const frame = (this.#caller.peer?.level ?? 0) > 0 ? whole : this.#withoutNewerCalls(whole);
     if (frame.length === 0) return !this.#isFull;
     this.#bytes += frame.length;
     try {

@@ -11,6 +11,7 @@ import type { NodeReport } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
 import { callerOver } from './caller-over.js';
 import { methods } from './calls.js';
+import { releaseIn } from './node-identity.js';
 
 export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly number: number;
@@ -52,7 +53,7 @@ export class RemoteNode {
     this.#wasIdle = false;
     if (this.#isDetour && this.#isIdle) this.close();
     if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
-    const caller = callerOver(this.#deps.connect(), this.#deps);
+    const caller = callerOver(this.#deps.connect(), this.#deps, releaseIn);
     this.#caller = caller;
     caller.onEnd((error) => {
       if (this.#caller !== caller) return;

@@ -1,0 +1,37 @@
+/** A caller reads the release of a node from its greeting, whichever release sent that. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { Answerer } from '../../../src/network/frames/index.js';
+import { RemoteNode } from '../../../src/network/session/index.js';
+import { nodeGreeting } from '../../../src/network/session/node-identity.js';
+import { holdProcess, memoryFramePorts, packageVersion } from '../../../src/runtime/io/index.js';
+import { timers } from './recorded-ends.js';
+
+const identity = Buffer.from('0663306666656503', 'hex');
+const current = nodeGreeting({ clusterId: 'c0ffee', node: 3 });
+const later = Buffer.concat([identity, Buffer.from('\x09\x053.0.0 and more')]);
+
+for (const [name, greeting, level, version] of [
+  ['no greeting', undefined, 0, '0.1.0'],
+  ['an identity alone', identity, 1, '0.1.0'],
+  ['the greeting of this release', current, 2, packageVersion()],
+  ['a greeting with later fields', later, 9, '3.0.0'],
+] as const) {
+  test(`${name} means feature level ${level}`, async () => {
+    const [near, far] = memoryFramePorts({ defer: setImmediate });
+    const deps = { timers, serve: async () => undefined, ended: () => undefined };
+    new Answerer(far, greeting === undefined ? deps : { ...deps, greeting });
+    const loop = { timers, hold: holdProcess };
+    const node = new RemoteNode({ ...loop, number: 3, connect: () => near, lost: () => undefined });
+    assert.is(node.caller().peer, null);
+    await node.takeSnapshot();
+    assert.equal(node.caller().peer, { level, version });
+    node.close();
+  });
+}
+
+test('the greeting begins with the bytes that feature level 1 reads', () => {
+  assert.ok(identity.equals(current.subarray(0, identity.length)));
+});
+
+test.run();
