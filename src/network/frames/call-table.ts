@@ -1,89 +1,116 @@
 /**
- * A service at the other end of a connection, described once: the table of its calls makes the
- * object that is called at one end, and the handlers at the other.
+ * A call described once, as a row of codecs. `Caller.call` writes the arguments and reads the
+ * answer by that row, and `servedCalls` does the reverse at the other end.
  */
-
 import {
   type BodyReader,
-  type BodyWriter,
   bodyOf,
   bodyReader,
   type Codec,
-  nothing,
+  jsonBody,
 } from '../../runtime/codec/index.js';
 import type { PendingAnswer } from './answerer.js';
-import type { Caller } from './caller.js';
 import type { MethodNumber } from './message.js';
 
-/** Begins a call; its arguments may be read until it returns. */
+/** An answer is a body, which may be empty, or no body at all: the message `done`. */
+export interface AnswerCodec<Read, Written = Read> {
+  encode(answer: Written): Uint8Array | undefined;
+  /** `asked` has the arguments of the call, for answers that do not repeat their count or kind. */
+  decode(body: BodyReader | null, asked: readonly unknown[]): Read;
+}
+
+export type ArgumentCodecs = readonly Codec<unknown, never>[];
+
+/** The arguments as the caller passes them. */
+export type SentArguments<Takes extends ArgumentCodecs> = {
+  [At in keyof Takes]: Parameters<Takes[At]['write']>[1];
+};
+
+/** The arguments as the handler receives them. */
+type ReceivedArguments<Takes extends ArgumentCodecs> = {
+  [At in keyof Takes]: ReturnType<Takes[At]['read']>;
+};
+
+export interface TableCall<Takes extends ArgumentCodecs, Read, Written = never> {
+  readonly number: MethodNumber;
+  readonly takes: Takes;
+  readonly gives: AnswerCodec<Read, Written>;
+  /** See Caller.write. A function decides by the arguments. */
+  readonly isWrite: boolean | ((asked: readonly unknown[]) => boolean);
+  /** The call frees something at the other end, so it is sent however many calls are open. */
+  readonly makesRoom: boolean;
+  /** The lowest feature level that has the call. */
+  readonly since: number;
+}
+
+/** Begins a call; the reader is valid until the handler returns. */
 export type Handler = (body: BodyReader) => PendingAnswer;
 export type Handlers = Readonly<Record<MethodNumber, Handler>>;
 
-/** Runs work on the current connection, and translates the error when that is lost. */
-export type Answered = <T>(work: (caller: Caller) => Promise<T>) => Promise<T>;
-
-type Arguments = readonly unknown[];
-
-interface TableCall<Asked extends Arguments, T> {
-  readonly method: MethodNumber;
-  /** The arguments in their order. */
-  readonly takes: { readonly [At in keyof Asked]-?: Codec<Asked[At]> };
-  /** `read` gets the arguments, too: the answer may not repeat them. */
-  readonly gives: {
-    write(body: BodyWriter, answer: T): void;
-    read(body: BodyReader, asked: Asked): T;
-  };
-  /** See Caller.write. */
-  readonly isWrite?: true;
-}
-
-export type CallTable<Service> = {
-  readonly [Name in keyof Service]: Service[Name] extends (
-    ...asked: infer Asked
-  ) => Promise<infer T>
-    ? TableCall<Asked, T>
+/** Handlers with decoded arguments, by the names of their rows. */
+export type TableHandlers<Table> = {
+  readonly [Name in keyof Table]?: Table[Name] extends TableCall<
+    infer Takes,
+    unknown,
+    infer Written
+  >
+    ? (...asked: ReceivedArguments<Takes>) => Written | Promise<Written>
     : never;
 };
 
-const noAnswer = bodyReader();
-
-/** `begin` writes the prefix of every call. */
-export function remoteCalls<Service>(
-  table: CallTable<Service>,
-  answered: Answered,
-  begin: (body: BodyWriter) => void = () => undefined,
-): Service {
-  const calls = callsOf(table).map(([name, { method, takes, gives, isWrite }]) => {
-    const call = (...asked: Arguments): Promise<unknown> => {
-      return answered((caller) => {
-        const body = caller.begin(method);
-        begin(body);
-        for (const [at, codec] of takes.entries()) codec.write(body, asked[at]);
-        const decode = (answer: BodyReader | null) => gives.read(answer ?? noAnswer, asked);
-        return isWrite === true ? caller.write(decode) : caller.read(decode);
-      });
+/** A handler that throws synchronously is answered before any later call. */
+export function servedCalls<Table>(table: Table, handlers: TableHandlers<Table>): Handlers {
+  const served: Record<MethodNumber, Handler> = {};
+  for (const name of Object.keys(handlers) as (keyof Table)[]) {
+    const { number, takes, gives } = table[name] as TableCall<ArgumentCodecs, unknown, unknown>;
+    const handler = handlers[name] as (...asked: unknown[]) => unknown;
+    served[number] = (body) => {
+      const answer = handler(...takes.map((codec) => codec.read(body)));
+      return Promise.resolve(answer).then<Uint8Array | undefined, never>(gives.encode);
     };
-    return [name, call];
-  });
-  return Object.fromEntries(calls) as Service;
+  }
+  return served;
 }
 
-/** `serviceOf` reads the prefix. */
-export function servedCalls<Service>(
-  table: CallTable<Service>,
-  serviceOf: (body: BodyReader) => Service,
-): Handlers {
-  const handlers = callsOf(table).map(([name, { method, takes, gives }]) => {
-    const handler: Handler = async (body) => {
-      const service = serviceOf(body) as Record<string, (...asked: Arguments) => unknown>;
-      const answer = await service[name]?.(...takes.map((codec) => codec.read(body)));
-      return gives === nothing ? undefined : bodyOf((out) => gives.write(out, answer));
-    };
-    return [method, handler];
-  });
-  return Object.fromEntries(handlers) as Handlers;
+const noBody = bodyReader();
+
+/** No answer but success. */
+export const done: AnswerCodec<void, unknown> = {
+  encode: () => undefined,
+  decode: () => undefined,
+};
+
+/** `bytesOf` estimates the length of a long answer, to save copies while it is written. */
+export function answerOf<Read, Written>(
+  codec: {
+    write: Codec<Read, Written>['write'];
+    read(body: BodyReader, asked: readonly unknown[]): Read;
+  },
+  bytesOf?: (answer: Written) => number,
+): AnswerCodec<Read, Written> {
+  return {
+    encode: (answer) => bodyOf((body) => codec.write(body, answer), bytesOf?.(answer)),
+    decode: (body, asked) => codec.read(body ?? noBody, asked),
+  };
 }
 
-function callsOf<Service>(table: CallTable<Service>): [string, TableCall<Arguments, unknown>][] {
-  return Object.entries(table) as [string, TableCall<Arguments, unknown>][];
+export function jsonAnswer<T>(): AnswerCodec<T> {
+  return { encode: jsonBody, decode: (body) => (body ?? noBody).json() as T };
+}
+
+/** Bytes that neither end copies. */
+export const rawAnswer: AnswerCodec<Buffer, Uint8Array> = {
+  encode: (bytes) => bytes,
+  decode: (body) => (body ?? noBody).rest(),
+};
+
+/** The answer `none` travels as `done`. */
+export function orDone<Read, Written, None extends undefined | null | false>(
+  none: None,
+  { encode, decode }: AnswerCodec<Read, Written>,
+): AnswerCodec<Read | None, Written | None> {
+  return {
+    encode: (answer) => (answer === none ? undefined : encode(answer as Written)),
+    decode: (body, asked) => (body === null ? none : decode(body, asked)),
+  };
 }

@@ -6,12 +6,13 @@ import { ThemisError } from '../../runtime/base/index.js';
 import type { BodyReader, BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type FramePort, RunDeadline, type Timers } from '../../runtime/io/index.js';
+import type { ArgumentCodecs, SentArguments, TableCall } from './call-table.js';
 import { Connection, type ConnectionDeps } from './connection.js';
 import { kinds, type MethodNumber, readError } from './message.js';
 import { OpenCalls } from './open-calls.js';
 
 /** Reads an answer; `null` for a call that succeeded and answers nothing. */
-export type Decode<T> = (body: BodyReader | null) => T;
+type Decode<T> = (body: BodyReader | null) => T;
 
 /** The release at the other end of a connection. */
 export interface PeerRelease {
@@ -102,6 +103,18 @@ export class Caller {
     return this.#ended;
   }
 
+  /** Makes the call of a table row. Throws synchronously, as `begin` does. */
+  call<Takes extends ArgumentCodecs, Read>(
+    method: TableCall<Takes, Read>,
+    ...asked: SentArguments<Takes>
+  ): Promise<Read> {
+    const { number, takes, gives, isWrite, makesRoom } = method;
+    const body = makesRoom ? this.#begin(number) : this.begin(number);
+    for (let at = 0; at < takes.length; at++) takes[at]?.write(body, asked[at] as never);
+    const decode = (answer: BodyReader | null) => gives.decode(answer, asked);
+    return this.#send(decode, typeof isWrite === 'boolean' ? isWrite : isWrite(asked));
+  }
+
   /**
    * Begins a call: its arguments are written next, and then `read` or `write` is called. Throws the
    * error that ended the connection, and THEMIS_OVERLOADED.
@@ -116,18 +129,7 @@ export class Caller {
       const message = `${this.#open.size} calls wait for their answers; await some of them first.`;
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
-    return this.beginAlways(method);
-  }
-
-  /** The same for a call that makes room: it is not refused for others that wait. */
-  beginAlways(method: MethodNumber): BodyWriter {
-    if (this.#ended !== null) throw this.#ended;
-    this.#keep();
-    do this.#next = (this.#next + 1) >>> 0;
-    while (this.#open.get(this.#next) !== undefined);
-    const body = this.#connection.out.begin(kinds.call, this.#next);
-    body.u8(method);
-    return body;
+    return this.#begin(method);
   }
 
   /** Ends a call that changes nothing. */
@@ -188,6 +190,16 @@ export class Caller {
 
   close(): void {
     this.#connection.close(new ThemisError('THEMIS_CLOSED', 'The store was closed.'));
+  }
+
+  #begin(method: MethodNumber): BodyWriter {
+    if (this.#ended !== null) throw this.#ended;
+    this.#keep();
+    do this.#next = (this.#next + 1) >>> 0;
+    while (this.#open.get(this.#next) !== undefined);
+    const body = this.#connection.out.begin(kinds.call, this.#next);
+    body.u8(method);
+    return body;
   }
 
   #send<T>(decode: Decode<T>, isWrite: boolean): Promise<T> {

@@ -6,7 +6,7 @@
  *   connection    one end: hello, checks of form, heartbeats, backpressure
  *   caller        makes calls, many at a time
  *   answerer      begins them in their order
- *   call-table    a service of which one table makes both ends
+ *   call-table    a call as a row of codecs, which makes both ends
  *   resources     a caller's open resources at the other end, until it closes them or is gone
  *
  * Invariants: a call is answered once or fails with the connection; one that may have changed
@@ -17,12 +17,19 @@
 export { Answerer, type PendingAnswer } from './answerer.js';
 export type { CallFailure } from './call-failure.js';
 export {
-  type Answered,
-  type CallTable,
+  type AnswerCodec,
+  type ArgumentCodecs,
+  answerOf,
+  done,
   type Handler,
   type Handlers,
-  remoteCalls,
+  jsonAnswer,
+  orDone,
+  rawAnswer,
+  type SentArguments,
   servedCalls,
+  type TableCall,
+  type TableHandlers,
 } from './call-table.js';
 export { Caller, type CallerDeps, type PeerRelease } from './caller.js';
 export { greetingOf } from './connection.js';

@@ -170,10 +170,10 @@ export function certifiedPeer(
     return {
       name,
       standing: standingOf(identity),
-      authorize(method) {
+      authorize(method, right) {
         checkExpiry();
-        if (mayCall(identity, method)) return;
-        const needed = rolesFor(method).join(' and ');
+        if (mayCall(identity, method, right)) return;
+        const needed = rolesFor(method, right).join(' and ');
         const advice = needed === '' ? '' : `; it needs a certificate with the role ${needed}`;
         const message = `No role of ${name} allows ${method}${advice}.`;
         throw new ThemisError('THEMIS_PERMISSION_DENIED', message);

@@ -1,4 +1,5 @@
 /** One call as the connection carries it: messages each way, and a status at the end. */
+import type { Right } from '../security/index.js';
 
 /** The other end of a connection. */
 export interface Peer {
@@ -7,7 +8,7 @@ export interface Peer {
   /** Of its certificate, for messages; null in plaintext. */
   readonly name: string | null;
   /** Throws THEMIS_UNAUTHENTICATED, or THEMIS_PERMISSION_DENIED for a method beyond its roles. */
-  authorize(method: string): void;
+  authorize(method: string, right?: Right | null): void;
 }
 
 /** Decides which of a node's places a connection may take. */

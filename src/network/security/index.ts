@@ -21,7 +21,7 @@ export {
   urisOf,
 } from './identity.js';
 export { type HolderKind, tlsContextOf } from './material.js';
-export { isAdministrative, isForNodes, mayCall, rolesFor } from './methods.js';
+export { isAdministrative, isForNodes, mayCall, type Right, rolesFor } from './methods.js';
 export type { PeerLost } from './peer-watch.js';
 export { certificatesIn } from './pem-file.js';
 export { keyEntryOf, revocationIn, revokedTooLong } from './revoked-list.js';

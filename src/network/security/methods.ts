@@ -7,7 +7,7 @@
 import type { CertificateIdentity, Role } from './identity.js';
 
 /** `peer`: every node and client of the cluster. `node`: nodes alone. Or all of these roles. */
-type Right = 'peer' | 'node' | readonly Role[];
+export type Right = 'peer' | 'node' | readonly Role[];
 
 const methodRights: ReadonlyMap<string, Right> = new Map<string, Right>([
   ['/themis.v1.ConsensusService/Deliver', 'node'],
@@ -30,7 +30,7 @@ const methodRights: ReadonlyMap<string, Right> = new Map<string, Right>([
   ['/themis.v1.ShardingService/Get', ['read']],
   ['/themis.v1.ShardingService/Put', ['write']],
   ['/themis.v1.ShardingService/Scan', ['read']],
-  // Calls inside it are checked one by one: they are in the next table.
+  // Calls inside it are checked one by one: see session/calls/table.ts.
   ['/themis.v1.ShardingService/Session', 'peer'],
   ['/themis.v1.ShardingService/Status', 'peer'],
   ['/themis.v1.ShardingService/Watch', ['read']],
@@ -52,129 +52,34 @@ const methodRights: ReadonlyMap<string, Right> = new Map<string, Right>([
   ['/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo', 'peer'],
 ]);
 
-/** Calls inside a session, `/themis.v1.ShardingService/Session/<name>`. */
-const sessionRights: Readonly<Record<string, Right>> = {
-  get: ['read'],
-  getMany: ['read'],
-  stat: ['read'],
-  hold: ['read'],
-  pause: ['read'],
-  resume: ['read'],
-  openCursor: ['read'],
-  nextEntries: ['read'],
-  version: ['read'],
-  changes: ['read'],
-  areGone: ['read'],
-  follow: ['read'],
-  nextChanges: ['read'],
-  wakeChanges: ['read'],
-  history: ['read'],
-  origin: ['read'],
-  space: ['read'],
-  confirm: ['read'],
-  close: 'peer',
-  report: 'peer',
-  observe: 'peer',
-  countSagas: ['write'],
-  countGivenUp: ['read'],
-  // Those of clears show keys.
-  events: ['read'],
-  openRelay: 'peer',
-  sendRelayed: 'peer',
-  nextRelayed: 'peer',
-  attachSession: ['write'],
-  writeInSession: ['write'],
-  mark: ['write'],
-  clearUpTo: ['write'],
-  stageValue: ['write'],
-  addChunk: ['write'],
-  continueValue: ['write'],
-  cutValue: ['write'],
-  keepValues: ['write'],
-  abandonValue: ['write'],
-  writeValuesInSession: ['write'],
-  readValue: ['read'],
-  nextChunk: ['read'],
-  appendFragment: 'node',
-  readFragment: 'node',
-  findFragments: 'node',
-  removeFragments: 'node',
-  dropFragment: 'node',
-  hasSnapshot: 'node',
-  unnamedValues: 'node',
-  endGeneration: 'node',
-  slotEntries: 'node',
-  slotChanges: 'node',
-  clearSlots: 'node',
-  verifyFragments: 'node',
-  repairValues: ['write'],
-  compact: ['write'],
-  checkReads: ['read'],
-  readForCommit: ['read'],
-  trackReads: ['read'],
-  checkTracked: ['read'],
-  prepareTracked: ['read', 'write'],
-  takeTurn: ['read', 'write'],
-  leaveTurn: ['read', 'write'],
-  commit: ['read', 'write'],
-  commitOutcome: ['read', 'write'],
-  lease: ['read', 'write'],
-  leaseStatus: ['read'],
-  wallClock: 'peer',
-  openRange: ['read'],
-  promised: ['read'],
-  openCut: ['read'],
-  readCut: ['read'],
-  cursorInCut: ['read'],
-  cutPlaces: ['read'],
-  prepareCommit: ['read', 'write'],
-  decideCommit: ['read', 'write'],
-  isCommitted: ['read', 'write'],
-  finishCommit: ['read', 'write'],
-  forgetCommit: ['read', 'write'],
-  unfinishedCommits: ['read'],
-  resolveCommit: ['read', 'write'],
-  stageCommit: ['read', 'write'],
-  isStaged: ['read', 'write'],
-  areCommitted: ['read', 'write'],
-  areStaged: ['read', 'write'],
-  finishCommits: ['read', 'write'],
-  askVoter: ['read', 'write'],
-  transaction: ['read', 'write'],
-  readInTransaction: ['read', 'write'],
-  versionInTransaction: ['read', 'write'],
-  cursorInTransaction: ['read', 'write'],
-  endAttempt: ['read', 'write'],
-  takeSnapshot: ['admin'],
-  changeMetadata: 'node',
-};
-
-const rights: ReadonlyMap<string, Right> = new Map([
-  ...methodRights,
-  ...Object.entries(sessionRights).map(([name, right]): [string, Right] => {
-    return [`/themis.v1.ShardingService/Session/${name}`, right];
-  }),
-]);
-
-/** Nodes may call everything that the table names: they work for clients that were checked. */
-export function mayCall(identity: CertificateIdentity, method: string): boolean {
-  const right = rights.get(method);
-  if (right === undefined) return false;
+/**
+ * Nodes may call every method that has a right: they work for clients that were checked. A call
+ * inside a session brings its `right` from the table of session calls.
+ */
+export function mayCall(
+  identity: CertificateIdentity,
+  method: string,
+  right = rightOf(method),
+): boolean {
+  if (right === null) return false;
   if (identity.kind === 'node' || right === 'peer') return true;
   return right !== 'node' && right.every((role) => identity.roles.has(role));
 }
 
 /** The roles that a client needs for a call; empty when no role allows it. */
-export function rolesFor(method: string): readonly Role[] {
-  const right = rights.get(method);
-  return typeof right === 'object' ? right : [];
+export function rolesFor(method: string, right = rightOf(method)): readonly Role[] {
+  return typeof right === 'string' ? [] : (right ?? []);
 }
 
 export function isForNodes(method: string): boolean {
-  return rights.get(method) === 'node';
+  return rightOf(method) === 'node';
 }
 
 /** Calls that change the cluster itself belong in the audit log. */
-export function isAdministrative(method: string): boolean {
-  return rights.get(method)?.includes('admin') ?? false;
+export function isAdministrative(method: string, right = rightOf(method)): boolean {
+  return rolesFor(method, right).includes('admin');
+}
+
+function rightOf(method: string): Right | null {
+  return methodRights.get(method) ?? null;
 }

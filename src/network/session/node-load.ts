@@ -4,10 +4,7 @@ import { groupOf } from '../../protocols/metadata/index.js';
 import type { BodyReader } from '../../runtime/codec/index.js';
 import type { Handler, PendingAnswer } from '../frames/index.js';
 import { type CallPolicy, LoadShare, SharedLoad } from '../resilience/index.js';
-import { methods } from './calls.js';
-
-/** Each begins with its shard. Calls that continue or end some work are never refused. */
-const reads: ReadonlySet<number> = new Set([methods.get, methods.trackReads, methods.openRange]);
+import { methodOf } from './calls/table.js';
 
 export type AdmitCall = (method: number, body: BodyReader, handler: Handler) => PendingAnswer;
 
@@ -26,8 +23,9 @@ export class NodeLoad {
   forClient(): AdmitCall {
     const shares = new Map<number, LoadShare>();
     return (method, body, handler) => {
-      const isWrite = method === methods.writeInSession;
-      if (!isWrite && !reads.has(method)) return handler(body);
+      const load = methodOf(method)?.load ?? null;
+      if (load === null) return handler(body);
+      const isWrite = load === 'write';
       const { bytes, at, left } = body;
       const shard = body.varint();
       body.reset(bytes, at, at + left);

@@ -1,17 +1,10 @@
 /** A connection to a node, relayed by another node. */
-import {
-  assert,
-  bufferOf,
-  Deferred,
-  isThemisError,
-  messageOf,
-  ThemisError,
-} from '../../runtime/base/index.js';
-import type { BodyReader } from '../../runtime/codec/index.js';
+import { assert, Deferred, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FramePort, noListener, queueMicrotask } from '../../runtime/io/index.js';
-import { type Caller, RefusedCalls } from '../frames/index.js';
-import { closeResource, methods } from './calls.js';
+import { type FramePort, noListener } from '../../runtime/io/index.js';
+import type { Caller } from '../frames/index.js';
+import { closeResource, methods } from './calls/table.js';
+import { relayFilter } from './legacy/relay.js';
 
 const nothing = (): void => undefined;
 
@@ -19,12 +12,12 @@ export class RelayedPort implements FramePort {
   readonly #caller: Caller;
   readonly #node: number;
   readonly #number: number;
+  readonly #filter: (frame: Uint8Array) => Uint8Array;
   /** Bytes that the other end has not taken. */
   #bytes = 0;
   #isFull = false;
   #isOpen = false;
   #isEnded = false;
-  readonly #newerCalls = new RefusedCalls(refusalByFirstRelay);
   #resumed: Deferred | null = null;
   listener = noListener;
 
@@ -33,23 +26,20 @@ export class RelayedPort implements FramePort {
     this.#caller = caller;
     this.#node = node;
     this.#number = caller.newResource();
-    const body = caller.begin(methods.openRelay);
-    body.varint(this.#number);
-    body.varint(node);
-    const opened = caller.read(nothing);
+    this.#filter = relayFilter(caller, (failures) => {
+      if (!this.#isEnded) this.listener.received(failures);
+    });
+    const opened = caller.call(methods.openRelay, this.#number, node);
     this.#receive(opened).catch((error: unknown) => this.#end(error));
   }
 
   send(whole: Uint8Array): boolean {
     if (this.#isEnded) return false;
-    const frame = (this.#caller.peer?.level ?? 0) > 0 ? whole : this.#withoutNewerCalls(whole);
+    const frame = this.#filter(whole);
     if (frame.length === 0) return !this.#isFull;
     this.#bytes += frame.length;
     try {
-      const body = this.#caller.begin(methods.sendRelayed);
-      body.varint(this.#number);
-      body.rest(frame);
-      this.#caller.read(nothing).then(
+      this.#caller.call(methods.sendRelayed, this.#number, frame).then(
         () => this.#taken(frame.length),
         (error: unknown) => this.#end(error),
       );
@@ -74,15 +64,6 @@ export class RelayedPort implements FramePort {
     this.#end(null);
   }
 
-  /** A relay of version 0.1 sends no greeting, and ends the connection at a call it lacks. */
-  #withoutNewerCalls(frame: Uint8Array): Uint8Array {
-    const { passed, failures } = this.#newerCalls.split(bufferOf(frame));
-    if (failures.length === 0) return passed;
-    // Deferred, because the sender does not expect an answer inside `send`.
-    queueMicrotask(() => !this.#isEnded && this.listener.received(failures));
-    return passed;
-  }
-
   /** Frames are requested ahead, and arrive in order. */
   async #receive(opened: Promise<void>): Promise<void> {
     await opened;
@@ -92,13 +73,12 @@ export class RelayedPort implements FramePort {
       while (asked.length < limits.streamWindowChunks) asked.push(this.#ask());
       const frame = await asked.shift();
       await this.#resumed?.promise;
-      if (frame !== undefined && !this.#isEnded) this.listener.received(frame);
+      if (frame !== undefined && !this.#isEnded) this.listener.received(Buffer.from(frame));
     }
   }
 
   #ask(): Promise<Buffer> {
-    this.#caller.begin(methods.nextRelayed).varint(this.#number);
-    const frame = this.#caller.read((answer) => Buffer.from(answer?.rest() ?? []));
+    const frame = this.#caller.call(methods.nextRelayed, this.#number);
     frame.catch(nothing); // `#receive` awaits it later.
     return frame;
   }
@@ -129,10 +109,4 @@ export class RelayedPort implements FramePort {
     const message = `Node ${this.#node} is not reached through another one: ${messageOf(error)}`;
     return new ThemisError('THEMIS_UNAVAILABLE', message, error);
   }
-}
-
-function refusalByFirstRelay(body: BodyReader): ThemisError | null {
-  const method = body.u8();
-  if (method <= methods.clearSlots) return null;
-  return new ThemisError('THEMIS_CALL_UNKNOWN', `The relaying node has no call ${method}.`);
 }

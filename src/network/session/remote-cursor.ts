@@ -2,7 +2,7 @@
 
 import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
 import type { Caller } from '../frames/index.js';
-import { closeResource, entries, methods } from './calls.js';
+import { closeResource, methods } from './calls/table.js';
 
 /** Reads of at least this many entries count as a scan. */
 const scanEntriesMin = 100;
@@ -71,11 +71,9 @@ export class RemoteCursor implements StoreCursor {
   }
 
   async #ask(count: number): Promise<StoreEntry[]> {
-    const body = this.#caller.begin(methods.nextEntries);
-    body.varint(this.#number);
-    body.varint(count);
-    if (this.#target !== null) body.blob(this.#target);
+    const target = this.#target ?? undefined;
+    const page = this.#caller.call(methods.nextEntries, this.#number, count, target);
     this.#target = null;
-    return this.#caller.read((answer) => (answer === null ? [] : entries.read(answer)));
+    return page;
   }
 }

@@ -2,12 +2,12 @@
 import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { pause } from '../../runtime/io/index.js';
+import type { BlobExtent } from '../../storage/blob/index.js';
 import type { ExpectedFragment, FragmentName } from '../../storage/device/index.js';
-import type { FragmentNode, SealedBytes, SealedRoom } from '../../store/contract/index.js';
-import { type Caller, remoteCalls } from '../frames/index.js';
+import type { FragmentNode, RepairFence, SealedBytes, SealedRoom } from '../../store/contract/index.js';
+import type { Caller } from '../frames/index.js';
 import type { CallPolicy } from '../resilience/index.js';
-import { methods } from './calls.js';
-import { type FragmentCalls, fragmentCalls, fragmentName } from './fragment-calls.js';
+import { methods } from './calls/table.js';
 import type { RemoteNode } from './remote-node.js';
 
 export interface RemoteFragmentsDeps {
@@ -22,12 +22,6 @@ export interface RemoteFragmentsDeps {
 
 export class RemoteFragments implements FragmentNode {
   readonly #deps: RemoteFragmentsDeps;
-  readonly #calls: FragmentCalls = remoteCalls(fragmentCalls, (work) => this.#call(work));
-  readonly find = this.#calls.find;
-  readonly verify = this.#calls.verify;
-  readonly hasSnapshot = this.#calls.hasSnapshot;
-  readonly drop = this.#calls.drop;
-  readonly remove = this.#calls.remove;
   #heardMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: RemoteFragmentsDeps) {
@@ -54,27 +48,35 @@ export class RemoteFragments implements FragmentNode {
   }
 
   append(name: FragmentName, { memory, offset, bytes }: SealedBytes): Promise<void> {
-    return this.#call((caller) => {
-      const body = caller.begin(methods.appendFragment);
-      fragmentName.write(body, name);
-      body.rest(memory.bytes.subarray(offset, offset + bytes));
-      return caller.read(() => undefined);
-    });
+    const sealed = memory.bytes.subarray(offset, offset + bytes);
+    return this.#call((caller) => caller.call(methods.appendFragment, name, sealed));
   }
 
-  read(expected: ExpectedFragment, { slab, offset, bytes }: SealedRoom): Promise<boolean> {
-    return this.#call((caller) => {
-      const body = caller.begin(methods.readFragment);
-      fragmentName.write(body, expected);
-      body.varint(expected.digest);
-      body.varint(bytes);
-      return caller.read((answer) => {
-        const sealed = answer?.rest();
-        if (sealed?.length !== bytes) return false;
-        slab.bytes.set(sealed, offset);
-        return true;
-      });
-    });
+  async read(expected: ExpectedFragment, { slab, offset, bytes }: SealedRoom): Promise<boolean> {
+    const sealed = await this.#call((caller) => caller.call(methods.readFragment, expected, bytes));
+    if (sealed?.length !== bytes) return false;
+    slab.bytes.set(sealed, offset);
+    return true;
+  }
+
+  find(manifests: readonly Uint8Array[], fence?: RepairFence): Promise<Uint8Array[]> {
+    return this.#call((caller) => caller.call(methods.findFragments, manifests, fence));
+  }
+
+  verify(first: number, end: number, manifest: Uint8Array): Promise<number> {
+    return this.#call((caller) => caller.call(methods.verifyFragments, first, end, manifest));
+  }
+
+  remove(blobs: readonly BlobExtent[]): Promise<void> {
+    return this.#call((caller) => caller.call(methods.removeFragments, blobs));
+  }
+
+  hasSnapshot(group: number): Promise<boolean> {
+    return this.#call((caller) => caller.call(methods.hasSnapshot, group));
+  }
+
+  drop(name: FragmentName, fence: RepairFence): Promise<void> {
+    return this.#call((caller) => caller.call(methods.dropFragment, name, fence));
   }
 
   /** Reconnects while the node is reachable; every call is safe to repeat. */

@@ -10,7 +10,7 @@ import type { FramePort, Runtime, TimerHandle } from '../../runtime/io/index.js'
 import type { NodeReport } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
 import { callerOver } from './caller-over.js';
-import { methods } from './calls.js';
+import { methods } from './calls/table.js';
 import { releaseIn } from './node-identity.js';
 
 export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
@@ -65,29 +65,21 @@ export class RemoteNode {
   }
 
   async report(): Promise<NodeReport> {
-    const caller = this.caller();
-    caller.begin(methods.report);
-    return caller.read((answer) => answer?.json() as NodeReport);
+    return this.caller().call(methods.report);
   }
 
-  /** Throws THEMIS_CALL_UNKNOWN for a node of version 0.1. */
+  /** Rejects with THEMIS_CALL_UNKNOWN for a node of feature level 0. */
   async events(query: EventQuery): Promise<ThemisEvent[]> {
-    const caller = this.caller();
-    caller.begin(methods.events).rest(Buffer.from(JSON.stringify(query)));
-    return caller.read((answer) => answer?.json() as ThemisEvent[]);
+    return this.caller().call(methods.events, query);
   }
 
   /** The node's time in milliseconds since 1970. */
   async wallClock(): Promise<number> {
-    const caller = this.caller();
-    caller.begin(methods.wallClock);
-    return caller.read((answer) => answer?.json() as number);
+    return this.caller().call(methods.wallClock);
   }
 
   async takeSnapshot(): Promise<void> {
-    const caller = this.caller();
-    caller.begin(methods.takeSnapshot);
-    await caller.read(() => undefined);
+    return this.caller().call(methods.takeSnapshot);
   }
 
   close(): void {

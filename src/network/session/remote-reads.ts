@@ -1,10 +1,13 @@
-/** Reads, streams and watches of one shard behind a connection; group 0 is a whole store. */
+/** Reads, watches and transactions of one shard over one connection; group 0 is a whole store. */
 
 import type { Transactions } from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import { retainable } from '../../runtime/codec/index.js';
 import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
 import {
   type ChangeFeed,
+  type ChangeFollower,
+  type KeyTotals,
   type PausedShard,
   type ReadPoint,
   RemoteTransactions,
@@ -12,14 +15,14 @@ import {
   type ValueStat,
 } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
-import { closeResource, methods, readValues, writeKeys, writePoint, writeRange } from './calls.js';
+import { point } from './calls/codecs.js';
+import { closeResource, methods } from './calls/table.js';
+import { type FeedSource, orPolling } from './legacy/watches.js';
 import { RemoteCursor } from './remote-cursor.js';
-import { RemoteFeed } from './remote-feed.js';
-import type { ServedShard } from './served-shard.js';
 import { SessionTransaction } from './session-transaction.js';
-import { remoteSpace } from './space-calls.js';
 
-export class RemoteReads implements ServedShard {
+/** Invariant: `#held` has no empty list, and each of its functions has pinned the connection. */
+export class RemoteReads {
   readonly #caller: Caller;
   readonly #group: number;
   /** For each held version, one release function per hold. */
@@ -41,41 +44,27 @@ export class RemoteReads implements ServedShard {
   }
 
   async get(key: Uint8Array, at: ReadPoint): Promise<Buffer | undefined> {
-    const body = this.#begin(methods.get);
-    writePoint(body, at);
+    const body = this.#caller.begin(methods.get.number);
+    body.varint(this.#group);
+    point.write(body, at);
     body.rest(key);
     return this.#caller.read((answer) => (answer === null ? undefined : retainable(answer.rest())));
   }
 
   async getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
-    const body = this.#begin(methods.getMany);
-    writePoint(body, at);
-    writeKeys(body, keys);
-    return this.#caller.read((answer) => readValues(answer, keys.length));
+    return this.#caller.call(methods.getMany, this.#group, at, keys);
   }
 
   iterate(range: KeyRange, at: ReadPoint): StoreCursor {
     const number = this.#caller.newResource();
-    const body = this.#begin(methods.openCursor);
-    body.varint(number);
-    writePoint(body, at);
-    writeRange(body, range);
-    return new RemoteCursor(this.#caller, number, this.#done());
+    const opened = this.#caller.call(methods.openCursor, this.#group, number, at, range);
+    return new RemoteCursor(this.#caller, number, opened);
   }
 
   async hold(isBackup = false): Promise<number> {
-    const caller = this.#caller;
-    const number = caller.newResource();
-    const body = this.#begin(methods.hold);
-    body.varint(number);
-    if (isBackup) body.u8(1);
-    const version = await caller.read((answer) => answer?.varint() ?? 0);
-    const unpin = caller.pin();
-    const release = (): void => {
-      unpin();
-      closeResource(caller, number);
-    };
-    this.#held.set(version, [...(this.#held.get(version) ?? []), release]);
+    const number = this.#caller.newResource();
+    const version = await this.#caller.call(methods.hold, this.#group, number, isBackup);
+    this.#held.set(version, [...(this.#held.get(version) ?? []), this.#keep(number)]);
     return version;
   }
 
@@ -94,40 +83,70 @@ export class RemoteReads implements ServedShard {
   async pause(limitMs: number): Promise<PausedShard> {
     const caller = this.#caller;
     const number = caller.newResource();
-    const body = this.#begin(methods.pause);
-    body.varint(number);
-    body.varint(limitMs);
-    const answered = await caller.read((answer) => {
-      return { version: answer?.varint() ?? 0, hasTransactions: answer?.u8() === 1 };
-    });
-    const unpin = caller.pin();
-    const resume = (): Promise<void> => {
-      caller.begin(methods.resume).varint(number);
-      return this.#done();
-    };
-    const close = (): void => {
-      unpin();
-      closeResource(caller, number);
-    };
-    return { ...answered, resume, close };
+    const paused = await caller.call(methods.pause, this.#group, number, limitMs);
+    const resume = () => caller.call(methods.resume, number);
+    return { ...paused, resume, close: this.#keep(number) };
   }
 
   async stat(key: Uint8Array): Promise<ValueStat | undefined> {
-    this.#begin(methods.stat).rest(key);
-    return this.#caller.read((answer) => answer?.json() as ValueStat | undefined);
+    return this.#caller.call(methods.stat, this.#group, key);
   }
 
-  changes(range: KeyRange): Promise<ChangeFeed> {
-    return RemoteFeed.open({ caller: this.#caller, group: this.#group, range });
+  async changes(range: KeyRange): Promise<ChangeFeed> {
+    const [caller, group] = [this.#caller, this.#group];
+    const source = { caller, group, range };
+    const feed: ChangeFeed = {
+      version: await caller.call(methods.version, group, range),
+      read: async (place, wanted) => caller.call(methods.changes, group, wanted, place),
+      areGone: async (keys) => caller.call(methods.areGone, group, range, keys),
+      follow: () => orPolling(remoteFollower(source), source, feed),
+    };
+    return feed;
   }
 
-  #begin(method: number) {
-    const body = this.#caller.begin(method);
-    body.varint(this.#group);
-    return body;
+  /** Pins the connection for a resource; the returned function closes the resource. */
+  #keep(number: number): () => void {
+    const unpin = this.#caller.pin();
+    return () => {
+      unpin();
+      closeResource(this.#caller, number);
+    };
   }
+}
 
-  #done(): Promise<void> {
-    return this.#caller.read(() => undefined);
-  }
+export function noSyncReads(): never {
+  const message = 'getSync() works where the store is open, not over a connection; use get().';
+  throw new ThemisError('LEVEL_LOCKED', message);
+}
+
+function remoteSpace(caller: Caller, group: number): StoreSpace {
+  const none = new Uint8Array(0);
+  return {
+    approximateSize: async (start, end) => {
+      return (await caller.call(methods.space, group, 'size', start, end)) as number;
+    },
+    compact: async (start, end) => {
+      await caller.call(methods.space, group, 'compact', start, end);
+    },
+    totals: async () => {
+      return (await caller.call(methods.space, group, 'totals', none, none)) as KeyTotals;
+    },
+  };
+}
+
+/** The other end keeps the spans, and sends only the commands that write in one of them. */
+function remoteFollower({ caller, group, range }: FeedSource): ChangeFollower {
+  const number = caller.newResource();
+  let isClosed = false;
+  return {
+    next: async (edit) => caller.call(methods.nextChanges, group, range, number, edit),
+    wake: () => {
+      if (caller.ended !== null) return;
+      caller.call(methods.wakeChanges, number).catch(() => undefined); // `next` fails, too.
+    },
+    close: () => {
+      if (!isClosed) closeResource(caller, number);
+      isClosed = true;
+    },
+  };
 }

@@ -1,97 +1,108 @@
-/** One group at a node behind a connection, as a router calls it. */
+/** One shard at a node behind a connection, as a router calls it. */
 
 import type { ShardCommits, TransactionShard } from '../../protocols/transaction/index.js';
 import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../../storage/state/index.js';
-import type {
-  ChangeFeed,
-  NodeCoordinator,
-  OpenedRange,
-  PausedShard,
-  RangeRequest,
-  ReadPoint,
-  ScanPoint,
-  SessionWrite,
-  ShardService,
-  SlotMoves,
-  StoreSpace,
-  ValueService,
-  ValueStat,
+import {
+  type ChangeFeed,
+  ListCursor,
+  type NodeCoordinator,
+  type OpenedRange,
+  type PausedShard,
+  type RangeRequest,
+  type ReadPoint,
+  type ScanPoint,
+  type SessionWrite,
+  type ShardService,
+  type SlotMoves,
+  type StoreSpace,
+  type ValueService,
+  type ValueStat,
 } from '../../store/contract/index.js';
-import type { Answered, Caller } from '../frames/index.js';
-import { methods, writeNames, writeOperations } from './calls.js';
-import { remoteCoordinator } from './coordinator-calls.js';
-import { openRemoteRange } from './range-calls.js';
-import { remoteCommits } from './remote-commits.js';
+import type { Caller } from '../frames/index.js';
+import * as codecs from './calls/codecs.js';
+import { type Answered, type AtShard, atShard, methods } from './calls/table.js';
+import { withEarlierCalls } from './legacy/commits.js';
+import { remoteCoordinator } from './remote-coordinator.js';
 import { RemoteCursor } from './remote-cursor.js';
 import type { RemoteNode } from './remote-node.js';
-import { RemoteReads } from './remote-reads.js';
-import { RemoteValues } from './remote-values.js';
-import { remoteMoves, remoteShardCalls, type ShardCalls } from './shard-calls.js';
-import { noSyncReads } from './sync-reads.js';
+import { noSyncReads, RemoteReads } from './remote-reads.js';
+import { remoteValues } from './remote-values.js';
 
 const newest = { kind: 'newest' } as const;
 
+/**
+ * Follows the node from one connection to the next.
+ *
+ * Invariants: `#holders` has no empty list, and one entry for each hold or pause that is not
+ * released. A read at a held version goes to a connection that holds it, never to a later one.
+ */
 export class RemoteShard implements ShardService {
   readonly group: number;
   readonly version = null;
   readonly isRemote = true;
   readonly #node: RemoteNode;
   #current: { readonly caller: Caller; readonly reads: RemoteReads } | null = null;
-  /** Connections that hold a version, once per hold; the version is lost with them. */
+  /** By version, the connections that hold it. */
   readonly #holders = new Map<number, RemoteReads[]>();
 
   readonly values: ValueService;
   readonly commits: ShardCommits;
   readonly moves: SlotMoves;
   readonly coordinator: NodeCoordinator;
-  readonly attachSession: ShardCalls['attachSession'];
-  readonly mark: ShardCalls['mark'];
-  readonly confirm: ShardCalls['confirm'];
-  readonly clear: ShardCalls['clear'];
-  readonly unnamedValues: ShardCalls['unnamedValues'];
-  readonly repairValues: ShardCalls['repairValues'];
-  readonly history: ShardCalls['history'];
-  readonly origin: ShardCalls['origin'];
-  readonly promised: ShardCalls['promised'];
+  readonly attachSession: ShardService['attachSession'];
+  readonly mark: ShardService['mark'];
+  readonly confirm: ShardService['confirm'];
+  readonly clear: ShardService['clear'];
+  readonly unnamedValues: ShardService['unnamedValues'];
+  readonly repairValues: ShardService['repairValues'];
+  readonly history: ShardService['history'];
+  readonly origin: ShardService['origin'];
+  readonly promised: ShardService['promised'];
 
   constructor(node: RemoteNode, group: number) {
     this.#node = node;
     this.group = group;
     const answered: Answered = (work) => this.#answered(work);
-    this.values = new RemoteValues(answered);
-    this.commits = remoteCommits(answered, group);
-    this.moves = remoteMoves(answered, group);
+    const at = atShard(answered, group);
+    this.values = remoteValues(answered);
+    this.commits = remoteCommits(at);
+    this.moves = {
+      end: at(methods.endGeneration),
+      entries: at(methods.slotEntries),
+      changes: at(methods.slotChanges),
+      clear: at(methods.clearSlots),
+    };
     this.coordinator = remoteCoordinator(() => node.caller(), answered);
-    const calls = remoteShardCalls(answered, group);
-    this.attachSession = calls.attachSession;
-    this.mark = calls.mark;
-    this.confirm = calls.confirm;
-    this.clear = calls.clear;
-    this.unnamedValues = calls.unnamedValues;
-    this.repairValues = calls.repairValues;
-    this.history = calls.history;
-    this.origin = calls.origin;
-    this.promised = calls.promised;
+    this.attachSession = at(methods.attachSession);
+    this.mark = at(methods.mark);
+    this.confirm = at(methods.confirm);
+    this.clear = at(methods.clearUpTo);
+    this.unnamedValues = at(methods.unnamedValues);
+    this.repairValues = at(methods.repairValues);
+    this.history = at(methods.history);
+    this.origin = at(methods.origin);
+    this.promised = at(methods.promised);
   }
 
   get node(): number {
     return this.#node.number;
   }
 
-  /** Without `#answered`: a lost connection leaves the outcome of a write unknown. */
+  /** Not through `#answered`: a lost connection leaves the outcome of a write unknown. */
   write({ client, sequence, after, operations }: SessionWrite): Promise<void> {
     try {
       const caller = this.#node.caller();
-      const hasValues = operations.some(({ type }) => type === 'blob');
-      const method = hasValues ? methods.writeValuesInSession : methods.writeInSession;
-      const body = caller.begin(method);
+      if (operations.some(({ type }) => type === 'blob')) {
+        const method = methods.writeValuesInSession;
+        return caller.call(method, this.group, client, sequence, after, operations);
+      }
+      const body = caller.begin(methods.writeInSession.number);
       body.varint(this.group);
       body.varint(client);
       body.varint(sequence);
       body.varint(after);
-      writeOperations(body, operations);
-      if (hasValues) writeNames(body, operations);
+      codecs.operations.write(body, operations);
       return caller.write();
     } catch (error) {
       return Promise.reject(this.#failureOf(error));
@@ -114,16 +125,25 @@ export class RemoteShard implements ShardService {
   iterate(range: KeyRange, point: ScanPoint): StoreCursor {
     // The node treats every remote `newest` scan as `settled`.
     const at = point.kind === 'settled' ? newest : point;
-    const cursor = this.#readsAt(at).iterate(range, at);
-    return readBy(cursor, (count) => this.#answered(() => cursor.nextv(count)));
+    return this.#answeredCursor(this.#readsAt(at).iterate(range, at));
   }
 
-  async openRange(request: RangeRequest): Promise<OpenedRange> {
-    const opened = await this.#answered((caller) => openRemoteRange(caller, this.group, request));
-    const { cursor } = opened;
-    if (!(cursor instanceof RemoteCursor)) return opened;
-    const nextv = (count: number) => this.#answered(() => cursor.nextv(count));
-    return { ...opened, cursor: readBy(cursor, nextv) };
+  openRange(request: RangeRequest): Promise<OpenedRange> {
+    return this.#answered(async (caller) => {
+      const number = caller.newResource();
+      // Keeps the connection from the answer until the cursor has its own pin.
+      const unpin = caller.pin();
+      try {
+        const answer = await caller.call(methods.openRange, this.group, number, request);
+        const { state, page, ...leader } = answer;
+        if (state === 'refused') return { ...leader, cursor: null };
+        if (state === 'whole') return { ...leader, cursor: new ListCursor(page, request.range) };
+        const cursor = new RemoteCursor(caller, number, Promise.resolve()).from(page);
+        return { ...leader, cursor: this.#answeredCursor(cursor) };
+      } finally {
+        unpin();
+      }
+    });
   }
 
   hold(): Promise<number> {
@@ -203,7 +223,7 @@ export class RemoteShard implements ShardService {
     else this.#holders.set(version, holders);
   }
 
-  /** A node that cannot be reached has done nothing, and others may answer. */
+  /** A closed connection becomes THEMIS_UNAVAILABLE, so that the router tries another node. */
   #failureOf(error: unknown): unknown {
     if (!isThemisError(error, 'THEMIS_CLOSED')) return error;
     const message = `Node ${this.node} does not answer: ${error.message}`;
@@ -217,4 +237,29 @@ export class RemoteShard implements ShardService {
       throw this.#failureOf(error);
     }
   }
+
+  #answeredCursor(cursor: StoreCursor): StoreCursor {
+    return readBy(cursor, (count) => this.#answered(() => cursor.nextv(count)));
+  }
+}
+
+export function remoteCommits(at: AtShard): ShardCommits {
+  const commits: ShardCommits = {
+    track: at(methods.trackReads),
+    read: at(methods.readForCommit),
+    takeTurn: at(methods.takeTurn),
+    leaveTurn: at(methods.leaveTurn),
+    checkReads: at(methods.checkTracked),
+    prepare: at(methods.prepareTracked),
+    decide: at(methods.decideCommit),
+    stage: at(methods.stageCommit),
+    forget: at(methods.forgetCommit),
+    areCommitted: at(methods.areCommitted),
+    areStaged: at(methods.areStaged),
+    finishAll: at(methods.finishCommits),
+    ask: at(methods.askVoter),
+    parts: at(methods.unfinishedCommits),
+    resolve: at(methods.resolveCommit),
+  };
+  return withEarlierCalls(commits, at);
 }

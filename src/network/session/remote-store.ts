@@ -14,7 +14,6 @@ import {
   type ChangeFeed,
   type ChangeStream,
   type Health,
-  judge,
   logsOfOne,
   noDevices,
   type PublicStore,
@@ -32,12 +31,12 @@ import {
   type WriteOperation,
 } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
-import { methods, writeOperations, writePoint, writeRange, writeRepair } from './calls.js';
-import { remoteArbiter } from './lease-calls.js';
-import { RemoteReads } from './remote-reads.js';
-import { readChunks, sendChunks } from './remote-streams.js';
+import { methods } from './calls/table.js';
+import { completeHealth } from './legacy/reports.js';
+import { remoteArbiter } from './remote-coordinator.js';
+import { noSyncReads, RemoteReads } from './remote-reads.js';
+import { readChunks, sendChunks } from './remote-values.js';
 import type { BlobsAnswer, QuestionName, StoreQuestions } from './store-questions.js';
-import { noSyncReads } from './sync-reads.js';
 import { remoteUnfinished } from './unfinished-of.js';
 
 /** Longer values are written in chunks, so that they do not hold up other calls. */
@@ -83,20 +82,18 @@ export class RemoteStore implements PublicStore {
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
     if (value.length > wholeBytesMax) return this.#putLong(key, value);
-    const body = this.#caller.begin(methods.put);
+    const body = this.#caller.begin(methods.put.number);
     body.blob(key);
     body.rest(value);
     return this.#caller.write();
   }
 
   delete(key: Uint8Array): Promise<void> {
-    this.#caller.begin(methods.delete).rest(key);
-    return this.#caller.write();
+    return this.#caller.call(methods.delete, key);
   }
 
   write(operations: readonly WriteOperation[]): Promise<void> {
-    writeOperations(this.#caller.begin(methods.write), operations);
-    return this.#caller.write();
+    return this.#caller.call(methods.write, operations);
   }
 
   async afterWrites(_keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
@@ -106,11 +103,7 @@ export class RemoteStore implements PublicStore {
 
   async clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
     const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
-    const body = this.#caller.begin(methods.clear);
-    body.varint(Number.isFinite(limit) ? limit + 1 : 0);
-    writePoint(body, at);
-    writeRange(body, range);
-    return this.#caller.write();
+    return this.#caller.call(methods.clear, limit, at, range);
   }
 
   getSync(): never {
@@ -123,10 +116,7 @@ export class RemoteStore implements PublicStore {
 
   async has(key: Uint8Array, snapshot?: number): Promise<boolean> {
     const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
-    const body = this.#caller.begin(methods.has);
-    writePoint(body, at);
-    body.rest(key);
-    return this.#caller.read((answer) => answer !== null);
+    return this.#caller.call(methods.has, at, key);
   }
 
   async getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
@@ -137,33 +127,24 @@ export class RemoteStore implements PublicStore {
     return Promise.all(keys.map((key) => this.has(key, snapshot)));
   }
 
-  async putStream(key: Uint8Array, source: StreamSource, expiresMs = 0): Promise<void> {
-    const number = this.#caller.newResource();
-    const { restoreOwner: owner } = source;
-    const body = this.#caller.begin(
-      owner === undefined ? methods.writeValue : methods.restoreValue,
-    );
-    body.varint(number);
-    body.varint(expiresMs);
-    if (owner !== undefined) body.text(owner);
-    body.rest(key);
-    return sendChunks(this.#caller, number, source, this.#caller.write());
+  async putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
+    const caller = this.#caller;
+    const number = caller.newResource();
+    const written =
+      source.restoreOwner === undefined
+        ? caller.call(methods.writeValue, number, expiresMs, key)
+        : caller.call(methods.restoreValue, number, expiresMs, source.restoreOwner, key);
+    return sendChunks(caller, number, source, written);
   }
 
   async *getStream(
     key: Uint8Array,
-    { start = 0, end }: ByteRange,
+    range: ByteRange,
     snapshot?: number,
   ): AsyncGenerator<Buffer, void, undefined> {
     const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
     const number = this.#caller.newResource();
-    const body = this.#caller.begin(methods.openValue);
-    body.varint(number);
-    writePoint(body, at);
-    body.varint(start);
-    body.varint(end === undefined ? 0 : Math.min(end + 1, Number.MAX_SAFE_INTEGER));
-    body.rest(key);
-    const opened = this.#caller.read(() => undefined);
+    const opened = this.#caller.call(methods.openValue, number, at, range, key);
     yield* readChunks(this.#caller, number, opened);
   }
 
@@ -224,12 +205,7 @@ export class RemoteStore implements PublicStore {
   }
 
   async health(): Promise<Health> {
-    const health = await ask(this.#caller, 'health', {});
-    if (health.sentence !== undefined) return health;
-    // Version 0.1 sends only its verdict, findings, devices and shards.
-    const { verdict, findings, caveats = [], devices, shards } = health;
-    const facts = { isFailed: verdict === 'failed', findings, caveats, devices: [], values: [] };
-    return { ...judge({ kind: 'single', ...facts }), devices, shards };
+    return completeHealth(await ask(this.#caller, 'health', {}));
   }
 
   events(query: EventQuery): Promise<ThemisEvent[]> {
@@ -300,33 +276,20 @@ export class RemoteStore implements PublicStore {
 
   async *#readBlob({ manifest }: BlobReference): AsyncGenerator<Buffer, void, undefined> {
     const number = this.#caller.newResource();
-    const body = this.#caller.begin(methods.openBlob);
-    body.varint(number);
-    body.rest(manifest);
-    yield* readChunks(
-      this.#caller,
-      number,
-      this.#caller.read(() => undefined),
-    );
+    yield* readChunks(this.#caller, number, this.#caller.call(methods.openBlob, number, manifest));
   }
 
   async #repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
-    const caller = this.#caller;
-    const number = caller.newResource();
-    const body = caller.begin(methods.repair);
-    body.varint(number);
-    writeRepair(body, request);
-    const ended = caller.read((answer) => answer?.json() as RepairJob);
+    const number = this.#caller.newResource();
+    const ended = this.#caller.call(methods.repair, number, request);
     const follow = async (): Promise<void> => {
       for (;;) {
-        caller.begin(methods.nextProgress).varint(number);
-        const job = await caller.read((answer) => answer?.json() as RepairJob | undefined);
-        if (job === undefined) return;
+        const job = await this.#caller.call(methods.nextProgress, number);
+        if (job === null) return;
         onChange(job);
       }
     };
-    const followed = follow();
-    followed.catch(() => undefined); // The repair itself fails with the connection.
+    follow().catch(() => undefined); // The repair itself fails with the connection.
     return ended;
   }
 
@@ -350,6 +313,5 @@ export async function ask<Name extends QuestionName>(
   name: Name,
   argument: StoreQuestions[Name]['argument'],
 ): Promise<StoreQuestions[Name]['answer']> {
-  caller.begin(methods.ask).rest(Buffer.from(JSON.stringify({ name, argument })));
-  return caller.read((answer) => answer?.json() as StoreQuestions[Name]['answer']);
+  return caller.call(methods.ask, { name, argument }) as Promise<StoreQuestions[Name]['answer']>;
 }

@@ -1,72 +1,97 @@
-/** Large values of a cluster at a node behind a connection. */
-import type { ByteRange } from '../../storage/blob/index.js';
-import { StreamSource, type ValueChunks, type ValueService } from '../../store/contract/index.js';
-import type { Answered } from '../frames/index.js';
-import { methods, writeKeys } from './calls.js';
-import { readChunks, sendChunks } from './remote-streams.js';
+/** Large values behind a connection. They travel in chunks, a bounded number of them in flight. */
+import { limits } from '../../runtime/config/index.js';
+import { StreamSource, type ValueService } from '../../store/contract/index.js';
+import type { Caller } from '../frames/index.js';
+import { type Answered, closeResource, methods } from './calls/table.js';
 
-export class RemoteValues implements ValueService {
-  readonly #answered: Answered;
+/** The large values of a cluster at one node. */
+export function remoteValues(answered: Answered): ValueService {
+  return {
+    stage: (chunks, begun) => {
+      return answered(async (caller) => {
+        const number = caller.newResource();
+        const staged =
+          begun === undefined
+            ? caller.call(methods.stageValue, number)
+            : caller.call(methods.continueValue, number, begun);
+        const isCut = () => chunks.isCut === true;
+        await sendChunks(caller, number, new StreamSource(chunks), staged, isCut);
+        return Buffer.from(await staged);
+      });
+    },
+    keep: (manifests, areMoved) => {
+      return answered((caller) => caller.call(methods.keepValues, manifests, areMoved));
+    },
+    abandon: (manifest) => {
+      const abandoned = answered((caller) => caller.call(methods.abandonValue, manifest));
+      abandoned.catch(() => undefined); // The node deletes it later.
+    },
+    async *read(manifest, range) {
+      yield* await answered(async (caller) => {
+        const number = caller.newResource();
+        return readChunks(caller, number, caller.call(methods.readValue, number, range, manifest));
+      });
+    },
+  };
+}
 
-  /** A lost connection fails with THEMIS_UNAVAILABLE. */
-  constructor(answered: Answered) {
-    this.#answered = answered;
+/** The chunks of the value that the call `opened` opens under this number. */
+export async function* readChunks(
+  caller: Caller,
+  number: number,
+  opened: Promise<void>,
+): AsyncGenerator<Buffer, void, undefined> {
+  const asked: Promise<Buffer | undefined>[] = [];
+  try {
+    for (;;) {
+      while (asked.length < limits.streamWindowChunks) {
+        const ahead = caller.call(methods.nextChunk, number);
+        ahead.catch(() => undefined); // It is awaited below, unless the reader has stopped.
+        asked.push(ahead);
+      }
+      const [, chunk] = await Promise.all([opened, asked.shift()]);
+      if (chunk === undefined) return;
+      yield chunk;
+    }
+  } finally {
+    closeResource(caller, number);
   }
+}
 
-  stage(chunks: ValueChunks, begun?: Uint8Array): Promise<Uint8Array> {
-    return this.#answered(async (caller) => {
-      const number = caller.newResource();
-      const body = caller.begin(begun === undefined ? methods.stageValue : methods.continueValue);
-      body.varint(number);
-      if (begun !== undefined) body.rest(begun);
-      const staged = caller.read((answer) => Buffer.from(answer?.rest() ?? []));
-      const written = staged.then(() => undefined);
-      await sendChunks(
-        caller,
-        number,
-        new StreamSource(chunks),
-        written,
-        () => chunks.isCut === true,
-      );
-      return staged;
-    });
+/**
+ * Sends the chunks of the value that the call `written` writes under this number, and settles with
+ * that call. `isCut`: see ValueChunks.
+ */
+export async function sendChunks(
+  caller: Caller,
+  number: number,
+  source: StreamSource,
+  written: Promise<unknown>,
+  isCut: () => boolean = () => false,
+): Promise<void> {
+  const inFlight: Promise<void>[] = [];
+  let isOver = false;
+  const over = written.finally(() => {
+    isOver = true;
+  });
+  over.catch(() => undefined); // Awaited below.
+  const send = (chunk: Uint8Array): Promise<void> => {
+    const taken = caller.call(methods.addChunk, number, chunk);
+    taken.catch(() => undefined); // `written` fails, too.
+    return taken;
+  };
+  try {
+    for (let chunk = await source.next(); chunk !== null && !isOver; chunk = await source.next()) {
+      for (let at = 0; at < chunk.length && !isOver; at += limits.messagePartBytes) {
+        const count = inFlight.push(send(chunk.subarray(at, at + limits.messagePartBytes)));
+        if (count >= limits.streamWindowChunks) await Promise.race([inFlight.shift(), over]);
+      }
+    }
+    if (!isOver) await (isCut() ? caller.call(methods.cutValue, number) : send(new Uint8Array(0)));
+  } catch (error) {
+    // The other end discards a value that is closed before its end.
+    closeResource(caller, number);
+    throw error;
   }
-
-  keep(manifests: readonly Uint8Array[], areMoved: boolean): Promise<boolean[]> {
-    return this.#answered((caller) => {
-      const body = caller.begin(methods.keepValues);
-      writeKeys(body, manifests);
-      // The earlier release ignores this byte, and refuses unreadable values.
-      if (areMoved) body.u8(1);
-      return caller.read((answer) => Array.from(answer?.rest() ?? [], Boolean));
-    });
-  }
-
-  abandon(manifest: Uint8Array): void {
-    const abandoned = this.#answered((caller) => {
-      caller.begin(methods.abandonValue).rest(manifest);
-      return caller.read(() => undefined);
-    });
-    abandoned.catch(() => undefined); // The node deletes it later.
-  }
-
-  async *read(
-    manifest: Uint8Array,
-    { start = 0, end }: ByteRange,
-  ): AsyncGenerator<Buffer, void, undefined> {
-    const chunks = await this.#answered(async (caller) => {
-      const number = caller.newResource();
-      const body = caller.begin(methods.readValue);
-      body.varint(number);
-      body.varint(start);
-      body.varint(end === undefined ? 0 : Math.min(end + 1, Number.MAX_SAFE_INTEGER));
-      body.rest(manifest);
-      return readChunks(
-        caller,
-        number,
-        caller.read(() => undefined),
-      );
-    });
-    yield* chunks;
-  }
+  await over;
 }

@@ -1,19 +1,17 @@
 /** Answers the calls of another process with the store that this one has open. */
 
 import { ThemisError, Waiters } from '../../runtime/base/index.js';
-import { jsonBody } from '../../runtime/codec/index.js';
 import { checkEventQuery } from '../../runtime/events/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../../runtime/io/index.js';
 import { checkedQuestion } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+import { BlobReference } from '../../storage/state/index.js';
+import { leasedChunks, type PublicStore, type ScanPoint, StreamSource } from '../../store/contract/index.js';
 import { Answerer, type Handlers, type Resource } from '../frames/index.js';
-import { methods, readOperations, readRange, readRepair } from './calls.js';
+import { handlersOf, methods } from './calls/table.js';
 import { greetCaller, removeCaller, restCaller } from './command-callers.js';
-import { leaseHandlers } from './lease-calls.js';
-import { ServedCalls } from './served-calls.js';
-import { versionAt, wholeStoreAsShard } from './served-shard.js';
-import { valueHandlers } from './served-values.js';
+import { ServedCalls, type ServedShard } from './served-calls.js';
+import { ArrivingValue, ServedValue } from './served-values.js';
 import type { QuestionName, StoreQuestions } from './store-questions.js';
 import { answerUnfinished, unfinishedOf } from './unfinished-of.js';
 
@@ -25,13 +23,27 @@ const timers = nodeTimers();
  */
 export function serveStore(store: PublicStore, port: FramePort, isOpen = () => true): void {
   const shard = wholeStoreAsShard(store);
-  const client = 'another process';
-  const calls = new ServedCalls({ shardOf: () => shard, leases: () => store.leases, client });
+  const calls = new ServedCalls({
+    shardOf: () => shard,
+    arbiterOf: () => store.arbitration,
+    leases: () => store.leases,
+    client: 'another process',
+    mayBackUp: true,
+  });
   const handlers: Handlers = {
-    ...calls.handlers,
+    ...calls.handlers(),
+    ...storeHandlers(store, calls),
     ...valueHandlers(store, calls),
-    ...leaseHandlers(() => store.arbitration),
-    ...storeHandlers(store, calls, port, isOpen),
+    ...handlersOf({
+      ask: ({ name, argument }) => {
+        if (!Object.hasOwn(questions, name)) refuse(methods.ask.number);
+        if (isOpen() || name === 'greet' || name === 'rest') {
+          return questions[name as QuestionName](store, argument as never, port);
+        }
+        const message = 'The process that had the store open has closed it.';
+        throw new ThemisError('THEMIS_CLOSED', message);
+      },
+    }),
   };
   new Answerer(port, {
     timers,
@@ -49,49 +61,68 @@ function refuse(method: number): never {
   throw new ThemisError('THEMIS_MESSAGE_INVALID', `${text}; ${advice}`);
 }
 
-function storeHandlers(
-  store: PublicStore,
-  calls: ServedCalls,
-  port: FramePort,
-  isOpen: () => boolean,
-): Handlers {
-  const { resources } = calls;
+/** A whole store as one shard. Its reads are those of the only replica. */
+function wholeStoreAsShard(store: PublicStore): ServedShard {
   return {
-    [methods.hold]: (body) => calls.hold(body, true),
-    [methods.put]: (body) => store.put(body.blob(), body.rest()),
-    [methods.delete]: (body) => store.delete(body.rest()),
-    [methods.write]: (body) => store.write(readOperations(body)),
-    [methods.clear]: (body) => {
-      const limit = body.varint();
-      const most = limit === 0 ? Number.POSITIVE_INFINITY : limit - 1;
-      return calls.readAt(body, (at) => store.clear(readRange(body), most, versionAt(at)));
+    get: (key, at) => store.get(key, versionAt(at)),
+    getMany: (keys, at) => store.getMany(keys, versionAt(at)),
+    iterate: (range, at) => store.iterate(range, versionAt(at)),
+    hold: async () => store.acquireSnapshot(),
+    release: (version) => store.releaseSnapshot(version),
+    stat: (key) => store.stat(key),
+    get space() {
+      return store.space;
     },
-    [methods.has]: async (body) => {
-      const has = await calls.readAt(body, (at) => store.has(body.rest(), versionAt(at)));
-      return has ? Uint8Array.of(1) : undefined;
-    },
-    [methods.repair]: async (body) => {
-      const number = body.varint();
-      const request = readRepair(body);
-      const progress = resources.add(number, new RepairProgressFeed());
-      return jsonBody(await store.blobs.repair(request, (job) => progress.set(job)));
-    },
-    [methods.nextProgress]: async (body) => {
-      const job = await resources.get(body.varint(), RepairProgressFeed).next();
-      return job === null ? undefined : jsonBody(job);
-    },
-    [methods.ask]: async (body) => {
-      const { name, argument } = body.json() as { name: QuestionName; argument: never };
-      if (!Object.hasOwn(questions, name)) refuse(methods.ask);
-      if (!isOpen() && name !== 'greet' && name !== 'rest') {
-        throw new ThemisError(
-          'THEMIS_CLOSED',
-          'The process that had the store open has closed it.',
-        );
-      }
-      return jsonBody(await questions[name](store, argument, port));
+    changes: (range) => store.changes(range),
+    get transactions() {
+      return store.transactions;
     },
   };
+}
+
+function versionAt(at: ScanPoint): number | undefined {
+  return at.kind === 'held' ? at.version : undefined;
+}
+
+function storeHandlers(store: PublicStore, calls: ServedCalls): Handlers {
+  const { resources } = calls;
+  return {
+    [methods.put.number]: (body) => store.put(body.blob(), body.rest()),
+    ...handlersOf({
+      delete: (key) => store.delete(key),
+      write: (operations) => store.write(operations),
+      clear: (limit, at, range) => calls.readAt(at, () => store.clear(range, limit, versionAt(at))),
+      has: (at, key) => calls.readAt(at, () => store.has(key, versionAt(at))),
+      repair: (number, request) => {
+        const progress = resources.add(number, new RepairProgressFeed());
+        return store.blobs.repair(request, (job) => progress.set(job));
+      },
+      nextProgress: (number) => resources.get(number, RepairProgressFeed).next(),
+    }),
+  };
+}
+
+function valueHandlers(store: PublicStore, calls: ServedCalls): Handlers {
+  const { resources } = calls;
+  const write = (number: number, key: Uint8Array, expiresMs?: number, owner?: string) => {
+    const source = new StreamSource(resources.add(number, new ArrivingValue()), {}, owner);
+    return store.putStream(key, source, expiresMs).finally(() => resources.close(number));
+  };
+  return handlersOf({
+    writeValue: (number, expiresMs, key) => write(number, key, expiresMs),
+    restoreValue: (number, expiresMs, owner, key) => write(number, key, expiresMs, owner),
+    openValue: (number, at, range, key) => {
+      return calls.readAt(at, async (_, held) => {
+        const chunks = store.getStream(key, range, versionAt(at));
+        const holder = calls.holder('stream', held);
+        resources.add(number, new ServedValue(leasedChunks(calls.leases, holder, chunks)));
+      });
+    },
+    openBlob: (number, manifest) => {
+      const chunks = store.blobs.readStream(new BlobReference(manifest), {});
+      resources.add(number, new ServedValue(chunks));
+    },
+  });
 }
 
 const questions: {

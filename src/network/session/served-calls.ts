@@ -1,46 +1,57 @@
 /**
- * Answers the calls of one connection that go to a shard: reads, streams, watches, transactions.
- * Open resources are closed with the connection.
+ * The state of one served connection, and the calls that a node and the process of a store both
+ * answer: reads, watches, transactions, leases and chunks.
  */
-import { assert, ThemisError } from '../../runtime/base/index.js';
-import { type BodyReader, bodyOf, jsonBody } from '../../runtime/codec/index.js';
+import type { LeaseArbitration } from '../../protocols/leases/index.js';
+import type { Transactions } from '../../protocols/transaction/index.js';
+import { assert } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import {
   LeasedCursor,
   type LeaseHolder,
   type LeaseKind,
   type ReadPoint,
+  type ShardService,
   type SnapshotLease,
   type SnapshotLeases,
 } from '../../store/contract/index.js';
 import { type Handlers, type Resource, Resources } from '../frames/index.js';
-import {
-  methods,
-  readKeys,
-  readOperations,
-  readPoint,
-  readProtocol,
-  readRange,
-  writeValues,
-} from './calls.js';
+import { malformed, point } from './calls/codecs.js';
+import { handlersOf, methods } from './calls/table.js';
 import { ServedCursor } from './served-cursor.js';
-import type { ServedShard } from './served-shard.js';
 import { ServedTransaction } from './served-transaction.js';
+import { chunkHandlers } from './served-values.js';
 import { watchHandlers } from './served-watch.js';
-import { answerSpace } from './space-calls.js';
+
+type SharedReads = 'getMany' | 'iterate' | 'hold' | 'release' | 'stat' | 'space' | 'changes';
+
+/** A shard of a cluster, or a whole store. */
+export interface ServedShard extends Pick<ShardService, SharedReads> {
+  get(key: Uint8Array, at: ReadPoint): Promise<Buffer | undefined>;
+  readonly transactions: Transactions;
+}
 
 export interface ServedCallsDeps {
-  /** Throws for a group that is not served here. */
-  readonly shardOf: (group: number) => ServedShard;
+  /** Throws for a shard that is not served here. */
+  readonly shardOf: (shard: number) => ServedShard;
+  readonly arbiterOf: (shard: number) => LeaseArbitration;
   readonly leases: () => SnapshotLeases;
   /** The caller's name, for messages. */
   readonly client: string;
+  /** Throws unless the caller may compact. */
+  readonly checkCompact?: () => void;
+  /** Whether the caller may mark a hold as that of a backup, which never expires. */
+  readonly mayBackUp?: boolean;
 }
 
+/**
+ * Invariants: a caller reads only at versions in `#held`, which has no empty set. Every lease there
+ * belongs to an open resource. After `close`, `keep` closes a new resource at once.
+ */
 export class ServedCalls {
   readonly resources = new Resources();
   readonly #deps: ServedCallsDeps;
-  /** Versions that the caller holds. */
+  /** The leases of each version that the caller holds. */
   readonly #held = new Map<number, Set<SnapshotLease>>();
   #isClosed = false;
 
@@ -53,116 +64,46 @@ export class ServedCalls {
     this.resources.closeAll();
   }
 
-  get handlers(): Handlers {
-    const watches = watchHandlers((body) => this.#shard(body), this.resources);
-    return { ...this.#reads, ...watches, ...this.#transactions };
-  }
-
-  readonly #reads: Handlers = {
-    [methods.close]: async (body) => this.resources.close(body.varint()),
-    [methods.get]: (body) => {
-      const shard = this.#shard(body);
-      return this.readAt(body, (at) => shard.get(body.rest(), at));
-    },
-    [methods.getMany]: async (body) => {
-      const shard = this.#shard(body);
-      const values = await this.readAt(body, (at) => shard.getMany(readKeys(body), at));
-      return bodyOf((answer) => writeValues(answer, values));
-    },
-    [methods.stat]: async (body) => {
-      const stat = await this.#shard(body).stat(body.rest());
-      return stat === undefined ? undefined : jsonBody(stat);
-    },
-    [methods.space]: (body) => answerSpace(this.#shard(body).space, body),
-    [methods.hold]: (body) => this.hold(body),
-    [methods.openCursor]: (body) => {
-      const shard = this.#shard(body);
-      const number = body.varint();
-      return this.readAt(body, async (at, held) => {
-        const cursor = shard.iterate(readRange(body), at);
-        this.addCursor(number, cursor, this.holder('iterator', held));
-      });
-    },
-    [methods.nextEntries]: (body) => {
-      const cursor = this.resources.get(body.varint(), ServedCursor);
-      const count = body.varint();
-      return cursor.next(count, body.left === 0 ? null : Buffer.from(body.blob()));
-    },
-  };
-
-  readonly #transactions: Handlers = {
-    [methods.transaction]: async (body) => {
-      const shard = this.#shard(body);
-      const number = body.varint();
-      const budget = { timeoutMs: body.varint(), attemptsMax: body.varint() };
-      const transaction = new ServedTransaction(shard.transactions, budget, readProtocol(body));
-      this.resources.add(number, transaction);
-      try {
-        await transaction.outcome;
-      } finally {
-        this.resources.close(number);
-      }
-    },
-    [methods.readInTransaction]: async (body) => {
-      const attempt = this.#attempt(body);
-      const keys = readKeys(body).map((key) => Buffer.from(key));
-      const running = await attempt;
-      const values = await running.getMany(keys);
-      return bodyOf((answer) => {
-        for (const key of keys) answer.varint(running.expiryOf(key) ?? 0);
-        writeValues(answer, values);
-      });
-    },
-    [methods.versionInTransaction]: async (body) => {
-      const attempt = this.#attempt(body);
-      const key = Buffer.from(body.rest());
-      const version = await (await attempt).versionOf(key);
-      return bodyOf((answer) => answer.varint(version));
-    },
-    [methods.cursorInTransaction]: async (body) => {
-      const attempt = this.#attempt(body);
-      const number = body.varint();
-      const range = readRange(body);
-      this.addCursor(number, (await attempt).iterate(range), this.holder('transaction'));
-    },
-    [methods.endAttempt]: async (body) => {
-      const transaction = this.resources.get(body.varint(), ServedTransaction);
-      const number = body.varint();
-      const operations = body.u8() === 0 ? null : readOperations(body);
-      const isAgain = await transaction.end(number, operations);
-      return isAgain ? Uint8Array.of(1) : undefined;
-    },
-  };
-
-  #shard(body: BodyReader): ServedShard {
-    return this.#deps.shardOf(body.varint());
+  handlers(): Handlers {
+    const { shardOf, arbiterOf } = this.#deps;
+    return {
+      ...this.#readHandlers(),
+      ...this.#transactionHandlers(),
+      ...watchHandlers(shardOf, this.resources),
+      ...chunkHandlers(this.resources),
+      ...handlersOf({
+        close: (number) => this.resources.close(number),
+        lease: (shard, request) => {
+          if (typeof request === 'object' && request !== null) return arbiterOf(shard).ask(request);
+          throw malformed('A request for a lease is an object.');
+        },
+        leaseStatus: (shard, name) => arbiterOf(shard).statusOf(name),
+      }),
+      [methods.get.number]: (body) => {
+        const shard = shardOf(body.varint());
+        return this.readAt(point.read(body), (at) => shard.get(body.rest(), at));
+      },
+    };
   }
 
   /**
-   * Reads at the point that is the next argument; `held` is the lease of a version that is held.
-   * Only such a version can be read at all times.
+   * Runs `read`, and passes it the lease if the point is a held version. A refusal is synchronous,
+   * so that it is answered before the caller's next call finds no resource.
    */
-  readAt<T>(
-    body: BodyReader,
-    read: (at: ReadPoint, held?: SnapshotLease) => Promise<T>,
-  ): Promise<T> {
-    const at = readPoint(body);
+  readAt<T>(at: ReadPoint, read: (at: ReadPoint, held?: SnapshotLease) => Promise<T>): Promise<T> {
     if (at.kind !== 'held') return read(at);
     const leases = [...(this.#held.get(at.version) ?? [])];
     const lease = leases.findLast(({ hasExpired }) => !hasExpired) ?? leases[0];
-    if (lease !== undefined) {
-      // Throws synchronously, so that the caller's next call finds no open resource after a
-      // refusal.
-      lease.check();
-      return lease.use(() => read(at, lease));
+    if (lease === undefined) {
+      throw malformed(`This connection holds no version ${at.version}; take a snapshot first.`);
     }
-    const message = `This connection holds no version ${at.version}; take a snapshot first.`;
-    throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+    lease.check();
+    return lease.use(() => read(at, lease));
   }
 
   /**
-   * Lets the caller read at a version until the returned function is called, or until the lease
-   * expires; then it is released.
+   * Lets the caller read at a version. Calls `release` when the returned function is called, or
+   * when the lease expires.
    */
   lend(version: number, release: () => void, kind: LeaseKind = 'snapshot'): () => void {
     const lease = this.leases.grant(this.holder(kind), async () => release());
@@ -180,12 +121,11 @@ export class ServedCalls {
     return this.#deps.leases();
   }
 
-  /** A cursor at a held version is as old as that, and expires with it. */
+  /** A resource that reads at the version of `held` has the age of that lease, and expires with it. */
   holder(kind: LeaseKind, held?: SnapshotLease): LeaseHolder {
-    const { client } = this.#deps;
     return {
       kind: held?.holder.kind === 'backup' ? 'backup' : kind,
-      client,
+      client: this.#deps.client,
       sinceMs: held?.sinceMs,
     };
   }
@@ -202,18 +142,63 @@ export class ServedCalls {
     else this.resources.add(number, resource);
   }
 
-  /** `mayLast`: an extra argument may mark the hold as a backup. */
-  async hold(body: BodyReader, mayLast = false): Promise<Uint8Array> {
-    const shard = this.#shard(body);
-    const number = body.varint();
-    const kind = mayLast && body.left > 0 ? 'backup' : 'snapshot';
-    const version = await shard.hold();
-    this.keep(number, { close: this.lend(version, () => shard.release(version), kind) });
-    return bodyOf((answer) => answer.varint(version));
+  #readHandlers(): Handlers {
+    const { shardOf, checkCompact, mayBackUp = false } = this.#deps;
+    return handlersOf({
+      getMany: (group, at, keys) => {
+        const shard = shardOf(group);
+        return this.readAt(at, () => shard.getMany(keys, at));
+      },
+      stat: (shard, key) => shardOf(shard).stat(key),
+      hold: async (group, number, isBackup) => {
+        const shard = shardOf(group);
+        const kind = mayBackUp && isBackup ? 'backup' : 'snapshot';
+        const version = await shard.hold();
+        this.keep(number, { close: this.lend(version, () => shard.release(version), kind) });
+        return version;
+      },
+      openCursor: (group, number, at, range) => {
+        const shard = shardOf(group);
+        return this.readAt(at, async (_, held) => {
+          this.addCursor(number, shard.iterate(range, at), this.holder('iterator', held));
+        });
+      },
+      nextEntries: (number, count, target) => {
+        return this.resources.get(number, ServedCursor).next(count, target ?? null);
+      },
+      space: async (shard, request, start, end) => {
+        const { space } = shardOf(shard);
+        if (request === 'totals') return space.totals();
+        if (request === 'size') return space.approximateSize(start, end);
+        checkCompact?.();
+        await space.compact(start, end);
+        return undefined;
+      },
+    });
   }
 
-  #attempt(body: BodyReader) {
-    const transaction = this.resources.get(body.varint(), ServedTransaction);
-    return transaction.attempt(body.varint());
+  #transactionHandlers(): Handlers {
+    const { resources } = this;
+    const transactionAt = (number: number) => resources.get(number, ServedTransaction);
+    return handlersOf({
+      transaction: (shard, number, budget, protocol) => {
+        const { transactions } = this.#deps.shardOf(shard);
+        const served = resources.add(number, new ServedTransaction(transactions, budget, protocol));
+        return served.outcome.finally(() => resources.close(number));
+      },
+      readInTransaction: async (number, attempt, keys) => {
+        const running = await transactionAt(number).attempt(attempt);
+        const values = await running.getMany(keys);
+        return { values, expiries: keys.map((key) => running.expiryOf(key) ?? 0) };
+      },
+      versionInTransaction: async (number, attempt, key) => {
+        return (await transactionAt(number).attempt(attempt)).versionOf(key);
+      },
+      cursorInTransaction: async (number, attempt, cursor, range) => {
+        const running = await transactionAt(number).attempt(attempt);
+        this.addCursor(cursor, running.iterate(range), this.holder('transaction'));
+      },
+      endAttempt: (number, attempt, operations) => transactionAt(number).end(attempt, operations),
+    });
   }
 }

@@ -5,7 +5,7 @@ import { limits } from '../../runtime/config/index.js';
 import { BlobReference, type StoreEntry } from '../../storage/state/index.js';
 import type { LeasedCursor } from '../../store/contract/index.js';
 import type { Resource } from '../frames/index.js';
-import { entry } from './calls.js';
+import { entry } from './calls/codecs.js';
 
 /** Entries that are read at once. */
 const entriesMax = 1_000;
@@ -31,9 +31,9 @@ export class ServedCursor implements Resource {
   }
 
   /** The first page. If it is whole, the caller needs the cursor no more. */
-  async first(count: number): Promise<{ readonly bytes: Uint8Array; readonly isWhole: boolean }> {
-    const bytes = (await this.next(count, null)) ?? new Uint8Array(0);
-    return { bytes, isWhole: this.#isAtEnd && !this.#hasVolatile };
+  async first(count: number): Promise<{ readonly page: Uint8Array; readonly isWhole: boolean }> {
+    const page = (await this.next(count, null)) ?? new Uint8Array(0);
+    return { page, isWhole: this.#isAtEnd && !this.#hasVolatile };
   }
 
   close(): void {

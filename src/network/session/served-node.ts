@@ -1,13 +1,8 @@
 /** Answers the calls of routers to the shards of this node. */
 
 import { groupOf } from '../../protocols/metadata/index.js';
-import {
-  localAttempts,
-  TransactionRunner,
-  type TransactionShards,
-} from '../../protocols/transaction/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { jsonBody } from '../../runtime/codec/index.js';
+import { addSagaCounts, type SagaMeter } from '../../protocols/saga/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { checkEventQuery, type EventLog, selectEvents } from '../../runtime/events/index.js';
 import {
@@ -18,6 +13,7 @@ import {
   packageVersion,
   type Runtime,
 } from '../../runtime/io/index.js';
+import { type CallMeter, checkedGivenUp, checkedQuestion, type Observable } from '../../runtime/slo/index.js';
 import type {
   NodeCoordinator,
   NodeReport,
@@ -28,23 +24,15 @@ import type {
 } from '../../store/contract/index.js';
 import { Answerer, type Handlers } from '../frames/index.js';
 import type { CallPolicy } from '../resilience/index.js';
-import { methods, readNames, readOperations } from './calls.js';
-import { coordinatorHandlers } from './coordinator-calls.js';
-import { fragmentHandlers } from './fragment-calls.js';
+import { handlersOf } from './calls/table.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
 import { NodeLoad } from './node-load.js';
-import { type MeasuredEngine, observeHandlers } from './observe-calls.js';
-import { rangeHandlers } from './range-calls.js';
-import { commitHandlers } from './remote-commits.js';
 import { ServedCalls } from './served-calls.js';
-import { clusterValueHandlers } from './served-cluster-values.js';
-import { pauseHandlers } from './served-pause.js';
+import { coordinatorHandlers } from './served-coordinator.js';
 import { relayHandlers } from './served-relay.js';
-import type { ServedShard } from './served-shard.js';
-import { chunkHandlers } from './served-values.js';
+import { type ServedReplica, servedReplica, shardHandlers } from './served-shard.js';
+import { clusterValueHandlers, fragmentHandlers } from './served-values.js';
 import { CallCheck, noGuard, type SessionGuard } from './session-guard.js';
-import { shardHandlers } from './shard-calls.js';
-import { answerSpace } from './space-calls.js';
 
 export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   /** The clock by which values expire. Default: that of this machine. */
@@ -65,7 +53,9 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly openPeer: (node: number) => FramePort;
 }
 
-export interface ServedEngine extends MeasuredEngine {
+export interface ServedEngine {
+  readonly monitor: Observable & { readonly calls: Pick<CallMeter, 'gaveUp'> };
+  readonly sagaMeter: SagaMeter;
   readonly largeValues: { readonly values: ValueService; readonly fragments: ServedFragments };
   /** Leases of the callers' open resources. */
   readonly leases: SnapshotLeases;
@@ -73,15 +63,9 @@ export interface ServedEngine extends MeasuredEngine {
   takeSnapshot(): Promise<void>;
 }
 
-interface Served {
-  readonly service: ShardService;
-  readonly shard: ServedShard;
-  readonly transactions: TransactionRunner;
-}
-
 export class ServedNode {
   readonly #deps: ServedNodeDeps;
-  readonly #shards = new Map<number, Served>();
+  readonly #shards = new Map<number, ServedReplica>();
   readonly #open = new Set<Answerer>();
   readonly #load: NodeLoad | undefined;
 
@@ -102,28 +86,22 @@ export class ServedNode {
    */
   serve(port: FramePort, guard: SessionGuard, admit?: () => void): void {
     const check = new CallCheck(guard);
-    const servedAt = (group: number): Served => {
-      check.useShard(group);
-      return this.#served(group);
-    };
-    const { engine, identity } = this.#deps;
-    const shardOf = (group: number): ServedShard => servedAt(group).shard;
+    const { engine, coordinator, identity } = this.#deps;
     const calls = new ServedCalls({
-      shardOf,
+      shardOf: (group) => this.#replicaOf(group),
+      arbiterOf: (group) => coordinator().arbiterOf(group),
       leases: () => engine().leases,
       client: guard.caller,
+      checkCompact: () => guard.authorize('compact', ['write']),
     });
     const handlers: Handlers = {
-      ...calls.handlers,
-      ...this.#handlersOf(servedAt, guard),
-      ...pauseHandlers((group) => servedAt(group).service, calls),
-      ...rangeHandlers((group) => servedAt(group).service, calls),
-      ...coordinatorHandlers(this.#deps.coordinator, calls, (shard) => check.useShard(shard)),
-      ...chunkHandlers(calls),
-      ...observeHandlers(engine),
-      ...clusterValueHandlers(() => engine().largeValues.values, calls),
+      ...calls.handlers(),
+      ...shardHandlers((group) => this.#replicaOf(group).service, calls),
+      ...coordinatorHandlers(coordinator, calls),
+      ...clusterValueHandlers(() => engine().largeValues.values, calls.resources),
       ...fragmentHandlers(() => engine().largeValues.fragments),
-      ...relayHandlers((node) => this.#openRelayed(node), guard, calls),
+      ...relayHandlers((node) => this.#openRelayed(node), guard, calls.resources),
+      ...this.#nodeHandlers(guard),
     };
     const limited = admit === undefined ? this.#load?.forClient() : undefined;
     const answerer = new Answerer(port, {
@@ -132,7 +110,7 @@ export class ServedNode {
       serve: (method, body) => {
         const handler = handlers[method] ?? refuse(method);
         admit?.();
-        check.begin(method);
+        check.check(method, body);
         return limited === undefined ? handler(body) : limited(method, body, handler);
       },
       ended: () => {
@@ -177,44 +155,31 @@ export class ServedNode {
     return near;
   }
 
-  #handlersOf(servedAt: (group: number) => Served, guard: SessionGuard): Handlers {
-    return {
-      ...commitHandlers((group) => servedAt(group).service.commits),
-      ...shardHandlers((group) => servedAt(group).service),
-      [methods.report]: async () => jsonBody(this.#deps.report()),
-      [methods.events]: async (body) => {
-        const query = checkEventQuery({ ...(body.json() as object) });
-        return jsonBody(selectEvents(this.#deps.events?.all ?? [], query));
-      },
-      [methods.wallClock]: async () => jsonBody((this.#deps.clock ?? nodeClock()).wallMs()),
-      [methods.takeSnapshot]: async () => {
+  #nodeHandlers(guard: SessionGuard): Handlers {
+    const deps = this.#deps;
+    return handlersOf({
+      report: () => deps.report(),
+      events: (query) => selectEvents(deps.events?.all ?? [], checkEventQuery({ ...query })),
+      wallClock: () => (deps.clock ?? nodeClock()).wallMs(),
+      takeSnapshot: async () => {
         try {
-          await this.#deps.engine().takeSnapshot();
-          guard.ended('takeSnapshot', null);
+          await deps.engine().takeSnapshot();
+          guard.audit('takeSnapshot', null);
         } catch (error) {
-          guard.ended('takeSnapshot', error);
+          guard.audit('takeSnapshot', error);
           throw error;
         }
       },
-      [methods.writeInSession]: (body) => {
-        const { service } = servedAt(body.varint());
-        const [client, sequence, after] = [body.varint(), body.varint(), body.varint()];
-        return service.write({ client, sequence, after, operations: readOperations(body) });
+      observe: (question) => deps.engine().monitor.observe(checkedQuestion(question)),
+      countSagas: (counts) => addSagaCounts(deps.engine().sagaMeter, counts),
+      countGivenUp: (counts) => {
+        const { calls } = deps.engine().monitor;
+        for (const [kind, count] of checkedGivenUp(counts).entries()) calls.gaveUp(kind, count);
       },
-      [methods.writeValuesInSession]: (body) => {
-        const { service } = servedAt(body.varint());
-        const [client, sequence, after] = [body.varint(), body.varint(), body.varint()];
-        const operations = readNames(body, readOperations(body));
-        return service.write({ client, sequence, after, operations });
-      },
-      [methods.space]: (body) => {
-        const { space } = servedAt(body.varint()).service;
-        return answerSpace(space, body, () => guard.authorize('compact'));
-      },
-    };
+    });
   }
 
-  #served(group: number): Served {
+  #replicaOf(group: number): ServedReplica {
     const service = this.#deps.serviceOf(group);
     if (service === undefined) {
       const message = `This node has no replica of shard ${groupOf(group)}.`;
@@ -222,60 +187,10 @@ export class ServedNode {
     }
     const known = this.#shards.get(group);
     if (known?.service === service) return known;
-    const { timers, hold } = this.#deps;
-    const attempts = localAttempts(onlyShard(service));
-    const transactions = new TransactionRunner({ timers, hold, attempts });
-    const served = { service, shard: servedShard(service, transactions), transactions };
-    this.#shards.set(group, served);
-    return served;
+    const replica = servedReplica(service, this.#deps);
+    this.#shards.set(group, replica);
+    return replica;
   }
-}
-
-/** The router has checked that the transaction names keys of one shard only. */
-function onlyShard(service: ShardService): TransactionShards {
-  return {
-    shardOf: () => 0,
-    shardOfRange: () => 0,
-    open: async () => {
-      try {
-        return service.transactionShard();
-      } catch (error) {
-        if (!isThemisError(error, 'THEMIS_NOT_LEADER')) throw error;
-        // Another attempt here would fail, too: the caller must go to the next leader.
-        throw new ThemisError('THEMIS_UNAVAILABLE', error.message, error, error.hints);
-      }
-    },
-    write: (_, leader, operations, check) => leader.writeChecked(operations, check),
-  };
-}
-
-const newest = { kind: 'newest' } as const;
-const settled = { kind: 'settled' } as const;
-
-function servedShard(service: ShardService, transactions: TransactionRunner): ServedShard {
-  return {
-    get: async (key, at) => (await service.getMany([key], at))[0],
-    getMany: (keys, at) => service.getMany(keys, at),
-    iterate: (range, at) => service.iterate(range, at.kind === 'newest' ? settled : at),
-    hold: async () => {
-      const version = await service.hold();
-      try {
-        // Confirms leadership, so that the version has all writes acknowledged before.
-        await service.getMany([], newest);
-      } catch (error) {
-        service.release(version);
-        throw error;
-      }
-      return version;
-    },
-    release: (version) => service.release(version),
-    stat: (key) => service.stat(key),
-    get space() {
-      return service.space;
-    },
-    changes: (range) => service.changes(range),
-    transactions,
-  };
 }
 
 function refuse(method: number): never {

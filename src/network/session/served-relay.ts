@@ -2,30 +2,23 @@
  * Passes the frames of a client on to another node, which the client cannot reach. That node treats
  * the calls as this node's, so the rights of the client are checked here.
  */
-import { assert, bufferOf, isThemisError, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, isThemisError, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort } from '../../runtime/io/index.js';
-import { type Handlers, RefusedCalls, type Resource } from '../frames/index.js';
-import { methods } from './calls.js';
-import type { ServedCalls } from './served-calls.js';
+import { type Handlers, RefusedCalls, type Resource, type Resources } from '../frames/index.js';
+import { handlersOf } from './calls/table.js';
 import { CallCheck, type SessionGuard } from './session-guard.js';
 
 export function relayHandlers(
   openPeer: (node: number) => FramePort,
   guard: SessionGuard,
-  { resources }: ServedCalls,
+  resources: Resources,
 ): Handlers {
-  return {
-    [methods.openRelay]: async (body) => {
-      const number = body.varint();
-      resources.add(number, new Relay(openPeer(body.varint()), guard));
-    },
-    [methods.sendRelayed]: (body) => {
-      const relay = resources.get(body.varint(), Relay);
-      return relay.send(bufferOf(body.rest()));
-    },
-    [methods.nextRelayed]: (body) => resources.get(body.varint(), Relay).next(),
-  };
+  return handlersOf({
+    openRelay: (number, node) => resources.add(number, new Relay(openPeer(node), guard)),
+    sendRelayed: (number, frame) => resources.get(number, Relay).send(frame),
+    nextRelayed: (number) => resources.get(number, Relay).next(),
+  });
 }
 
 class Relay implements Resource {
@@ -44,7 +37,7 @@ class Relay implements Resource {
     this.#port = port;
     this.#calls = new RefusedCalls((body) => {
       try {
-        check.relay(body);
+        check.checkRelayed(body);
         return null;
       } catch (error) {
         if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return error;

@@ -1,42 +1,166 @@
-/** The read and watch calls common to a shard of a cluster and a whole store. */
+/** Answers the calls that only a shard of a cluster has: writes, pauses, commits, moves of slots. */
 
-import type { Transactions } from '../../protocols/transaction/index.js';
-import type {
-  PublicStore,
-  ReadPoint,
-  ScanPoint,
-  ShardService,
-} from '../../store/contract/index.js';
+import {
+  localAttempts,
+  type ShardCommits,
+  TransactionRunner,
+  type TransactionShards,
+} from '../../protocols/transaction/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Runtime } from '../../runtime/io/index.js';
+import type { PausedShard, ShardService } from '../../store/contract/index.js';
+import type { Handlers, Resource } from '../frames/index.js';
+import * as codecs from './calls/codecs.js';
+import { handlersOf, methods } from './calls/table.js';
+import type { ServedCalls, ServedShard } from './served-calls.js';
 
-type Same = Pick<
-  ShardService,
-  'getMany' | 'iterate' | 'hold' | 'release' | 'stat' | 'space' | 'changes'
->;
+type ServiceAt = (shard: number) => ShardService;
 
-export interface ServedShard extends Same {
-  get(key: Uint8Array, at: ReadPoint): Promise<Buffer | undefined>;
-  readonly transactions: Transactions;
-}
-
-/** A whole store as one shard. Its reads are those of the only replica. */
-export function wholeStoreAsShard(store: PublicStore): ServedShard {
+export function shardHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
   return {
-    get: (key, at) => store.get(key, versionAt(at)),
-    getMany: (keys, at) => store.getMany(keys, versionAt(at)),
-    iterate: (range, at) => store.iterate(range, versionAt(at)),
-    hold: async () => store.acquireSnapshot(),
-    release: (version) => store.releaseSnapshot(version),
-    stat: (key) => store.stat(key),
-    get space() {
-      return store.space;
-    },
-    changes: (range) => store.changes(range),
-    get transactions() {
-      return store.transactions;
+    ...commitHandlers((shard) => serviceAt(shard).commits),
+    ...scanHandlers(serviceAt, calls),
+    ...handlersOf({
+      attachSession: (shard, client) => serviceAt(shard).attachSession(client),
+      writeValuesInSession: (shard, client, sequence, after, operations) => {
+        return serviceAt(shard).write({ client, sequence, after, operations });
+      },
+      mark: (shard) => serviceAt(shard).mark(),
+      confirm: (shard) => serviceAt(shard).confirm(),
+      clearUpTo: (shard, upTo, what) => serviceAt(shard).clear(upTo, what),
+      unnamedValues: (shard, values) => serviceAt(shard).unnamedValues(values),
+      repairValues: (shard, step, at) => serviceAt(shard).repairValues(step, at),
+      history: (shard, after, range) => serviceAt(shard).history(after, range),
+      origin: (shard) => serviceAt(shard).origin(),
+      promised: (shard) => serviceAt(shard).promised(),
+      endGeneration: (shard, generation, slots) => serviceAt(shard).moves.end(generation, slots),
+      slotEntries: (shard, after, slots) => serviceAt(shard).moves.entries(after, slots),
+      slotChanges: (shard, after) => serviceAt(shard).moves.changes(after),
+      clearSlots: (shard, after) => serviceAt(shard).moves.clear(after),
+    }),
+    [methods.writeInSession.number]: (body) => {
+      const service = serviceAt(body.varint());
+      const [client, sequence, after] = [body.varint(), body.varint(), body.varint()];
+      return service.write({ client, sequence, after, operations: codecs.operations.read(body) });
     },
   };
 }
 
-export function versionAt(at: ScanPoint): number | undefined {
-  return at.kind === 'held' ? at.version : undefined;
+export function commitHandlers(at: (shard: number) => ShardCommits): Handlers {
+  return handlersOf({
+    trackReads: (shard, request) => at(shard).track(request),
+    takeTurn: (shard, keys) => at(shard).takeTurn(keys),
+    leaveTurn: (shard, ticket) => at(shard).leaveTurn(ticket),
+    checkTracked: (shard, reads) => at(shard).checkReads(reads),
+    prepareTracked: (shard, name, request) => at(shard).prepare(name, request),
+    decideCommit: (shard, name, others) => at(shard).decide(name, others),
+    stageCommit: (shard, name, home, others) => at(shard).stage(name, home, others),
+    forgetCommit: (shard, name) => at(shard).forget(name),
+    areCommitted: (shard, names) => at(shard).areCommitted(names),
+    areStaged: (shard, names) => at(shard).areStaged(names),
+    finishCommits: (shard, ends) => at(shard).finishAll(ends),
+    askVoter: (shard, name, message) => at(shard).ask(name, message),
+    unfinishedCommits: (shard, wanted) => at(shard).parts(wanted),
+    resolveCommit: (shard, name) => at(shard).resolve(name),
+    readForCommit: (shard, keys) => at(shard).read(keys),
+    checkReads: (shard, reads) => at(shard).checkReads(reads),
+    prepareCommit: (shard, name, request) => at(shard).prepare(name, request),
+    isCommitted: (shard, names) => at(shard).areCommitted(names),
+    isStaged: (shard, names) => at(shard).areStaged(names),
+    finishCommit: (shard, ends) => at(shard).finishAll(ends),
+  });
+}
+
+class ServedPause implements Resource {
+  readonly paused: PausedShard;
+  readonly close: () => void;
+
+  constructor(paused: PausedShard, close: () => void) {
+    this.paused = paused;
+    this.close = close;
+  }
+}
+
+/** A shard's part in a read of several: see paused-shards.ts and unchanged-range.ts of the router. */
+function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
+  const { resources } = calls;
+  return handlersOf({
+    pause: async (shard, number, limitMs = limits.shardPauseMs) => {
+      const paused = await serviceAt(shard).pause(limitMs);
+      const close = calls.lend(paused.version, () => paused.close());
+      calls.keep(number, new ServedPause(paused, close));
+      return paused;
+    },
+    resume: (number) => resources.get(number, ServedPause).paused.resume(),
+    openRange: async (shard, number, request) => {
+      const { point, voters, cursor } = await serviceAt(shard).openRange(request);
+      if (cursor === null) return { point, voters, state: 'refused', page: new Uint8Array(0) };
+      const served = calls.addCursor(number, cursor, calls.holder('iterator'));
+      const { page, isWhole } = await served.first(request.count).catch((error: unknown) => {
+        resources.close(number);
+        throw error;
+      });
+      if (isWhole) resources.close(number);
+      return { point, voters, state: isWhole ? 'whole' : 'open', page };
+    },
+  });
+}
+
+/** A replica as all connections of its node read it. */
+export interface ServedReplica extends ServedShard {
+  readonly service: ShardService;
+  readonly transactions: TransactionRunner;
+}
+
+const newest = { kind: 'newest' } as const;
+const settled = { kind: 'settled' } as const;
+
+export function servedReplica(
+  service: ShardService,
+  { timers, hold }: Pick<Runtime, 'timers' | 'hold'>,
+): ServedReplica {
+  const attempts = localAttempts(onlyShard(service));
+  return {
+    service,
+    transactions: new TransactionRunner({ timers, hold, attempts }),
+    get: async (key, at) => (await service.getMany([key], at))[0],
+    getMany: (keys, at) => service.getMany(keys, at),
+    iterate: (range, at) => service.iterate(range, at.kind === 'newest' ? settled : at),
+    hold: async () => {
+      const version = await service.hold();
+      try {
+        // Confirms leadership, so that the version has all writes acknowledged before.
+        await service.getMany([], newest);
+      } catch (error) {
+        service.release(version);
+        throw error;
+      }
+      return version;
+    },
+    release: (version) => service.release(version),
+    stat: (key) => service.stat(key),
+    get space() {
+      return service.space;
+    },
+    changes: (range) => service.changes(range),
+  };
+}
+
+/** The caller's router has checked that the transaction names keys of one shard only. */
+function onlyShard(service: ShardService): TransactionShards {
+  return {
+    shardOf: () => 0,
+    shardOfRange: () => 0,
+    open: async () => {
+      try {
+        return service.transactionShard();
+      } catch (error) {
+        if (!isThemisError(error, 'THEMIS_NOT_LEADER')) throw error;
+        // Another attempt here would fail, too: the caller must go to the next leader.
+        throw new ThemisError('THEMIS_UNAVAILABLE', error.message, error, error.hints);
+      }
+    },
+    write: (_, leader, operations, check) => leader.writeChecked(operations, check),
+  };
 }

@@ -1,56 +1,138 @@
-/** Calls that read and write the values of a whole store in chunks. */
-import type { BodyReader } from '../../runtime/codec/index.js';
-import { BlobReference } from '../../storage/state/index.js';
-import { leasedChunks, type PublicStore, StreamSource } from '../../store/contract/index.js';
-import type { Handlers } from '../frames/index.js';
-import { methods } from './calls.js';
-import type { ServedCalls } from './served-calls.js';
-import { versionAt } from './served-shard.js';
-import { ArrivingValue, ServedValue } from './served-streams.js';
-
-export function valueHandlers(store: PublicStore, calls: ServedCalls): Handlers {
-  const { resources } = calls;
-  const writeValue = (body: BodyReader, isRestore: boolean): Promise<void> => {
-    const number = body.varint();
-    const expiresMs = body.varint();
-    const owner = isRestore ? body.text() : undefined;
-    const key = Buffer.from(body.rest());
-    const source = new StreamSource(resources.add(number, new ArrivingValue()), {}, owner);
-    return store
-      .putStream(key, source, expiresMs === 0 ? undefined : expiresMs)
-      .finally(() => resources.close(number));
-  };
-  return {
-    [methods.openValue]: (body) => {
-      const number = body.varint();
-      return calls.readAt(body, async (at, held) => {
-        const [start, end] = [body.varint(), body.varint()];
-        const key = Buffer.from(body.rest());
-        const range = { start, ...(end > 0 && { end: end - 1 }) };
-        const chunks = store.getStream(key, range, versionAt(at));
-        const holder = calls.holder('stream', held);
-        resources.add(number, new ServedValue(leasedChunks(calls.leases, holder, chunks)));
-      });
-    },
-    [methods.openBlob]: async (body) => {
-      const number = body.varint();
-      const reference = new BlobReference(Buffer.from(body.rest()));
-      resources.add(number, new ServedValue(store.blobs.readStream(reference, {})));
-    },
-    [methods.writeValue]: (body) => writeValue(body, false),
-    [methods.restoreValue]: (body) => writeValue(body, true),
-    ...chunkHandlers(calls),
-  };
-}
+/** Answers the calls about values that travel in chunks, and about the fragments of large values. */
+import { ThemisError, Waiters } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { ServedFragments, ValueService } from '../../store/contract/index.js';
+import type { Handlers, Resource, Resources } from '../frames/index.js';
+import { handlersOf } from './calls/table.js';
 
 /** Chunks of values that are open under a number. */
-export function chunkHandlers({ resources }: ServedCalls): Handlers {
-  return {
-    [methods.nextChunk]: (body) => resources.get(body.varint(), ServedValue).next(),
-    [methods.addChunk]: async (body) => {
-      // Chunks of a failed value may still arrive.
-      const value = resources.find(body.varint(), ArrivingValue);
-      await value?.add(body.rest());
-    },
+export function chunkHandlers(resources: Resources): Handlers {
+  return handlersOf({
+    nextChunk: (number) => resources.get(number, ServedValue).next(),
+    // Chunks of a failed value may still arrive.
+    addChunk: (number, chunk) => resources.find(number, ArrivingValue)?.add(chunk),
+  });
+}
+
+export function clusterValueHandlers(values: () => ValueService, resources: Resources): Handlers {
+  const stage = async (number: number, begun?: Uint8Array): Promise<Uint8Array> => {
+    const chunks = resources.add(number, new ArrivingValue());
+    try {
+      return await values().stage(chunks, begun);
+    } finally {
+      resources.close(number);
+    }
   };
+  return handlersOf({
+    stageValue: stage,
+    continueValue: stage,
+    cutValue: (number) => resources.find(number, ArrivingValue)?.cut(),
+    keepValues: (manifests, areMoved) => values().keep(manifests, areMoved),
+    abandonValue: (manifest) => values().abandon(manifest),
+    readValue: (number, range, manifest) => {
+      resources.add(number, new ServedValue(values().read(manifest, range)));
+    },
+  });
+}
+
+export function fragmentHandlers(fragments: () => ServedFragments): Handlers {
+  return handlersOf({
+    appendFragment: (name, sealed) => fragments().arrived(name, sealed),
+    readFragment: (expected, bytes) => fragments().copied(expected, bytes),
+    findFragments: (manifests, fence) => fragments().find(manifests, fence),
+    verifyFragments: (first, end, manifest) => fragments().verify(first, end, manifest),
+    removeFragments: (blobs) => fragments().remove(blobs),
+    dropFragment: (name, fence) => fragments().drop(name, fence),
+    hasSnapshot: (group) => fragments().hasSnapshot(group),
+  });
+}
+
+/** The caller requests each chunk; nothing is read ahead. */
+export class ServedValue implements Resource {
+  readonly #pieces: AsyncGenerator<Uint8Array, undefined, undefined>;
+
+  constructor(chunks: AsyncIterable<Uint8Array>) {
+    this.#pieces = piecesOf(chunks);
+  }
+
+  /** The next chunk; undefined after the last. */
+  async next(): Promise<Uint8Array | undefined> {
+    return (await this.#pieces.next()).value;
+  }
+
+  close(): void {
+    this.#pieces.return(undefined).catch(() => undefined); // The reader is gone.
+  }
+}
+
+async function* piecesOf(
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, undefined, undefined> {
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; at += limits.messagePartBytes) {
+      yield chunk.subarray(at, at + limits.messagePartBytes);
+    }
+  }
+  return undefined;
+}
+
+interface ArrivedChunk {
+  readonly bytes: Uint8Array;
+  /** Answers the caller, which sends another one then. */
+  readonly taken: () => void;
+}
+
+/** Chunks of a value as they arrive. */
+export class ArrivingValue implements Resource, AsyncIterable<Uint8Array> {
+  #chunks: ArrivedChunk[] = [];
+  #isWhole = false;
+  /** See ValueChunks. */
+  isCut = false;
+  #isClosed = false;
+  readonly #changes = new Waiters();
+
+  /** Resolves when the store has taken the chunk. An empty one is the end. */
+  add(bytes: Uint8Array): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
+    if (bytes.length === 0) {
+      this.#isWhole = true;
+      this.#changes.wake();
+      return Promise.resolve();
+    }
+    if (this.#chunks.length > limits.streamWindowChunks) {
+      const message = 'Chunks of a value came before the ones before them were taken.';
+      throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+    }
+    return new Promise((taken) => {
+      this.#chunks.push({ bytes, taken });
+      this.#changes.wake();
+    });
+  }
+
+  cut(): void {
+    this.isCut = true;
+    this.#isWhole = true;
+    this.#changes.wake();
+  }
+
+  /** Without its end, the value replaces nothing. */
+  close(): void {
+    this.#isClosed = true;
+    for (const { taken } of this.#chunks) taken();
+    this.#chunks = [];
+    this.#changes.wake();
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, undefined> {
+    for (;;) {
+      const chunk = this.#chunks.shift();
+      if (chunk !== undefined) {
+        chunk.taken();
+        yield chunk.bytes;
+      } else if (this.#isClosed) {
+        throw new ThemisError('THEMIS_ABORTED', 'The value was cut off; nothing was replaced.');
+      } else if (this.#isWhole) return;
+      else await this.#changes.wait();
+    }
+  }
 }

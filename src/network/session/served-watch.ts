@@ -1,52 +1,36 @@
 /** Answers the calls of watches. */
 import { ThemisError } from '../../runtime/base/index.js';
-import { type BodyReader, bodyOf, varintOrNull } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type {
   ChangeFeed,
   ChangeFollower,
   FollowedPage,
+  ShardService,
   SpanEdit,
 } from '../../store/contract/index.js';
 import type { Handlers, Resource, Resources } from '../frames/index.js';
-import { changePage, methods, readKeys, readRange } from './calls.js';
-import type { ServedShard } from './served-shard.js';
-import { followedPage, spanEdit } from './watch-calls.js';
+import { handlersOf } from './calls/table.js';
 
 export function watchHandlers(
-  shardOf: (body: BodyReader) => ServedShard,
+  shardOf: (shard: number) => Pick<ShardService, 'changes'>,
   resources: Resources,
 ): Handlers {
-  return {
-    [methods.version]: async (body) => {
-      const feed = await shardOf(body).changes(readRange(body));
-      return bodyOf((answer) => answer.varint(feed.version));
+  return handlersOf({
+    version: async (shard, range) => (await shardOf(shard).changes(range)).version,
+    changes: async (shard, range, place) => {
+      return (await shardOf(shard).changes(range)).read(place, range);
     },
-    [methods.changes]: async (body) => {
-      const [shard, range] = [shardOf(body), readRange(body)];
-      const place = { after: body.varint(), position: varintOrNull.read(body) };
-      const page = await (await shard.changes(range)).read(place, range);
-      return bodyOf((answer) => changePage.write(answer, page), page.memory.length + 256);
-    },
-    [methods.areGone]: async (body) => {
-      const [shard, range] = [shardOf(body), readRange(body)];
-      const keys = readKeys(body).map((key) => Buffer.from(key));
-      return Uint8Array.from(await (await shard.changes(range)).areGone(keys), Number);
-    },
-    [methods.nextChanges]: async (body) => {
-      const [shard, range, number] = [shardOf(body), readRange(body), body.varint()];
-      const edit = spanEdit.read(body);
+    areGone: async (shard, range, keys) => (await shardOf(shard).changes(range)).areGone(keys),
+    nextChanges: (group, range, number, edit) => {
+      const shard = shardOf(group);
       const follower =
         resources.find(number, ServedFollower) ??
         resources.add(number, new ServedFollower(() => shard.changes(range)));
-      const followed = await follower.next(edit);
-      const bytes = followed.page.memory.length + 256;
-      return bodyOf((answer) => followedPage.write(answer, followed), bytes);
+      return follower.next(edit);
     },
-    [methods.wakeChanges]: async (body) => resources.find(body.varint(), ServedFollower)?.wake(),
-    [methods.follow]: async (body) => {
-      const [shard, number, version] = [shardOf(body), body.varint(), body.varint()];
-      const range = readRange(body);
+    wakeChanges: (number) => resources.find(number, ServedFollower)?.wake(),
+    follow: async (group, number, version, range) => {
+      const shard = shardOf(group);
       const follower = resources.add(number, new ServedFollower(() => shard.changes(range)));
       try {
         const everything = { number: 0, span: { low: '', high: null } };
@@ -56,7 +40,7 @@ export function watchHandlers(
         resources.close(number);
       }
     },
-  };
+  });
 }
 
 /** A follower whose calls may arrive before its feed is open. */

@@ -6,18 +6,10 @@ import type {
   TransactionOperation,
 } from '../../protocols/transaction/index.js';
 import { isThemisError } from '../../runtime/base/index.js';
-import type { BodyWriter } from '../../runtime/codec/index.js';
 import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
 import type { LeaderTransaction, TrackedValues } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
-import {
-  methods,
-  protocolNumbers,
-  readValues,
-  writeKeys,
-  writeOperations,
-  writeRange,
-} from './calls.js';
+import { methods } from './calls/table.js';
 import { RemoteCursor } from './remote-cursor.js';
 
 export class SessionTransaction implements LeaderTransaction {
@@ -28,53 +20,31 @@ export class SessionTransaction implements LeaderTransaction {
   constructor(caller: Caller, group: number, budget: TransactionBudget, protocol: ProtocolName) {
     this.#caller = caller;
     this.#number = caller.newResource();
-    const body = caller.begin(methods.transaction);
-    body.varint(group);
-    body.varint(this.#number);
-    body.varint(budget.timeoutMs);
-    body.varint(budget.attemptsMax);
-    body.varint(protocolNumbers[protocol]);
-    this.outcome = caller.read(() => undefined);
+    this.outcome = caller.call(methods.transaction, group, this.#number, budget, protocol);
   }
 
   getMany(attempt: number, keys: readonly Uint8Array[]): Promise<TrackedValues> {
-    writeKeys(this.#begin(methods.readInTransaction, attempt), keys);
-    const answered = this.#caller.read((answer) => {
-      const expiries = keys.map(() => answer?.varint() ?? 0);
-      return { expiries, values: readValues(answer, keys.length) };
-    });
-    return this.#explained(answered);
+    const read = this.#caller.call(methods.readInTransaction, this.#number, attempt, keys);
+    return this.#explained(read);
   }
 
   versionOf(attempt: number, key: Uint8Array): Promise<number> {
-    this.#begin(methods.versionInTransaction, attempt).rest(key);
-    return this.#explained(this.#caller.read((answer) => answer?.varint() ?? 0));
+    const read = this.#caller.call(methods.versionInTransaction, this.#number, attempt, key);
+    return this.#explained(read);
   }
 
   async iterate(attempt: number, range: KeyRange): Promise<StoreCursor> {
-    const body = this.#begin(methods.cursorInTransaction, attempt);
-    const cursor = this.#caller.newResource();
-    body.varint(cursor);
-    writeRange(body, range);
-    await this.#explained(this.#caller.read(() => undefined));
+    const caller = this.#caller;
+    const cursor = caller.newResource();
+    const opened = caller.call(methods.cursorInTransaction, this.#number, attempt, cursor, range);
+    await this.#explained(opened);
     // No read-ahead: the leader would track those entries as read.
-    return new RemoteCursor(this.#caller, cursor, Promise.resolve(), false);
+    return new RemoteCursor(caller, cursor, Promise.resolve(), false);
   }
 
   end(attempt: number, operations: readonly TransactionOperation[] | null): Promise<boolean> {
-    const body = this.#begin(methods.endAttempt, attempt);
-    body.u8(operations === null ? 0 : 1);
-    if (operations !== null) writeOperations(body, operations);
-    const isAgain = (answer: unknown): boolean => answer !== null;
-    const isWrite = operations !== null && operations.length > 0;
-    return this.#explained(isWrite ? this.#caller.write(isAgain) : this.#caller.read(isAgain));
-  }
-
-  #begin(method: number, attempt: number): BodyWriter {
-    const body = this.#caller.begin(method);
-    body.varint(this.#number);
-    body.varint(attempt);
-    return body;
+    const isAgain = this.#caller.call(methods.endAttempt, this.#number, attempt, operations);
+    return this.#explained(isAgain);
   }
 
   async #explained<T>(answered: Promise<T>): Promise<T> {

@@ -5,15 +5,14 @@
 import type { BodyReader } from './body-reader.js';
 import type { BodyWriter } from './body-writer.js';
 
-export interface Codec<T> {
-  write(body: BodyWriter, value: T): void;
+/** `Written` may be wider than the type that is read, such as a readonly list. */
+export interface Codec<T, Written = T> {
+  write(body: BodyWriter, value: Written): void;
   read(body: BodyReader): T;
 }
 
 /** Of each field, in the order in which they are written. */
 export type FieldCodecs<T> = { readonly [Name in keyof T]-?: Codec<T[Name]> };
-
-export const nothing: Codec<void> = { write: () => undefined, read: () => undefined };
 
 /** A whole number from 0. */
 export const varint: Codec<number> = {
@@ -60,7 +59,10 @@ export function json<T>(): Codec<T> {
   };
 }
 
-export function orNull<T>({ write, read }: Codec<T>): Codec<T | null> {
+export function orNull<T, Written = T>({
+  write,
+  read,
+}: Codec<T, Written>): Codec<T | null, Written | null> {
   return {
     write: (body, value) => {
       flag.write(body, value !== null);
@@ -71,7 +73,7 @@ export function orNull<T>({ write, read }: Codec<T>): Codec<T | null> {
 }
 
 /** Prefixed with their count. */
-export function listOf<T>({ write, read }: Codec<T>): Codec<T[]> {
+export function listOf<T>({ write, read }: Codec<T>): Codec<T[], readonly T[]> {
   return {
     write: (body, values) => {
       body.varint(values.length);
@@ -86,7 +88,7 @@ export function listOf<T>({ write, read }: Codec<T>): Codec<T[]> {
 }
 
 /** Values up to the end of the body. */
-export function allOf<T>({ write, read }: Codec<T>): Codec<T[]> {
+export function allOf<T>({ write, read }: Codec<T>): Codec<T[], readonly T[]> {
   return {
     write: (body, values) => {
       for (const value of values) write(body, value);

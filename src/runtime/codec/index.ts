@@ -19,7 +19,6 @@ export {
   kindsOf,
   lastBytes,
   listOf,
-  nothing,
   orNull,
   text,
   varint,

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Answerer, type Serve } from '../../../src/network/frames/answerer.js';
 import { RefusedCalls } from '../../../src/network/frames/index.js';
-import { methods } from '../../../src/network/session/calls.js';
+import { methods } from '../../../src/network/session/calls/table.js';
 import { RelayedPort, RemoteNode, RemoteShard } from '../../../src/network/session/index.js';
 import { codeOf, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import {
@@ -61,7 +61,7 @@ for (const [whom, distance] of [
         if (call === 'mark' || call === 'changeMetadata')
           throw new ThemisError('THEMIS_PERMISSION_DENIED', 'only reads');
       },
-      ended: () => undefined,
+      audit: () => undefined,
     };
     const [near, far] = memoryFramePorts({ defer: setImmediate });
     const relay = (leader - 1 + distance) % 3;
@@ -97,8 +97,8 @@ test('a relay of version 0.1 is spared the calls that it lacks', async () => {
   });
   answer(far, (method, body) => {
     body.varint();
-    if (method === methods.sendRelayed) relayed.split(Buffer.from(body.rest()));
-    if (method !== methods.nextRelayed) return Promise.resolve();
+    if (method === methods.sendRelayed.number) relayed.split(Buffer.from(body.rest()));
+    if (method !== methods.nextRelayed.number) return Promise.resolve();
     return hello.length > 0 ? Promise.resolve(hello.pop()) : new Promise<never>(() => undefined);
   });
   const hello = [Buffer.from('020000000154484d530202', 'hex')];
@@ -115,7 +115,7 @@ test('a relay of version 0.1 is spared the calls that it lacks', async () => {
   assert.is(await committed.catch(codeOf), 'THEMIS_CALL_UNKNOWN');
   unanswered.push(shard.mark().catch(codeOf));
   while (sent.length < 2) await new Promise(setImmediate);
-  assert.equal(sent, [methods.confirm, methods.mark]);
+  assert.equal(sent, [methods.confirm.number, methods.mark.number]);
   node.close();
   between.close();
   await Promise.all(unanswered);

@@ -11,9 +11,10 @@ import {
   identityOf,
   identityText,
   mayCall,
+  type Right,
   roles,
 } from '../../../src/network/security/index.js';
-import { methods } from '../../../src/network/session/calls.js';
+import { methods } from '../../../src/network/session/calls/table.js';
 import { certificateWith, issueFor, node } from './certificates.js';
 
 const name = fc.stringMatching(/^[a-z0-9][a-z0-9._-]{0,30}[a-z0-9]$/);
@@ -116,8 +117,13 @@ test('clients need the role of a method, and never those between nodes', () => {
     '/grpc.health.v1.Health/Check': 'any',
     '/themis.v1.ConsensusService/Deliver': 'none',
   };
+  const inSessions = new Map<string, Right | null>([[`${service}/Session/changeMetadata`, 'node']]);
+  for (const [name, { right }] of Object.entries(methods)) {
+    inSessions.set(`${service}/Session/${name}`, right);
+  }
   for (const [method, right] of Object.entries(needed)) {
-    assert.ok(mayCall(node(1), method), method);
+    const ofRow = inSessions.get(method);
+    assert.ok(mayCall(node(1), method, ofRow), method);
     for (const role of roles) {
       const client: CertificateIdentity = {
         kind: 'client',
@@ -125,7 +131,8 @@ test('clients need the role of a method, and never those between nodes', () => {
         name: 'a',
         roles: new Set([role]),
       };
-      assert.is(mayCall(client, method), right === 'any' || right === role, `${role} ${method}`);
+      const isAllowed = right === 'any' || right === role;
+      assert.is(mayCall(client, method, ofRow), isAllowed, `${role} ${method}`);
     }
   }
 });
@@ -142,11 +149,11 @@ test('every method that a node serves is in the table', () => {
 });
 
 test('every call of a session is in the table', () => {
-  const ofWholeStores = methods.put;
-  const names = Object.entries(methods).filter(([, method]) => method < ofWholeStores);
+  const ofWholeStores = methods.put.number;
+  const names = Object.entries(methods).filter(([, { number }]) => number < ofWholeStores);
   assert.ok(names.length > 20);
-  for (const [name] of names) {
-    assert.ok(mayCall(node(1), `/themis.v1.ShardingService/Session/${name}`), name);
+  for (const [name, { right }] of names) {
+    assert.ok(mayCall(node(1), `/themis.v1.ShardingService/Session/${name}`, right), name);
   }
 });
 

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { CallPolicy } from '../../../src/network/resilience/index.js';
-import { methods } from '../../../src/network/session/calls.js';
+import { methods } from '../../../src/network/session/calls/table.js';
 import { NodeLoad } from '../../../src/network/session/node-load.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { bodyReader } from '../../../src/runtime/codec/index.js';
@@ -41,7 +41,7 @@ function world(clientCount: number) {
       await Promise.resolve();
       for (let call = 0; call < perMs; call++) {
         const admit = must(clients[next++ % clientCount], 'there is such a client');
-        admit(methods.writeInSession, bodyReader(body), write).catch((error: unknown) => {
+        admit(methods.writeInSession.number, bodyReader(body), write).catch((error: unknown) => {
           assert.is(codeOf(error), 'THEMIS_OVERLOADED');
           result.refused++;
         });

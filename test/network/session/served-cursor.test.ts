@@ -1,7 +1,7 @@
 /** Pages of a scan as callers get them. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { entries } from '../../../src/network/session/calls.js';
+import { entries } from '../../../src/network/session/calls/codecs.js';
 import { ServedCursor } from '../../../src/network/session/served-cursor.js';
 import { bodyReader } from '../../../src/runtime/codec/index.js';
 import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.js';

@@ -6,7 +6,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { methods } from '../../../src/network/session/calls.js';
+import { methods } from '../../../src/network/session/calls/table.js';
 import {
   askNodes,
   callerOver,
@@ -122,7 +122,7 @@ const shardSteps: Steps = {
   },
   follow: async () => follow(await shard.changes({})),
   'follow by polling': async () => {
-    recorder.lacked.add(methods.nextChanges);
+    recorder.lacked.add(methods.nextChanges.number);
     return follow(await shard.changes({})).finally(() => recorder.lacked.clear());
   },
   history: () => shard.history(200, range),
@@ -275,7 +275,7 @@ test('every call and its answer have the recorded bytes, and arrive as they were
   const file = new URL('../../../../test/network/session/wire.txt', import.meta.url);
   if (process.argv.includes('--rewrite')) writeFileSync(file, lines.join('\n'));
   assert.fixture(lines.join('\n'), readFileSync(file, 'utf8'));
-  const missing = Object.entries(methods).filter(([, number]) => !recorder.methods.has(number));
+  const missing = Object.entries(methods).filter(([, { number }]) => !recorder.methods.has(number));
   assert.equal(missing, []);
 });
 

@@ -2,8 +2,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Answerer, Caller } from '../../../src/network/frames/index.js';
-import { methods } from '../../../src/network/session/calls.js';
-import { commitHandlers, remoteCommits } from '../../../src/network/session/remote-commits.js';
+import { atShard, methods } from '../../../src/network/session/calls/table.js';
+import { remoteCommits } from '../../../src/network/session/remote-shard.js';
+import { commitHandlers } from '../../../src/network/session/served-shard.js';
 import {
   type CommandOperation,
   defineTransactionMetrics,
@@ -363,7 +364,8 @@ function connected(shards: Shards, knows = (_method: number) => true) {
     ended: () => undefined,
   });
   const caller = new Caller(near, { timers, keep: () => undefined });
-  return { caller, commitsAt: (shard: number) => remoteCommits((work) => work(caller), shard) };
+  const commitsAt = (shard: number) => remoteCommits(atShard(async (work) => work(caller), shard));
+  return { caller, commitsAt };
 }
 
 for (const isOld of [false, true]) {
@@ -373,7 +375,7 @@ for (const isOld of [false, true]) {
     const calls: number[] = [];
     const { caller, commitsAt } = connected(shards, (method) => {
       calls.push(method);
-      return !isOld || method < methods.readForCommit;
+      return !isOld || method < methods.readForCommit.number;
     });
     for (const name of ['a', 'b', 'c']) {
       const own = { writes: [name], reads: { keys: [], spans: [] } };

@@ -20,20 +20,19 @@ export function auditing(log: AuditLog): Interceptor {
 
 /** Checks calls inside a session, and writes the administrative ones to the audit log. */
 export function sessionGuard({ path, peer }: ServerCall, log: AuditLog): SessionGuard {
-  const ended = (call: string, error: unknown): void => {
-    const what = `${path}/${call}`;
-    if (!isAdministrative(what)) return;
+  const audit = (call: string, error: unknown): void => {
     const outcome = statusNameOf(error === null ? 0 : statusOf(error).code);
+    const what = `${path}/${call}`;
     log.record({ who: peer.name ?? 'unknown', from: peer.address, what, outcome });
   };
   return {
     caller: peerText(peer),
-    ended,
-    authorize(call) {
+    audit,
+    authorize(call, right) {
       try {
-        peer.authorize(`${path}/${call}`);
+        peer.authorize(`${path}/${call}`, right);
       } catch (error) {
-        ended(call, error);
+        if (isAdministrative(call, right)) audit(call, error);
         throw error;
       }
     },

@@ -1,0 +1,407 @@
+/**
+ * Arguments and answers of reads, writes, watches and large values as bytes. A codec returns copies
+ * unless its comment says that it returns views of the message.
+ */
+import type { MemberName } from '../../../protocols/consensus/index.js';
+import {
+  keySpan,
+  type TrackedPoint,
+  type TransactionOperation,
+} from '../../../protocols/transaction/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import {
+  allOf,
+  type BodyReader,
+  type BodyWriter,
+  bodyOf,
+  bytes,
+  type Codec,
+  fields,
+  flag,
+  jsonBody,
+  listOf,
+  orNull,
+  retainable,
+  varint,
+  varintOrNull,
+} from '../../../runtime/codec/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { ByteRange } from '../../../storage/blob/index.js';
+import {
+  asInternal,
+  BlobReference,
+  type KeyRange,
+  type MaybeInternal,
+  type StoreEntry,
+} from '../../../storage/state/index.js';
+import {
+  type ChangePage,
+  type ChangePlace,
+  type CutPlace,
+  type FollowedPage,
+  type KeyTotals,
+  PageCommands,
+  type RangeRequest,
+  type ReadPoint,
+  type RepairRequest,
+  repairSteps,
+  type SlotPage,
+  type SpanEdit,
+  type WriteOperation,
+} from '../../../store/contract/index.js';
+import { type AnswerCodec, answerOf, orDone } from '../../frames/index.js';
+
+export function malformed(message: string): ThemisError {
+  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+}
+
+/** A last argument that may be left out. */
+export function trailing<T>({ write, read }: Codec<T>): Codec<T | undefined> {
+  return {
+    write: (body, value) => {
+      if (value !== undefined) write(body, value);
+    },
+    read: (body) => (body.left === 0 ? undefined : read(body)),
+  };
+}
+
+/** A last argument that is written only when it is true. */
+export const trailingFlag: Codec<boolean> = {
+  write: (body, isSet) => {
+    if (isSet) body.u8(1);
+  },
+  read: (body) => body.left > 0 && flag.read(body),
+};
+
+/** One byte: the index of the name. */
+function oneOf<const Name>(names: readonly Name[], unknownMessage: string): Codec<Name> {
+  return {
+    write: (body, name) => body.u8(names.indexOf(name)),
+    read: (body) => {
+      const name = names[body.u8()];
+      if (name === undefined) throw malformed(unknownMessage);
+      return name;
+    },
+  };
+}
+
+/** A view of the bytes that end the body. */
+export const lastView: Codec<Buffer, Uint8Array> = {
+  write: (body, value) => body.rest(value),
+  read: (body) => body.rest(),
+};
+
+export const keys = listOf(bytes);
+
+/** `keys` as views. */
+export const keyViews = listOf<Uint8Array>({ write: bytes.write, read: (body) => body.blob() });
+
+/** Milliseconds since 1970, or 0 for no expiry. */
+export const expiry: Codec<number | undefined> = {
+  write: (body, expiresMs) => body.varint(expiresMs ?? 0),
+  read: (body) => body.varint() || undefined,
+};
+
+/** One more than the count, or 0 for infinity. */
+export const countLimit: Codec<number> = {
+  write: (body, limit) => varintOrNull.write(body, Number.isFinite(limit) ? limit : null),
+  read: (body) => varintOrNull.read(body) ?? Number.POSITIVE_INFINITY,
+};
+
+const bounds = ['gte', 'gt', 'lte', 'lt'] as const;
+const reverseFlag = 1 << bounds.length;
+/** Marks a range or an operation as internal traffic. Feature level 0 ignores it. */
+const internalFlag = 0x80;
+
+function internalFlagOf({ isInternal }: MaybeInternal): number {
+  return isInternal === true ? internalFlag : 0;
+}
+
+function marked<T extends object>(flags: number, read: T): T {
+  return (flags & internalFlag) === 0 ? read : asInternal(read);
+}
+
+export const range: Codec<KeyRange, KeyRange & MaybeInternal> = {
+  write: (body, written) => {
+    let flags = (written.reverse === true ? reverseFlag : 0) | internalFlagOf(written);
+    for (const [at, bound] of bounds.entries()) if (written[bound] !== undefined) flags |= 1 << at;
+    body.u8(flags);
+    for (const bound of bounds) {
+      const key = written[bound];
+      if (key !== undefined) body.blob(key);
+    }
+  },
+  read: (body) => {
+    const flags = body.u8();
+    const read: { -readonly [Bound in keyof KeyRange]: KeyRange[Bound] } = {};
+    for (const [at, bound] of bounds.entries()) {
+      if ((flags & (1 << at)) !== 0) read[bound] = bytes.read(body);
+    }
+    if ((flags & reverseFlag) !== 0) read.reverse = true;
+    return marked(flags, read);
+  },
+};
+
+export const rangeOrKeys: Codec<KeyRange | readonly Uint8Array[]> = {
+  write: (body, what) => {
+    const isList = Array.isArray(what);
+    flag.write(body, isList);
+    if (isList) keys.write(body, what);
+    else range.write(body, what as KeyRange);
+  },
+  read: (body) => (body.u8() === 0 ? range.read(body) : keys.read(body)),
+};
+
+const readPoints = { newest: 0, held: 1, applied: 2 } as const;
+
+export const point: Codec<ReadPoint> = {
+  write: (body, at) => {
+    body.u8(readPoints[at.kind]);
+    if (at.kind === 'held') body.varint(at.version);
+    if (at.kind === 'applied') body.varint(at.from);
+  },
+  read: (body) => {
+    switch (body.u8()) {
+      case readPoints.newest:
+        return { kind: 'newest' };
+      case readPoints.held:
+        return { kind: 'held', version: body.varint() };
+      case readPoints.applied:
+        return { kind: 'applied', from: body.varint() };
+      default:
+        throw malformed('A read names no version that there is.');
+    }
+  },
+};
+
+const putFlag = 1;
+const expiresFlag = 2;
+
+/** Views. A manifest is read as a plain put, unless `operationsWithManifests` marks it. */
+export const operations: Codec<
+  TransactionOperation[],
+  readonly (WriteOperation & MaybeInternal)[]
+> = {
+  write: (body, all) => {
+    body.varint(all.length);
+    for (const operation of all) {
+      const { type, key, expiresMs } = operation;
+      const isTimed = type !== 'del' && expiresMs !== undefined;
+      const flags = (type === 'del' ? 0 : putFlag) | (isTimed ? expiresFlag : 0);
+      body.u8(flags | internalFlagOf(operation));
+      body.blob(key);
+      if (type !== 'del') body.blob(operation.value);
+      if (isTimed) body.varint(expiresMs);
+    }
+  },
+  read: (body) => {
+    const all: TransactionOperation[] = [];
+    for (let left = body.varint(); left > 0; left--) {
+      const flags = body.u8();
+      const key = body.blob();
+      if ((flags & putFlag) === 0) {
+        all.push(marked(flags, { type: 'del', key }));
+        continue;
+      }
+      const value = body.blob();
+      const expiresMs = (flags & expiresFlag) === 0 ? undefined : body.varint();
+      all.push(marked(flags, { type: 'put', key, value, expiresMs }));
+    }
+    return all;
+  },
+};
+
+/** Views. After the operations, the indexes of those whose value is a manifest end the body. */
+export const operationsWithManifests: Codec<readonly WriteOperation[]> = {
+  write: (body, all) => {
+    operations.write(body, all);
+    for (const [at, { type }] of all.entries()) if (type === 'blob') body.varint(at);
+  },
+  read: (body) => {
+    const all = operations.read(body);
+    const manifests = new Set(allOf(varint).read(body));
+    return all.map((one, at) => {
+      return one.type === 'put' && manifests.has(at) ? { ...one, type: 'blob' } : one;
+    });
+  },
+};
+
+/** Each value follows one more than its length; 0 stands for a missing key. */
+export function writeValues(body: BodyWriter, all: readonly (Uint8Array | undefined)[]): void {
+  for (const value of all) {
+    body.varint(value === undefined ? 0 : value.length + 1);
+    if (value !== undefined) body.rest(value);
+  }
+}
+
+export function readValues(body: BodyReader, count: number): (Buffer | undefined)[] {
+  const all: (Buffer | undefined)[] = [];
+  for (let i = 0; i < count; i++) {
+    const length = body.varint();
+    all.push(length === 0 ? undefined : retainable(body.take(length - 1)));
+  }
+  return all;
+}
+
+/** The keys of a call that has them as its last argument. */
+export function keysIn(asked: readonly unknown[]): readonly Uint8Array[] {
+  return asked.at(-1) as readonly Uint8Array[];
+}
+
+export const values = answerOf({
+  write: writeValues,
+  read: (body, asked) => readValues(body, keysIn(asked).length),
+});
+
+export const yesOrNo: AnswerCodec<boolean> = orDone(false, answerOf(flag));
+
+const manifestFlag = 1;
+
+/** Views. */
+export const entry: Codec<StoreEntry> = {
+  write: (body, [key, value, expiresMs]) => {
+    const isLarge = value instanceof BlobReference;
+    body.u8((isLarge ? manifestFlag : 0) | (expiresMs === undefined ? 0 : expiresFlag));
+    body.blob(key);
+    body.blob(isLarge ? value.manifest : value);
+    if (expiresMs !== undefined) body.varint(expiresMs);
+  },
+  read: (body) => {
+    const flags = body.u8();
+    const key = body.blob();
+    const stored = body.blob();
+    const value = (flags & manifestFlag) === 0 ? stored : new BlobReference(stored);
+    return (flags & expiresFlag) === 0 ? [key, value] : [key, value, body.varint()];
+  },
+};
+
+export const entries = allOf(entry);
+
+/** ServedCursor encodes a page itself, to stop at a size. The end of the cursor is `done`. */
+export const cursorPage: AnswerCodec<StoreEntry[], Uint8Array | undefined> = {
+  encode: (page) => page,
+  decode: (body) => (body === null ? [] : entries.read(body)),
+};
+
+export const trackedPoint = fields<TrackedPoint>({ ballot: varint, version: varint });
+
+export const rangeRequest = fields<RangeRequest>({
+  range,
+  count: varint,
+  isAlone: flag,
+  since: orNull(trackedPoint),
+  confirms: flag,
+});
+
+/** See OpenedRange. */
+export interface RangeAnswer<Page> {
+  readonly point: TrackedPoint;
+  readonly voters: readonly MemberName[];
+  /** `whole`: the page has all entries of the range, and the node has closed the cursor. */
+  readonly state: 'refused' | 'whole' | 'open';
+  readonly page: Page;
+}
+
+const rangeHead = fields<Omit<RangeAnswer<never>, 'page'>>({
+  point: trackedPoint,
+  voters: listOf(fields({ node: varint, incarnation: varint })),
+  state: oneOf(['refused', 'whole', 'open'], 'The state of the cursor is unknown.'),
+});
+
+export const rangeAnswer = answerOf<RangeAnswer<StoreEntry[]>, RangeAnswer<Uint8Array>>({
+  write: (body, answer) => {
+    rangeHead.write(body, answer);
+    body.rest(answer.page);
+  },
+  read: (body) => ({ ...rangeHead.read(body), page: entries.read(body) }),
+});
+
+export const pausedAt = fields({ version: varint, hasTransactions: flag });
+export const sessionPlace = fields({ client: varint, newest: varint });
+export const replicaPromise = fields({ incarnation: varint, ballot: varint });
+export const slotPage = fields<SlotPage>({ upTo: orNull(bytes), entries });
+
+export const cutPlaces = listOf(
+  fields<Omit<CutPlace, 'laterEntries'>>({ shard: varint, version: varint, laterKeys: keys }),
+);
+
+export const spaceRequest = oneOf(['size', 'compact', 'totals'], 'No call about space.');
+
+/** A number for `size`, nothing for `compact`, JSON for `totals`. */
+export const spaceAnswer: AnswerCodec<number | undefined | KeyTotals> = orDone(undefined, {
+  encode: (answer: number | KeyTotals) => {
+    return typeof answer === 'number' ? bodyOf((body) => body.varint(answer)) : jsonBody(answer);
+  },
+  decode: (body, [, request]) => (request === 'size' ? body?.varint() : body?.json()) as never,
+});
+
+const commandList = listOf(fields({ version: varint, end: varint }));
+
+/** Its memory is a view. */
+const changePage = fields<Omit<ChangePage, 'hasLarge'>>({
+  upTo: varint,
+  position: varintOrNull,
+  commands: {
+    write: (body, commands) => commandList.write(body, [...commands]),
+    read: (body) => PageCommands.of(commandList.read(body)),
+  },
+  memory: lastView,
+});
+
+/** Room for the fields before the memory of a page, in bytes. */
+const pageHeadBytes = 256;
+
+export const changes = answerOf(changePage, ({ memory }) => memory.length + pageHeadBytes);
+
+export const followedChanges = answerOf(
+  fields<FollowedPage>({ after: varint, page: changePage }),
+  ({ page }) => page.memory.length + pageHeadBytes,
+);
+
+export const changePlace = fields<ChangePlace>({ after: varint, position: varintOrNull });
+
+export const spanEdit = fields<SpanEdit>({
+  removed: listOf(varint),
+  added: listOf(fields({ number: varint, span: keySpan })),
+});
+
+/** The start, and one more than the end or 0 for none. */
+export const byteRange: Codec<ByteRange> = {
+  write: (body, { start = 0, end }) => {
+    body.varint(start);
+    body.varint(end === undefined ? 0 : Math.min(end + 1, Number.MAX_SAFE_INTEGER));
+  },
+  read: (body) => {
+    const [start, end] = [body.varint(), varintOrNull.read(body)];
+    return end === null ? { start } : { start, end };
+  },
+};
+
+const repairKind = oneOf(['survey', 'scrub', 'key'], 'The kind of repair is unknown.');
+
+export const repairRequest: Codec<RepairRequest> = {
+  write: (body, request) => {
+    repairKind.write(body, request.kind);
+    if (request.kind === 'key') body.rest(request.key);
+  },
+  read: (body) => {
+    const kind = repairKind.read(body);
+    return kind === 'key' ? { kind, key: Buffer.from(body.rest()) } : { kind };
+  },
+};
+
+export const repairStep = oneOf(repairSteps, 'The step of the repair is unknown.');
+export const repairPlace = fields({ after: varint, value: varint, stripes: varint });
+export const repairFence = fields({ group: varint, ballot: varint });
+
+const fragmentFields = { blob: varint, stripe: varint, number: varint };
+export const fragmentName = fields(fragmentFields);
+export const expectedFragment = fields({ ...fragmentFields, digest: varint });
+
+const blobExtents = listOf(fields({ blob: varint, stripes: varint, width: varint }));
+
+/** A node deletes at most `surveyBatch` values in one call; a survey finds the others. */
+export const removedBlobs: typeof blobExtents = {
+  write: blobExtents.write,
+  read: (body) => blobExtents.read(body).slice(0, limits.surveyBatch),
+};

@@ -1,0 +1,69 @@
+/**
+ * Commits at a node of feature level 0. It tracks no reads and gives no turns: the caller reads
+ * values with their versions, and the node validates those versions.
+ */
+import type { ShardCommits } from '../../../protocols/transaction/index.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { type AtShard, methods } from '../calls/table.js';
+
+/** Uses the earlier form of a call wherever it suffices, and where the node lacks the newer one. */
+export function withEarlierCalls(current: ShardCommits, at: AtShard): ShardCommits {
+  const checkUntracked = at(methods.checkReads);
+  const prepareUntracked = at(methods.prepareCommit);
+  return {
+    ...current,
+    track: (request) => {
+      return orIfUnknown(current.track(request), async () => {
+        const values = await current.read(request.keys);
+        return { point: null, since: 0, wallMs: 0, lapsedMs: 0, values };
+      });
+    },
+    takeTurn: (keys) => orIfUnknown(current.takeTurn(keys), async () => null),
+    checkReads: (reads) => {
+      if (reads.tracked === null) return checkUntracked(reads);
+      return orIfUnknown(current.checkReads(reads), otherLeader);
+    },
+    prepare: (name, part) => {
+      if (part.reads.tracked !== null || part.ticket !== null) {
+        return orIfUnknown(current.prepare(name, part), otherLeader);
+      }
+      if (part.reads.expiresMs === undefined) return prepareUntracked(name, part);
+      return orIfUnknown(current.prepare(name, part), () => prepareUntracked(name, part));
+    },
+    areCommitted: async (names) => {
+      return (await inOneCall(names, current.areCommitted, at(methods.isCommitted))).flat();
+    },
+    areStaged: async (names) => {
+      return (await inOneCall(names, current.areStaged, at(methods.isStaged))).flat();
+    },
+    finishAll: async (ends) => {
+      await inOneCall(ends, current.finishAll, at(methods.finishCommit));
+    },
+  };
+}
+
+function orIfUnknown<T>(call: Promise<T>, instead: () => Promise<T>): Promise<T> {
+  return call.catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
+    return instead();
+  });
+}
+
+/** A node that tracks no reads cannot be the leader that tracked the reads of this transaction. */
+function otherLeader(): never {
+  const message =
+    'The shard has another leader than at the reads; the transaction has to run again.';
+  throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
+}
+
+/** One call for all transactions, or else one call for each. */
+function inOneCall<One, T>(
+  all: readonly One[],
+  together: (all: readonly One[]) => Promise<T>,
+  alone: (one: [One]) => Promise<T>,
+): Promise<T[]> {
+  const oneByOne = () => Promise.all(all.map((one) => alone([one])));
+  if (all.length <= 1) return oneByOne();
+  const inOne = together(all).then((answer) => [answer]);
+  return orIfUnknown<T[]>(inOne, oneByOne);
+}

@@ -1,0 +1,45 @@
+/** A node behind a connection as the coordinator of commits, cuts and leases. */
+
+import type { LeaseArbitration } from '../../protocols/leases/index.js';
+import { type KeyRange, readBy } from '../../storage/state/index.js';
+import type { Cut, NodeCoordinator } from '../../store/contract/index.js';
+import type { Caller } from '../frames/index.js';
+import { type Answered, atShard, closeResource, methods } from './calls/table.js';
+import { RemoteCursor } from './remote-cursor.js';
+import { noSyncReads } from './remote-reads.js';
+
+export function remoteCoordinator(connect: () => Caller, answered: Answered): NodeCoordinator {
+  return {
+    cut: (range) => remoteCut(connect(), answered, range),
+    commit: (transaction) => answered((caller) => caller.call(methods.commit, transaction)),
+    outcomeOf: (name) => answered((caller) => caller.call(methods.commitOutcome, name)),
+    arbiterOf: (shard) => remoteArbiter(answered, shard),
+  };
+}
+
+export function remoteArbiter(answered: Answered, shard: number): LeaseArbitration {
+  const at = atShard(answered, shard);
+  return { ask: at(methods.lease), statusOf: at(methods.leaseStatus) };
+}
+
+/** The node holds the cut only for this connection, so all its calls go there. */
+function remoteCut(caller: Caller, answered: Answered, range: KeyRange | null): Cut {
+  const cut = caller.newResource();
+  const unpin = caller.pin();
+  return {
+    taken: answered(() => caller.call(methods.openCut, cut, range)),
+    getMany: (keys) => answered(() => caller.call(methods.readCut, cut, keys)),
+    getSync: noSyncReads,
+    iterate: (scanned) => {
+      const number = caller.newResource();
+      const opened = answered(() => caller.call(methods.cursorInCut, cut, number, scanned));
+      const cursor = new RemoteCursor(caller, number, opened);
+      return readBy(cursor, (count) => answered(() => cursor.nextv(count)));
+    },
+    places: () => answered(() => caller.call(methods.cutPlaces, cut)),
+    release: () => {
+      unpin();
+      closeResource(caller, cut);
+    },
+  };
+}

@@ -1,0 +1,52 @@
+/** Answers the calls to a node as the coordinator of commits and cuts. */
+
+import type { Cut, NodeCoordinator, SnapshotLease } from '../../store/contract/index.js';
+import type { Handlers, Resource } from '../frames/index.js';
+import { handlersOf } from './calls/table.js';
+import type { ServedCalls } from './served-calls.js';
+
+export function coordinatorHandlers(
+  coordinator: () => NodeCoordinator,
+  calls: ServedCalls,
+): Handlers {
+  const cutAt = (number: number) => calls.resources.get(number, ServedCut);
+  return handlersOf({
+    commit: (transaction) => coordinator().commit(transaction),
+    commitOutcome: (name) => coordinator().outcomeOf(name),
+    openCut: (number, range) => {
+      const cut = coordinator().cut(range);
+      const kind = range === null ? 'snapshot' : 'iterator';
+      calls.resources.add(number, new ServedCut(cut, calls, kind));
+      return cut.taken;
+    },
+    readCut: (number, keys) => cutAt(number).use((cut) => cut.getMany(keys)),
+    cursorInCut: (number, cursor, range) => {
+      const served = cutAt(number);
+      return served.use(async (cut) => {
+        calls.addCursor(cursor, cut.iterate(range), calls.holder('iterator', served.lease));
+      });
+    },
+    cutPlaces: (number) => cutAt(number).use(async (cut) => cut.places()),
+  });
+}
+
+/** Invariant: the cut is released once, by `close` or when its lease expires. */
+class ServedCut implements Resource {
+  readonly #cut: Cut;
+  readonly lease: SnapshotLease;
+
+  constructor(cut: Cut, calls: ServedCalls, kind: 'snapshot' | 'iterator') {
+    this.#cut = cut;
+    this.lease = calls.leases.grant(calls.holder(kind), async () => cut.release());
+  }
+
+  /** Throws THEMIS_SNAPSHOT_EXPIRED. */
+  use<T>(read: (cut: Cut) => Promise<T>): Promise<T> {
+    this.lease.check();
+    return this.lease.use(() => read(this.#cut));
+  }
+
+  close(): void {
+    if (this.lease.close()) this.#cut.release();
+  }
+}
