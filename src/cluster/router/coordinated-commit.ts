@@ -1,6 +1,6 @@
 /**
  * Commits a transaction over leaders in several processes. The node that leads its home shard runs
- * this; a client does only where that node is of version 0.1.
+ * this.
  */
 
 import {
@@ -113,30 +113,11 @@ function isShort(operations: NumberedPart['operations']): boolean {
   return bytes <= limits.decisionWritesBytesMax;
 }
 
-/** The same from any process. */
-export function commitFromAfar(transaction: TransactionCommit, routeTo: RouteTo): Promise<void> {
-  const [first, ...others] = transaction.parts.map((part) => partAt(part, routeTo));
-  const home = must(first, 'a commit has a part');
-  const commit = { name: transaction.name, home, others };
-  if (others.length > 0) return commitProtocols[transaction.protocol].commit(commit);
-  return commitProtocols['two-phase'].commit(commit).catch(advise);
-}
-
-/** From afar, even the large values of a single shard go into its log. */
-function advise(error: unknown): never {
-  if (!isThemisError(error, 'THEMIS_BATCH_TOO_LARGE')) throw error;
-  const message =
-    `${error.message} Nothing was written. A node runs an earlier Themis, where a transaction or ` +
-    'conditional write must fit a log file: write large values with a plain put, or upgrade it.';
-  throw new ThemisError(error.code, message, error);
-}
-
-function partAt({ shard: number, ...part }: NumberedPart, routeTo: RouteTo): CommittingShard {
-  if (part.operations[0]?.type === 'blob') {
-    const message =
-      'A node runs an earlier Themis, which cannot restore this large value. Upgrade it.';
-    throw new ThemisError('THEMIS_CALL_UNKNOWN', message);
-  }
+/** A part of a transaction at whichever node leads its shard. */
+export function partAt(
+  { shard: number, ...part }: NumberedPart,
+  routeTo: RouteTo,
+): CommittingShard {
   const commits = routeTo(number).calls;
   return {
     number,

@@ -1,7 +1,6 @@
 /**
  * The attempts at one cut. Leaders in this process are held within one tick. A node pauses them,
- * and a client asks a node to do that, unless this node is of version 0.1. A client's scan first
- * tries without a pause.
+ * and a client asks a node to do that. A client's scan first tries without a pause.
  */
 import { isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -11,6 +10,7 @@ import type { Cut, PausedShard, ShardService } from '../../store/contract/index.
 import { cutUnavailable } from './cut-errors.js';
 import { type HeldShard, HeldVersion } from './held-shard.js';
 import type { KeyPlaces } from './key-places.js';
+import { needsEarlierCut } from './legacy.js';
 import { type HeldShards, pauseShards } from './paused-shards.js';
 import { isLeaderLost, type ShardLeader } from './shard-leader.js';
 import { ShardsCut } from './shards-cut.js';
@@ -110,7 +110,7 @@ export class CutTaker {
   recover(error: unknown): Promise<void> {
     if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return this.#deps.moved(this.#places);
     if (this.#scan !== null && !isLeaderLost(error)) return this.#recoverScan(this.#scan, error);
-    if (isThemisError(error, 'THEMIS_CALL_UNKNOWN') && this.#form === 'client') this.#form = 'node';
+    if (needsEarlierCut(error) && this.#form === 'client') this.#form = 'node';
     else if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.#needsAll = true;
     else if (isLeaderLost(error)) return this.#whenLed(error);
     else throw error;
@@ -119,7 +119,7 @@ export class CutTaker {
 
   async #recoverScan({ scans }: ScanOfCut, error: unknown): Promise<void> {
     const isConflict = isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT');
-    if (!isConflict && !isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
+    if (!isConflict && !needsEarlierCut(error)) throw error;
     // Only attempts that lost a leader wait before the next one.
     this.#attempts--;
     if (isConflict && ++this.#conflicts < unpausedAttempts) return;

@@ -5,8 +5,9 @@ import { isThemisError, must, type ThemisError } from '../../runtime/base/index.
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { NodeCoordinator, TransactionCommit } from '../../store/contract/index.js';
-import { commitFromAfar, unlessDone } from './coordinated-commit.js';
+import { unlessDone } from './coordinated-commit.js';
 import { HeldVersion } from './held-shard.js';
+import { commitFromClient } from './legacy.js';
 import type { Route } from './shard-route.js';
 import { type RemoteShards, VersionedAttempt } from './versioned-attempt.js';
 
@@ -82,7 +83,8 @@ async function commit(
       });
     });
   } catch (error) {
-    if (isThemisError(error, 'THEMIS_CALL_UNKNOWN')) return commitFromAfar(transaction, routeTo);
+    const committed = commitFromClient(error, transaction, routeTo);
+    if (committed !== null) return committed;
     if (!isOverShards || !isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) throw error;
     return unlessDone(error, () => home.calls.areCommitted([name]));
   }

@@ -6,20 +6,20 @@ import { limits } from '../../runtime/config/index.js';
 import type { Runtime, TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
-import {
-  type ChangeFeed,
-  type ChangePage,
-  type ChangePlace,
-  type CutPlace,
-  type ShardService,
-  type StartVersions,
-  shardSplit,
-  type Versions,
-  type WatchedLogs,
-  type WatchStart,
+import type {
+  ChangeFeed,
+  ChangePage,
+  ChangePlace,
+  CutPlace,
+  ShardService,
+  StartVersions,
+  Versions,
+  WatchedLogs,
+  WatchStart,
 } from '../../store/contract/index.js';
 import type { FollowedSlots } from './followed-slots.js';
 import { slotOfRange } from './key-places.js';
+import { withoutOrigin } from './legacy.js';
 import type { RoutedCuts } from './routed-cuts.js';
 import type { SessionWriter } from './session-writer.js';
 import type { ShardLeader } from './shard-leader.js';
@@ -84,12 +84,8 @@ export class RoutedChanges implements WatchedLogs {
     return null;
   }
 
-  async originOf(shard: number): Promise<number | null> {
-    try {
-      return await this.#call(shard, (service) => service.origin());
-    } catch (error) {
-      throw isThemisError(error, 'THEMIS_CALL_UNKNOWN') ? shardSplit(error) : error;
-    }
+  originOf(shard: number): Promise<number | null> {
+    return this.#call(shard, (service) => service.origin()).catch(withoutOrigin);
   }
 
   newestOf(shard: number): Promise<number> {

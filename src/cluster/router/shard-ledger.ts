@@ -5,26 +5,23 @@ import type {
   TrackedPoint,
   TrackedRead,
   VersionedReads,
-  VersionRead,
 } from '../../protocols/transaction/index.js';
+import { UntrackedReads } from './legacy.js';
 
 export class ShardLedger implements Reads {
   readonly number: number;
   readonly keys: string[] = [];
   readonly spans: KeySpan[] = [];
-  /** All reads hold from `#since` up to this point. Null at a node of version 0.1. */
-  #point: TrackedPoint | null;
+  /** All reads hold from `#since` up to this point. */
+  #point: TrackedPoint | UntrackedReads;
   #since = 0;
   /** The leader's time at the first read, and the latest expiry that a read has met. */
   #wallMs = Number.POSITIVE_INFINITY;
   #lapsedMs = 0;
-  /** For a node of version 0.1: of each value, and the oldest one at which a range was read. */
-  readonly #versions: VersionRead[] = [];
-  #rangesVersion = Number.MAX_SAFE_INTEGER;
 
   constructor(number: number, point: TrackedPoint | null) {
     this.number = number;
-    this.#point = point;
+    this.#point = point ?? new UntrackedReads();
   }
 
   get isEmpty(): boolean {
@@ -32,20 +29,18 @@ export class ShardLedger implements Reads {
   }
 
   get isTracked(): boolean {
-    return this.#point !== null;
+    return !(this.#point instanceof UntrackedReads);
   }
 
   /** False when the values are not of the moment of the earlier ones. */
   add(keys: readonly Uint8Array[], names: readonly string[], read: TrackedRead): boolean {
     const { point, since, values } = read;
     for (const name of names) this.keys.push(name);
-    if (point?.ballot !== this.#point?.ballot) return false;
-    if (point === null || this.#point === null) {
-      for (const [at, key] of keys.entries()) {
-        this.#versions.push({ key, version: values[at]?.version ?? 0 });
-      }
-      return true;
+    if (this.#point instanceof UntrackedReads) {
+      if (point === null) this.#point.add(keys, values);
+      return point === null;
     }
+    if (point?.ballot !== this.#point.ballot) return false;
     if (point.version < this.#point.version) this.#point = point;
     this.#since = Math.max(this.#since, since);
     this.#wallMs = Math.min(this.#wallMs, read.wallMs);
@@ -55,15 +50,12 @@ export class ShardLedger implements Reads {
 
   /** A range is read at this version of the shard. */
   held(version: number): void {
-    this.#rangesVersion = Math.min(this.#rangesVersion, version);
+    if (this.#point instanceof UntrackedReads) this.#point.held(version);
   }
 
   /** For the leader: these keys and ranges must be unchanged since the reads. */
   unchanged({ keys, spans }: Reads = this): VersionedReads {
-    if (this.#point !== null) {
-      return { keys: [], ranges: [], tracked: { ...this.#point, keys: [...keys], spans } };
-    }
-    const ranges = this.spans.map((span) => ({ span, version: this.#rangesVersion }));
-    return { keys: this.#versions, ranges, tracked: null };
+    if (this.#point instanceof UntrackedReads) return this.#point.unchanged(this.spans);
+    return { keys: [], ranges: [], tracked: { ...this.#point, keys: [...keys], spans } };
   }
 }

@@ -1,0 +1,80 @@
+/**
+ * The router's fallbacks for nodes of feature level 0 (release 0.1.0b), which refuse newer calls
+ * with THEMIS_CALL_UNKNOWN. Such a node coordinates no commit and no cut, tracks no reads, and does
+ * not report where a split shard began. network/session/legacy has the fallbacks of single calls.
+ */
+import {
+  commitProtocols,
+  type KeySpan,
+  type ValueRead,
+  type VersionedReads,
+  type VersionRead,
+} from '../../protocols/transaction/index.js';
+import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { shardSplit, type TransactionCommit } from '../../store/contract/index.js';
+import { partAt } from './coordinated-commit.js';
+import type { Route } from './shard-route.js';
+
+/** Commits from this process if `error` says that the home node coordinates no commit; else null. */
+export function commitFromClient(
+  error: unknown,
+  { name, protocol, parts }: TransactionCommit,
+  routeTo: (shard: number) => Route,
+): Promise<void> | null {
+  if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) return null;
+  if (parts.some(({ operations }) => operations[0]?.type === 'blob')) throw cannotRestore();
+  const [home, ...others] = parts.map((part) => partAt(part, routeTo));
+  const commit = { name, home: must(home, 'a commit has a part'), others };
+  if (others.length > 0) return commitProtocols[protocol].commit(commit);
+  return commitProtocols['two-phase'].commit(commit).catch(adviseOnSize);
+}
+
+function cannotRestore(): ThemisError {
+  const message =
+    'A node runs an earlier Themis, which cannot restore this large value. Upgrade it.';
+  return new ThemisError('THEMIS_CALL_UNKNOWN', message);
+}
+
+/** In a commit from the client, even the large values of a single shard go into its log. */
+function adviseOnSize(error: unknown): never {
+  if (!isThemisError(error, 'THEMIS_BATCH_TOO_LARGE')) throw error;
+  const message =
+    `${error.message} Nothing was written. A node runs an earlier Themis, where a transaction or ` +
+    'conditional write must fit a log file: write large values with a plain put, or upgrade it.';
+  throw new ThemisError(error.code, message, error);
+}
+
+/**
+ * Whether an attempt at a cut failed because the node lacks that way to take one. The caller then
+ * steps back: from a scan without a pause to a node's cut, and from there to pausing shards itself.
+ */
+export function needsEarlierCut(error: unknown): boolean {
+  return isThemisError(error, 'THEMIS_CALL_UNKNOWN');
+}
+
+/** Rethrows the failure of `origin`. A watch cannot follow a split without it, and ends. */
+export function withoutOrigin(error: unknown): never {
+  throw isThemisError(error, 'THEMIS_CALL_UNKNOWN') ? shardSplit(error) : error;
+}
+
+/** An attempt's reads of a shard whose leader does not track them: it compares their versions. */
+export class UntrackedReads {
+  readonly #keys: VersionRead[] = [];
+  /** The oldest version at which a range was read. */
+  #rangesVersion = Number.MAX_SAFE_INTEGER;
+
+  add(keys: readonly Uint8Array[], values: readonly ValueRead[]): void {
+    for (const [at, key] of keys.entries()) {
+      this.#keys.push({ key, version: values[at]?.version ?? 0 });
+    }
+  }
+
+  held(version: number): void {
+    this.#rangesVersion = Math.min(this.#rangesVersion, version);
+  }
+
+  unchanged(spans: readonly KeySpan[]): VersionedReads {
+    const ranges = spans.map((span) => ({ span, version: this.#rangesVersion }));
+    return { keys: this.#keys, ranges, tracked: null };
+  }
+}
