@@ -69,6 +69,19 @@ const bans: readonly Ban[] = [
   },
 ];
 
+const unknownCall = /(?<!new ThemisError\(\s*)'THEMIS_CALL_UNKNOWN'/g;
+
+/** Any file may raise THEMIS_CALL_UNKNOWN. A file that tests for it has a fallback. */
+export function checkFallbacks(tree: Tree): string[] {
+  return typeScriptBelow(tree, 'src/')
+    .filter(({ path }) => !/\/legacy(?:\/|\.ts$)|\/rpc\/error-status\.ts$/.test(path))
+    .flatMap(({ path, text }) => {
+      return [...text.matchAll(unknownCall)].map(({ index }) => {
+        return `${path}:${lineAt(text, index)}: a fallback for an earlier release; move it to legacy`;
+      });
+    });
+}
+
 export function checkBanned(tree: Tree): string[] {
   const problems: string[] = [];
   for (const file of typeScriptBelow(tree, 'src/', 'workers/', 'bench/', 'test/')) {

@@ -20,7 +20,7 @@ import {
 } from './check-imports.js';
 import { checkLock } from './check-lock.js';
 import { checkKernelIncludes, checkNativeSources } from './check-native.js';
-import { checkBanned, checkHeaders, checkIndexes } from './check-text.js';
+import { checkBanned, checkFallbacks, checkHeaders, checkIndexes } from './check-text.js';
 import { checkCommentOpenings, checkTypeNames } from './check-words.js';
 import { applyExceptions, type Check, checks } from './checks.js';
 import { functionsIn } from './functions.js';
@@ -41,6 +41,16 @@ function accepts(run: Check['run'], name: string, files: Files): void {
   test(`${name} is accepted`, () => assert.equal(run(treeOf(files)), []));
 }
 
+rejects(
+  checkFallbacks,
+  'a fallback outside legacy',
+  {
+    'src/cluster/router/a.ts': "if (isThemisError(error, 'THEMIS_CALL_UNKNOWN')) retry();",
+    'src/cluster/router/b.ts': "throw new ThemisError('THEMIS_CALL_UNKNOWN', message);",
+    'src/cluster/router/legacy.ts': "isThemisError(error, 'THEMIS_CALL_UNKNOWN');",
+  },
+  'src/cluster/router/a.ts:1: a fallback for an earlier release; move it to legacy',
+);
 rejects(
   checkLayers,
   'an import from a later group, types included',

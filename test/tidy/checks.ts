@@ -18,7 +18,7 @@ import {
 } from './check-imports.js';
 import { checkLock } from './check-lock.js';
 import { checkKernelIncludes, checkNativeSources } from './check-native.js';
-import { checkBanned, checkHeaders, checkIndexes } from './check-text.js';
+import { checkBanned, checkFallbacks, checkHeaders, checkIndexes } from './check-text.js';
 import { checkCommentOpenings, checkTypeNames } from './check-words.js';
 import type { Exception, Rule } from './exceptions.js';
 import type { Tree } from './tree.js';
@@ -46,6 +46,7 @@ export const checks: readonly Check[] = [
   { says: 'every file opens with what it is', run: checkHeaders },
   { says: 'files, functions and lines keep their size', run: checkSizes, rule: 'size' },
   { says: 'no banned words', run: checkBanned, rule: 'banned' },
+  { says: 'only legacy catches THEMIS_CALL_UNKNOWN', run: checkFallbacks },
   { says: 'no two types in src have one name', run: checkTypeNames },
   { says: 'no comment begins with What, Who or Whoever', run: checkCommentOpenings },
   { says: 'every folder has tests of its contract', run: checkContracts },

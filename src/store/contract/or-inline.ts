@@ -1,7 +1,4 @@
-/**
- * Values that the log can carry go there while too few nodes take fragments: some are unreachable,
- * or run an earlier version.
- */
+/** A value that fits the log goes there while too few nodes can take its fragments. */
 import { isThemisError } from '../../runtime/base/index.js';
 import type { BlobDraft } from '../../storage/blob/index.js';
 import type { WrittenValue } from './value-writer.js';
@@ -14,9 +11,7 @@ export async function orInline(
   try {
     return await staged;
   } catch (error) {
-    const isRefused =
-      isThemisError(error, 'THEMIS_DEVICES_TOO_FEW') || isThemisError(error, 'THEMIS_CALL_UNKNOWN');
-    const bytes = isRefused ? inline() : null;
+    const bytes = isThemisError(error, 'THEMIS_DEVICES_TOO_FEW') ? inline() : null;
     if (bytes === null) throw error;
     return { inline: bytes };
   }

@@ -41,7 +41,7 @@ export class FragmentSearch {
 
   /**
    * Has all nodes verify their fragments of the stripes [first, end) of a value; resolves with the
-   * bytes read. Throws THEMIS_DEADLINE_EXCEEDED and THEMIS_CALL_UNKNOWN.
+   * bytes read. Throws THEMIS_DEADLINE_EXCEEDED.
    */
   async verify(manifest: Uint8Array, first: number, end: number): Promise<number> {
     const asked = this.#reachable().map(async (node) => {
@@ -66,10 +66,7 @@ export class FragmentSearch {
       .filter(({ isReachable }) => isReachable)
       .map((node) => this.#withTimeout(node.hasSnapshot(group)));
     const answers = await Promise.allSettled(asked);
-    return answers.some((answer) => {
-      if (answer.status === 'fulfilled') return answer.value;
-      return !isThemisError(answer.reason, 'THEMIS_CALL_UNKNOWN');
-    });
+    return answers.some((answer) => answer.status === 'rejected' || answer.value);
   }
 
   #reachable(): FragmentNode[] {
