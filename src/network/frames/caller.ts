@@ -103,12 +103,18 @@ export class Caller {
     return this.#ended;
   }
 
-  /** Makes the call of a table row. Throws synchronously, as `begin` does. */
+  /**
+   * Makes the call of a table row. Throws synchronously, as `begin` does. A call that the greeting
+   * of the other end rules out is not sent, and rejects as if that end had refused it.
+   */
   call<Takes extends ArgumentCodecs, Read>(
     method: TableCall<Takes, Read>,
     ...asked: SentArguments<Takes>
   ): Promise<Read> {
-    const { number, takes, gives, isWrite, makesRoom } = method;
+    const { number, takes, gives, isWrite, makesRoom, since } = method;
+    if (this.#peer !== null && this.#peer.level < since && this.#ended === null) {
+      return Promise.reject(unknownCall(this.#peer.version, number));
+    }
     const body = makesRoom ? this.#begin(number) : this.begin(number);
     for (let at = 0; at < takes.length; at++) takes[at]?.write(body, asked[at] as never);
     const decode = (answer: BodyReader | null) => gives.decode(answer, asked);
@@ -242,6 +248,11 @@ export class Caller {
     }
     for (const listener of this.#onEnd) listener(error);
   }
+}
+
+export function unknownCall(version: string, method: MethodNumber): ThemisError {
+  const text = `This node runs Themis ${version}, which has no call ${method}`;
+  return new ThemisError('THEMIS_CALL_UNKNOWN', `${text}; upgrade it, or use an older client.`);
 }
 
 function unknownOutcome(cause: ThemisError): ThemisError {

@@ -31,7 +31,7 @@ export {
   type TableCall,
   type TableHandlers,
 } from './call-table.js';
-export { Caller, type CallerDeps, type PeerRelease } from './caller.js';
+export { Caller, type CallerDeps, type PeerRelease, unknownCall } from './caller.js';
 export { greetingOf } from './connection.js';
 export { readError, writeError } from './message.js';
 export { RefusedCalls } from './refused-calls.js';

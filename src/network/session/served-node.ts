@@ -22,7 +22,7 @@ import type {
   SnapshotLeases,
   ValueService,
 } from '../../store/contract/index.js';
-import { Answerer, type Handlers } from '../frames/index.js';
+import { Answerer, type Handlers, unknownCall } from '../frames/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { handlersOf } from './calls/table.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
@@ -108,7 +108,8 @@ export class ServedNode {
       timers: this.#deps.timers,
       greeting: nodeGreeting(identity()),
       serve: (method, body) => {
-        const handler = handlers[method] ?? refuse(method);
+        const handler = handlers[method];
+        if (handler === undefined) throw unknownCall(packageVersion(), method);
         admit?.();
         check.check(method, body);
         return limited === undefined ? handler(body) : limited(method, body, handler);
@@ -191,9 +192,4 @@ export class ServedNode {
     this.#shards.set(group, replica);
     return replica;
   }
-}
-
-function refuse(method: number): never {
-  const text = `This node runs Themis ${packageVersion()}, which has no call ${method}`;
-  throw new ThemisError('THEMIS_CALL_UNKNOWN', `${text}; upgrade it, or use an older client.`);
 }

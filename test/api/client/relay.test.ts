@@ -101,7 +101,8 @@ test('a relay of version 0.1 is spared the calls that it lacks', async () => {
     if (method !== methods.nextRelayed.number) return Promise.resolve();
     return hello.length > 0 ? Promise.resolve(hello.pop()) : new Promise<never>(() => undefined);
   });
-  const hello = [Buffer.from('020000000154484d530202', 'hex')];
+  // The node behind the relay has the feature level 1.
+  const hello = [Buffer.from('040000000154484d5302020002', 'hex')];
   const options = { timers, hold: holdProcess, lost: () => undefined, number: 1 };
   const between = new RemoteNode({ ...options, connect: () => near });
   const node = new RemoteNode({ ...options, connect: () => new RelayedPort(between.caller(), 2) });

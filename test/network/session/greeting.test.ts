@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { Answerer } from '../../../src/network/frames/index.js';
 import { RemoteNode } from '../../../src/network/session/index.js';
 import { nodeGreeting } from '../../../src/network/session/node-identity.js';
+import { codeOf } from '../../../src/runtime/base/index.js';
 import { holdProcess, memoryFramePorts, packageVersion } from '../../../src/runtime/io/index.js';
 import { timers } from './recorded-ends.js';
 
@@ -19,13 +20,18 @@ for (const [name, greeting, level, version] of [
 ] as const) {
   test(`${name} means feature level ${level}`, async () => {
     const [near, far] = memoryFramePorts({ defer: setImmediate });
-    const deps = { timers, serve: async () => undefined, ended: () => undefined };
+    let served = 0;
+    const serve = async () => (++served === 1 ? undefined : Buffer.from('7'));
+    const deps = { timers, serve, ended: () => undefined };
     new Answerer(far, greeting === undefined ? deps : { ...deps, greeting });
     const loop = { timers, hold: holdProcess };
     const node = new RemoteNode({ ...loop, number: 3, connect: () => near, lost: () => undefined });
     assert.is(node.caller().peer, null);
     await node.takeSnapshot();
     assert.equal(node.caller().peer, { level, version });
+    const refusal = await node.wallClock().catch(codeOf);
+    assert.is(refusal, level === 0 ? 'THEMIS_CALL_UNKNOWN' : 7);
+    assert.is(served, level === 0 ? 1 : 2, 'a call that the node lacks is not sent');
     node.close();
   });
 }
