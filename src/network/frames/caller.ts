@@ -219,22 +219,22 @@ export class Caller {
   #received(kind: number, number: number, body: BodyReader): void {
     if (kind === kinds.done) {
       const count = body.u32();
-      for (let i = 0; i < count; i++) {
-        const { resolve, decode } = this.#taken((number + i) >>> 0);
-        resolve(decode(null) as never);
-      }
-      return;
-    }
-    const call = this.#taken(number);
-    if (kind === kinds.answer) call.resolve(call.decode(body) as never);
-    else if (kind === kinds.failure) call.reject(readError(body));
-    else throw unexpected(`a message of kind ${kind} came to a caller`);
+      for (let i = 0; i < count; i++) this.#settle((number + i) >>> 0, kinds.answer, null);
+    } else this.#settle(number, kind, body);
   }
 
-  #taken(number: number): OpenCall {
+  #settle(number: number, kind: number, body: BodyReader | null): void {
     const call = this.#open.take(number);
     if (call === undefined) throw unexpected(`call ${number} was answered, and never made`);
-    return call;
+    try {
+      if (kind === kinds.answer) call.resolve(call.decode(body) as never);
+      else if (kind === kinds.failure && body !== null) call.reject(readError(body));
+      else throw unexpected(`a message of kind ${kind} came to a caller`);
+    } catch (error) {
+      // The error ends the connection, which must fail this call with the others.
+      this.#open.add(call);
+      throw error;
+    }
   }
 
   #end(error: ThemisError): void {

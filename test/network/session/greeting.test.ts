@@ -40,4 +40,13 @@ test('the greeting begins with the bytes that feature level 1 reads', () => {
   assert.ok(identity.equals(current.subarray(0, identity.length)));
 });
 
+test('a malformed answer fails its call with the connection', async () => {
+  const [near, far] = memoryFramePorts({ defer: setImmediate });
+  new Answerer(far, { timers, serve: async () => Buffer.from('{'), ended: () => undefined });
+  const loop = { timers, hold: holdProcess };
+  const node = new RemoteNode({ ...loop, number: 3, connect: () => near, lost: () => undefined });
+  assert.is(await node.report().catch(codeOf), 'THEMIS_MESSAGE_INVALID');
+  assert.is(node.state, 'closed');
+});
+
 test.run();
