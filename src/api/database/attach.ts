@@ -1,7 +1,7 @@
 /** Uses a store through the process that has it open. */
 
-import type { Caller } from '../../network/frames/index.js';
-import { ask, callerOver, RemoteStore } from '../../network/session/index.js';
+import { type Caller, callerOver } from '../../network/frames/index.js';
+import { ask, RemoteStore } from '../../network/session/index.js';
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {

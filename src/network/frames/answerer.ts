@@ -15,6 +15,20 @@ export type PendingAnswer = Promise<Uint8Array | undefined> | Promise<void>;
 /** Begins a call. The arguments may be read until it returns; a thrown error becomes the answer. */
 export type Serve = (method: number, body: BodyReader) => PendingAnswer;
 
+/** A call that failed at the node that answers it, as operators see it. */
+export interface CallFailure {
+  readonly method: string;
+  /** The caller's name and address. */
+  readonly peer: string;
+  readonly code: string;
+  readonly message: string;
+  readonly tookMs: number;
+  /** Finds the call in a distributed trace. */
+  readonly traceparent: string | undefined;
+  /** Failures before this one that were too many to report. */
+  readonly skipped: number;
+}
+
 export interface AnswererDeps extends ConnectionDeps {
   readonly serve: Serve;
   /** Called when the caller is gone, to close its open resources. */

@@ -5,7 +5,7 @@
 import { ThemisError } from '../../runtime/base/index.js';
 import type { BodyReader, BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FramePort, RunDeadline, type Timers } from '../../runtime/io/index.js';
+import { EventLoopHold, type EventLoopHoldDeps, type FramePort, RunDeadline, type Timers } from '../../runtime/io/index.js';
 import type { ArgumentCodecs, SentArguments, TableCall } from './call-table.js';
 import { Connection, type ConnectionDeps } from './connection.js';
 import { kinds, type MethodNumber, readError } from './message.js';
@@ -248,6 +248,18 @@ export class Caller {
     }
     for (const listener of this.#onEnd) listener(error);
   }
+}
+
+/** Calls over a connection; the process stays alive until they are answered. */
+export function callerOver(
+  port: FramePort,
+  loop: Pick<EventLoopHoldDeps, 'timers' | 'hold'>,
+  releaseIn?: CallerDeps['releaseIn'],
+): Caller {
+  const isAsked = (): boolean => caller.openCalls > 0;
+  const hold = new EventLoopHold({ ...loop, isAsked });
+  const caller = new Caller(port, { timers: loop.timers, keep: () => hold.keep(), releaseIn });
+  return caller;
 }
 
 export function unknownCall(version: string, method: MethodNumber): ThemisError {

@@ -14,8 +14,7 @@
  * the right form. Everything that waits is bounded. The layers above define the methods. May
  * import: base, config, io, codec.
  */
-export { Answerer, type PendingAnswer } from './answerer.js';
-export type { CallFailure } from './call-failure.js';
+export { Answerer, type CallFailure, type PendingAnswer } from './answerer.js';
 export {
   type AnswerCodec,
   type ArgumentCodecs,
@@ -31,7 +30,7 @@ export {
   type TableCall,
   type TableHandlers,
 } from './call-table.js';
-export { Caller, type CallerDeps, type PeerRelease, unknownCall } from './caller.js';
+export { Caller, callerOver, type PeerRelease, unknownCall } from './caller.js';
 export { greetingOf } from './connection.js';
 export { readError, writeError } from './message.js';
 export { RefusedCalls } from './refused-calls.js';

@@ -11,7 +11,6 @@ export {
   NodeSessions,
   simultaneous,
 } from './ask-nodes.js';
-export { callerOver } from './caller-over.js';
 export { CheckedPort, type NodeRoute, notRelayed, peerPort } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
 export { type NamedRoute, NodeDialer } from './node-dialer.js';

@@ -8,8 +8,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import type { FramePort, Runtime, TimerHandle } from '../../runtime/io/index.js';
 import type { NodeReport } from '../../store/contract/index.js';
-import type { Caller } from '../frames/index.js';
-import { callerOver } from './caller-over.js';
+import { type Caller, callerOver } from '../frames/index.js';
 import { methods } from './calls/table.js';
 import { releaseIn } from './node-identity.js';
 

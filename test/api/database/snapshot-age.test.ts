@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RemoteThemis } from '../../../src/api/database/index.js';
 import { Themis } from '../../../src/api/database/themis.js';
-import { callerOver } from '../../../src/network/session/caller-over.js';
+import { callerOver } from '../../../src/network/frames/index.js';
 import { RemoteStore } from '../../../src/network/session/remote-store.js';
 import { serveStore } from '../../../src/network/session/serve-store.js';
 import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';

@@ -6,10 +6,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { callerOver } from '../../../src/network/frames/index.js';
 import { methods } from '../../../src/network/session/calls/table.js';
 import {
   askNodes,
-  callerOver,
   givenUpSender,
   RelayedPort,
   RemoteFragments,
@@ -257,7 +257,7 @@ const storeSteps: Steps = {
   },
 };
 
-test('every call and its answer have the recorded bytes, and arrive as they were sent', async () => {
+test('every call and its answer have the recorded bytes, and arrive as sent', async () => {
   const lines: string[] = [];
   const steps = { ...shardSteps, ...commitSteps, ...nodeSteps, ...storeSteps };
   const release = holdProcess();

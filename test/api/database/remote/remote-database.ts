@@ -2,7 +2,7 @@
 
 import { RemoteThemis } from '../../../../src/api/database/remote-themis.js';
 import type { Themis, ThemisOptions } from '../../../../src/index.js';
-import { callerOver } from '../../../../src/network/session/caller-over.js';
+import { callerOver } from '../../../../src/network/frames/index.js';
 import { ask, RemoteStore } from '../../../../src/network/session/remote-store.js';
 import { serveStore } from '../../../../src/network/session/serve-store.js';
 import { type FramePort, holdProcess, nodeTimers } from '../../../../src/runtime/io/index.js';
