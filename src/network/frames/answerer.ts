@@ -1,6 +1,6 @@
 /**
- * The answering end. It begins calls in their order, and begins no more while answers wait that the
- * caller has not read: a slow reader holds up itself, and takes bounded memory.
+ * The answering end. It begins calls in their order, and stops reading while too many answers are
+ * unsent: a slow caller delays only itself, and takes bounded memory.
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import type { BodyReader } from '../../runtime/codec/index.js';
@@ -12,10 +12,10 @@ import { kinds, writeError } from './message.js';
 /** Body of the answer; undefined for none. */
 export type PendingAnswer = Promise<Uint8Array | undefined> | Promise<void>;
 
-/** Begins a call. The arguments may be read until it returns; a thrown error becomes the answer. */
+/** Begins a call. `body` is valid until it returns; a thrown error becomes the answer. */
 export type Serve = (method: number, body: BodyReader) => PendingAnswer;
 
-/** A call that failed at the node that answers it, as operators see it. */
+/** A failed call, as the answering node reports it to operators. */
 export interface CallFailure {
   readonly method: string;
   /** The caller's name and address. */
@@ -25,7 +25,7 @@ export interface CallFailure {
   readonly tookMs: number;
   /** Finds the call in a distributed trace. */
   readonly traceparent: string | undefined;
-  /** Failures before this one that were too many to report. */
+  /** Earlier failures that the rate limit left unreported. */
   readonly skipped: number;
 }
 
@@ -35,6 +35,7 @@ export interface AnswererDeps extends ConnectionDeps {
   readonly ended: () => void;
 }
 
+/** Invariants: each call gets one answer or failure, and none after the end. `ended` runs once. */
 export class Answerer {
   readonly #connection: Connection;
   readonly #serve: Serve;

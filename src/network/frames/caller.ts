@@ -2,16 +2,22 @@
  * The calling end: any number of calls at a time. They are answered in any order; the other end
  * begins them in the order in which they were made.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { assert, ThemisError } from '../../runtime/base/index.js';
 import type { BodyReader, BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { EventLoopHold, type EventLoopHoldDeps, type FramePort, RunDeadline, type Timers } from '../../runtime/io/index.js';
+import {
+  EventLoopHold,
+  type EventLoopHoldDeps,
+  type FramePort,
+  RunDeadline,
+  type Timers,
+} from '../../runtime/io/index.js';
 import type { ArgumentCodecs, SentArguments, TableCall } from './call-table.js';
 import { Connection, type ConnectionDeps } from './connection.js';
 import { kinds, type MethodNumber, readError } from './message.js';
 import { OpenCalls } from './open-calls.js';
 
-/** Reads an answer; `null` for a call that succeeded and answers nothing. */
+/** Reads an answer; `null` for a call that succeeded without a result. */
 type Decode<T> = (body: BodyReader | null) => T;
 
 /** The release at the other end of a connection. */
@@ -25,7 +31,7 @@ export interface PeerRelease {
 export interface CallerDeps extends ConnectionDeps {
   /** Reads the release from the greeting of the other end. */
   readonly releaseIn?: ((greeting: BodyReader | null) => PeerRelease) | undefined;
-  /** To be called for every call: keeps the process alive until it is answered. */
+  /** Runs at every call, to keep the process alive until the answer. */
   readonly keep: () => void;
 }
 
@@ -34,12 +40,16 @@ interface OpenCall {
   resolve: (value: never) => void;
   reject: (error: ThemisError) => void;
   readonly decode: Decode<unknown>;
-  /** It may have taken effect when its answer is lost. */
+  /** The call may have taken effect even if its answer is lost. */
   readonly isWrite: boolean;
 }
 
 const nothing: Decode<void> = () => undefined;
 
+/**
+ * Invariants: no two open calls have one number. Each open call settles once, by its answer or with
+ * the connection, after whose end no call is open.
+ */
 export class Caller {
   readonly #connection: Connection;
   readonly #keep: () => void;
@@ -78,17 +88,19 @@ export class Caller {
     this.#pins++;
     let isPinned = true;
     return () => {
-      if (isPinned) this.#pins--;
+      if (!isPinned) return;
+      assert(this.#pins > 0, 'a pin is counted until it is released');
+      this.#pins--;
       isPinned = false;
     };
   }
 
-  /** Calls that are not answered. */
+  /** The number of unanswered calls. */
   get openCalls(): number {
     return this.#open.size;
   }
 
-  /** A number for something that is opened at the other end. */
+  /** A new number for a resource at the other end. */
   newResource(): number {
     return ++this.#resources;
   }
@@ -138,16 +150,14 @@ export class Caller {
     return this.#begin(method);
   }
 
-  /** Ends a call that changes nothing. */
+  /** Sends the begun call, which is safe to repeat. */
   read<T>(decode: Decode<T>): Promise<T> {
     return this.#send(decode, false);
   }
 
-  /** Ends a call that changes something; without its answer it fails with THEMIS_OUTCOME_UNKNOWN. */
-  write(): Promise<void>;
-  write<T>(decode: Decode<T>): Promise<T>;
-  write(decode: Decode<unknown> = nothing): Promise<unknown> {
-    return this.#send(decode, true);
+  /** Sends the begun call, which fails with THEMIS_OUTCOME_UNKNOWN if its answer is lost. */
+  write(): Promise<void> {
+    return this.#send(nothing, true);
   }
 
   /** Calls back when the connection ends, until the returned function is called. */
@@ -157,8 +167,8 @@ export class Caller {
   }
 
   /**
-   * Resolves when the writes that were called are answered. An end that answers none of them for
-   * limits.closeStalledMs is not awaited.
+   * Resolves when all writes so far are answered, or when none of them was answered for
+   * limits.closeStalledMs.
    */
   async written(): Promise<void> {
     const writes = this.#open.all(this.#next).filter(({ isWrite }) => isWrite);
@@ -242,6 +252,7 @@ export class Caller {
     this.#ended = error;
     const open = this.#open.all(this.#next);
     for (const { number } of open) this.#open.take(number);
+    assert(this.#open.size === 0, 'no call stays open after the end');
     const wasSent = error.hints.wasSent !== false;
     for (const { reject, isWrite } of open) {
       reject(isWrite && wasSent ? unknownOutcome(error) : error);

@@ -1,11 +1,8 @@
 /**
- * One end of a connection: parses frames, and sends the hello and heartbeats. Both ends are built
- * on it.
- *
- * A frame is checked as a whole before any of its messages is handled. A malformed one ends the
- * connection. After a number of messages the event loop turns, and later frames wait in order.
+ * One end of a connection: parses frames, and sends the hello and heartbeats. Caller and Answerer
+ * are built on it.
  */
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { type BodyReader, bodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort, TimerHandle, Timers } from '../../runtime/io/index.js';
@@ -23,7 +20,7 @@ export interface ConnectionDeps {
 export interface ConnectionListener {
   /** The first callback: the hello of the other end has arrived, with this greeting or none. */
   greeted?(greeting: BodyReader | null): void;
-  /** A message of one of the kinds that carry calls. The body may be read during the call only. */
+  /** A call, or the result of a call. `body` is valid until this returns. */
   received(kind: number, number: number, body: BodyReader): void;
   /** Whether to stop reading until the other end has read the pending output. */
   readonly isBusy: boolean;
@@ -37,7 +34,7 @@ export interface ConnectionListener {
  */
 const idleChecks = 4;
 
-/** A burst of calls must not keep a node from its heartbeats. */
+/** Messages per turn of the event loop, so that a burst of calls does not delay heartbeats. */
 const messagesAtOnce = 1_024;
 
 interface Parts {
@@ -45,6 +42,11 @@ interface Parts {
   bytes: number;
 }
 
+/**
+ * Invariants: messages are handled in their order, after the hello, and never after the end. A
+ * frame is checked whole before its first message; a malformed frame ends the connection.
+ * `#partBytes` is the sum over `#parts`, and is bounded.
+ */
 export class Connection {
   readonly out: FrameOutbox;
   readonly #port: FramePort;
@@ -53,7 +55,7 @@ export class Connection {
   readonly #parts = new Map<number, Parts>();
   readonly #idleTimer: TimerHandle;
   readonly #timers: Timers;
-  /** Frames, or their rest, that wait for the next turn of the event loop. */
+  /** Frames, or remainders of frames, that wait for the next turn of the event loop. */
   readonly #waiting: Buffer[] = [];
   #messagesLeft = messagesAtOnce;
   #partBytes = 0;
@@ -81,7 +83,7 @@ export class Connection {
       },
     };
     this.#idleTimer = timers.every(Math.max(1, Math.floor(idleMs / idleChecks)), () =>
-      this.#look(idleMs),
+      this.#checkIdle(idleMs),
     );
     const hello = this.out.begin(kinds.hello, mark);
     hello.u8(protocols.oldest);
@@ -122,7 +124,7 @@ export class Connection {
     else this.#port.resume();
   }
 
-  /** Handles the waiting frames, and then one that has arrived, as far as this turn allows. */
+  /** Handles the waiting frames and then `arrived`, up to `messagesAtOnce` in this turn. */
   #take(arrived?: Buffer): void {
     try {
       if (arrived !== undefined) {
@@ -217,11 +219,12 @@ export class Connection {
 
   #joined(number: number, { chunks, bytes }: Parts, last: Buffer): Buffer {
     this.#parts.delete(number);
+    assert(bytes <= this.#partBytes, 'the parts of a message are counted');
     this.#partBytes -= bytes;
     return Buffer.concat([...chunks, last], bytes + last.length);
   }
 
-  #look(idleMs: number): void {
+  #checkIdle(idleMs: number): void {
     if (!this.#isPaused) this.#silentChecks++;
     if (this.#silentChecks > idleChecks) {
       const message = `The other end gave no sign of life for ${idleMs} ms.`;

@@ -2,17 +2,16 @@
  * frames: calls over a connection that carries frames, with any transport.
  *
  *   message       the format, and how errors travel
- *   outbox        batches outgoing messages; interleaves long answers
- *   connection    one end: hello, checks of form, heartbeats, backpressure
+ *   outbox        batches outgoing messages, and interleaves long answers
+ *   connection    one end: hello, framing checks, heartbeats, backpressure
  *   caller        makes calls, many at a time
- *   answerer      begins them in their order
- *   call-table    a call as a row of codecs, which makes both ends
- *   resources     a caller's open resources at the other end, until it closes them or is gone
+ *   answerer      begins calls in their order
+ *   call-table    a call as a row of codecs, from which both ends are made
+ *   resources     cursors, streams and transactions that a caller has open at the other end
  *
- * Invariants: a call is answered once or fails with the connection; one that may have changed
- * something fails with THEMIS_OUTCOME_UNKNOWN then. Nothing of a frame is done unless all of it has
- * the right form. Everything that waits is bounded. The layers above define the methods. May
- * import: base, config, io, codec.
+ * Invariants: a call is answered once, or fails with the connection; a write then fails with
+ * THEMIS_OUTCOME_UNKNOWN. No message of a frame is handled unless the whole frame is well formed.
+ * Every queue is bounded. The layers above define the methods. May import: base, config, io, codec.
  */
 export { Answerer, type CallFailure, type PendingAnswer } from './answerer.js';
 export {

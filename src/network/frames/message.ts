@@ -3,10 +3,10 @@
  *
  *   | length u32 | kind u8 | number u32 | body |
  *
- *   hello     first of both ends; `number` is the mark: | oldest protocol u8 | newest u8 |, then
- *             an optional greeting that the layer above defines
+ *   hello     the first message of each end; `number` is `mark`:
+ *             | oldest protocol u8 | newest u8 | optional greeting of the layer above |
  *   call      `number` is chosen by the caller; | method u8 | arguments |
- *   done      calls from `number` on succeeded and answer nothing: | count u32 |
+ *   done      consecutive calls from `number` succeeded without a result: | count u32 |
  *   answer    the result of a call
  *   failure   | code | text | hints as JSON |
  *   part      beginning of the body of the next message with this number
@@ -32,7 +32,7 @@ export const kinds = {
 /** `THMS`. */
 export const mark = 0x53_4d_48_54;
 
-/** Protocols that this version speaks. The first one was JSON. */
+/** The protocol versions that this release supports. Version 1 was JSON. */
 export const protocols = { oldest: 2, newest: 2 } as const;
 
 /** The method of a call; the answering end defines the methods. */
@@ -45,7 +45,7 @@ export function writeError(out: BodyWriter, error: unknown): void {
   out.rest(Buffer.from(JSON.stringify(isOurs ? error.hints : {})));
 }
 
-/** Codes that this version does not have mean that the other end is newer. */
+/** An unknown error code comes from a newer release, and reads as THEMIS_FORMAT_NEWER. */
 export function readError(body: BodyReader): ThemisError {
   const name = body.text();
   const code = isErrorCode(name) ? name : 'THEMIS_FORMAT_NEWER';

@@ -1,15 +1,16 @@
 /**
  * The calls that wait for their answers, by number. A Map would replace its table every few calls,
- * and each replaced table points to the next: once one of them is old, the young collector must
+ * and each replaced table points to the next: once V8 has promoted one table, each scavenge must
  * copy all later calls, which stops the event loop for milliseconds.
  */
 
 const slotsMin = 64;
 
+/** Invariant: each call is in its slot or in `#overtaken`, never both; `#size` counts them. */
 export class OpenCalls<Call extends { readonly number: number }> {
-  /** A call lies at its number modulo their count, a power of two. */
+  /** Indexed by call number modulo the length, which is a power of two. */
   #slots: (Call | undefined)[] = new Array(slotsMin).fill(undefined);
-  /** Calls whose slot a later one has taken, such as those of a watch. */
+  /** Long-running calls, such as a watch's, whose slot a later call has taken. */
   readonly #overtaken = new Map<number, Call>();
   #size = 0;
 
@@ -22,7 +23,7 @@ export class OpenCalls<Call extends { readonly number: number }> {
     return call?.number === number ? call : this.#overtaken.get(number);
   }
 
-  /** No open call has its number. */
+  /** The caller ensures that no open call has the same number. */
   add(call: Call): void {
     if (++this.#size > this.#slots.length) this.#resize(4 * this.#slots.length);
     this.#place(call);

@@ -4,6 +4,7 @@
  * for long.
  */
 
+import { assert } from '../../runtime/base/index.js';
 import { BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort } from '../../runtime/io/index.js';
@@ -11,7 +12,7 @@ import { headBytes, kinds } from './message.js';
 
 /** A frame is sent when it has this many bytes, or when the tick ends. */
 const frameBytes = 64 * 1024;
-/** Frames share memory: most are short, and large allocations trigger V8's collector. */
+/** Least free memory in which another frame begins. Frames share a buffer to save allocations. */
 const roomBytesMin = 4 * 1024;
 const noRoom = Buffer.alloc(0);
 
@@ -22,12 +23,16 @@ interface LongAnswer {
   at: number;
 }
 
+/**
+ * Invariants: a frame has whole messages. Only long answers change places with other messages.
+ * `#waitingBytes` is the sum of `#full` and of the unsent bytes in `#long`.
+ */
 export class FrameOutbox {
   readonly #port: FramePort;
   readonly #defer: (task: () => void) => void;
-  /** Small at first: many connections carry one short call. */
+  /** The frame being filled. Small at first: many connections carry one short call. */
   #open = new BodyWriter(2 * roomBytesMin);
-  /** The next frame needs new memory; it is taken when a message follows. */
+  /** The next frame needs a new buffer, which its first message allocates. */
   #isUsedUp = false;
   #messageAt = 0;
   /** A message is being written. */
@@ -45,12 +50,12 @@ export class FrameOutbox {
     this.#defer = defer;
   }
 
-  /** Bytes that the connection has not taken. */
+  /** Bytes that are not yet sent to the port. */
   get waitingBytes(): number {
     return this.#waitingBytes + this.#open.at;
   }
 
-  /** Begins a message; the body is written next, and then `end` called, both in this tick. */
+  /** Begins a message. The caller writes the body and calls `end`, both in this tick. */
   begin(kind: number, number: number): BodyWriter {
     // The writer of the previous message threw: discard that message.
     if (this.#isOpen) this.#open.at = this.#messageAt;
@@ -78,7 +83,7 @@ export class FrameOutbox {
     this.#defer(this.#flushLater);
   }
 
-  /** A call succeeded, and answers nothing. Calls that end in order share a message. */
+  /** Reports success without a result. Calls with consecutive numbers share one message. */
   done(number: number): void {
     const out = this.#open;
     if (this.#doneAt >= 0) {
@@ -105,7 +110,7 @@ export class FrameOutbox {
     this.flush();
   }
 
-  /** The connection takes frames again. */
+  /** Resumes sending after backpressure. */
   drained(): void {
     this.#hasRoom = true;
     this.flush();
@@ -118,6 +123,7 @@ export class FrameOutbox {
       const frame = this.#full.shift() ?? this.#nextPart();
       if (frame === null) return;
       this.#waitingBytes -= frame.length;
+      assert(this.#waitingBytes >= 0, 'a frame is counted until it is sent');
       this.#hasRoom = this.#port.send(frame);
     }
   }
@@ -143,7 +149,7 @@ export class FrameOutbox {
     this.#full.push(frame);
   }
 
-  /** Cuts the long message that ends the frame; nothing overtakes it. */
+  /** Splits the long message that ends the frame into parts, which keep its place in the order. */
   #split(): void {
     const out = this.#open;
     const [kind, number] = [

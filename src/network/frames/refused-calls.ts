@@ -1,13 +1,14 @@
-/** Takes calls out of frames, and answers them with a failure in place of the other end. */
+/** Filters calls out of frames on their way to another end, and makes their failure messages. */
 import type { ThemisError } from '../../runtime/base/index.js';
 import { type BodyReader, BodyWriter, bodyReader } from '../../runtime/codec/index.js';
 import { checkForm } from './connection.js';
 import { headBytes, kinds, writeError } from './message.js';
 
+/** Invariant: all parts of a call pass, or none of them; the first part decides. */
 export class RefusedCalls {
   readonly #refusalOf: (body: BodyReader) => ThemisError | null;
   readonly #body = bodyReader();
-  /** The refusal, or null, of each call whose first part has passed. */
+  /** By call number, the refusal or null, from the first part of a call until its last. */
   readonly #inParts = new Map<number, ThemisError | null>();
 
   /** `refusalOf` gets the method and the first arguments of each call; its errors propagate. */
@@ -15,7 +16,7 @@ export class RefusedCalls {
     this.#refusalOf = refusalOf;
   }
 
-  /** The rest of a frame and its failures, perhaps none. Throws THEMIS_MESSAGE_INVALID. */
+  /** Returns two frames, either of which may be empty. Throws THEMIS_MESSAGE_INVALID. */
   split(frame: Buffer): { readonly passed: Uint8Array; readonly failures: Uint8Array } {
     checkForm(frame);
     const [passed, failures] = [new BodyWriter(frame.length), new BodyWriter(headBytes)];

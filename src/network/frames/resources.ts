@@ -9,6 +9,7 @@ export interface Resource {
 
 type Kind<T> = abstract new (...args: never[]) => T;
 
+/** Invariants: at most `openResourcesMax` are open. Each resource passed to `add` is closed once. */
 export class Resources {
   readonly #open = new Map<number, Resource>();
 
@@ -28,13 +29,13 @@ export class Resources {
     throw new ThemisError('THEMIS_OVERLOADED', message);
   }
 
-  /** Undefined when it is closed. */
+  /** Undefined unless a resource of this kind is open under the number. */
   find<T extends Resource>(number: number, kind: Kind<T>): T | undefined {
     const resource = this.#open.get(number);
     return resource instanceof kind ? resource : undefined;
   }
 
-  /** Throws THEMIS_MESSAGE_INVALID unless it is open, and of this kind. */
+  /** Like `find`, but throws THEMIS_MESSAGE_INVALID in place of undefined. */
   get<T extends Resource>(number: number, kind: Kind<T>): T {
     const resource = this.find(number, kind);
     if (resource !== undefined) return resource;

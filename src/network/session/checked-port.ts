@@ -2,10 +2,10 @@
  * A session's connection, by the first of several routes that leads to the right node. Nothing is
  * sent until the hello of the other end has passed the check of its route.
  *
- * Routes are tried in order: the next one when the last one fails, or in addition to it after
- * `relayAfterMs` without an answer.
+ * Routes are tried in order: the next route begins when the previous route fails, or beside it
+ * after `relayAfterMs` without an answer.
  */
-import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { assert, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type FramePort,
@@ -19,7 +19,7 @@ import { checkIdentity, identityIn, type NodeIdentity } from './node-identity.js
 
 export interface NodeRoute {
   readonly open: () => FramePort;
-  /** Throws or rejects for the wrong node. Null stands for a node that sends no identity. */
+  /** Throws or rejects for the wrong node. Null stands for a node of feature level 0. */
   readonly check: (found: NodeIdentity | null) => void | Promise<void>;
   /** Connections to try while this end's certificate is refused, as behind a load balancer. */
   readonly tries?: number;
@@ -29,15 +29,15 @@ export interface CheckedPortDeps<Route> {
   readonly timers: Timers;
   readonly routes: readonly Route[];
   /**
-   * If the first route fails before the second is due, the others are not tried, unless it has
-   * refused the certificate.
+   * Stop if the first route fails before the second has begun. A refused certificate still leads
+   * to the other routes.
    */
   readonly isFirstFinal?: boolean;
   /** Called with the route that is used, or with null when all have failed. */
   readonly settled?: (route: Route | null) => void;
 }
 
-/** A session of one node with another. A peer of an earlier release is taken on trust. */
+/** A session of one node with another. A peer that sends no identity is trusted. */
 export function peerPort(timers: Timers, wanted: NodeIdentity, open: () => FramePort): FramePort {
   const check = (found: NodeIdentity | null): void => {
     if (found !== null) checkIdentity(`The address of node ${wanted.node}`, found, wanted);
@@ -45,10 +45,11 @@ export function peerPort(timers: Timers, wanted: NodeIdentity, open: () => Frame
   return new CheckedPort({ timers, routes: [{ open, check }] });
 }
 
+/** Invariants: at most one route is used. Once settled, every other port that was tried is ended. */
 export class CheckedPort<Route extends NodeRoute> implements FramePort {
   readonly #deps: CheckedPortDeps<Route>;
   readonly #tried = new Set<FramePort>();
-  /** By route, for those that have failed. */
+  /** The error of each failed route, at the route's index. */
   readonly #failures: unknown[] = [];
   readonly #unsent: Uint8Array[] = [];
   #begun = 0;
@@ -129,6 +130,7 @@ export class CheckedPort<Route extends NodeRoute> implements FramePort {
   }
 
   #use(route: Route, port: FramePort, frames: readonly Buffer[]): void {
+    assert(this.#port === null, 'one route is used');
     this.#settle();
     this.#port = port;
     port.listener = this.listener;
@@ -175,8 +177,9 @@ const ownFaults: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A node that refuses this end's certificate says more than the silence of other routes. Another
- * cluster is the cause only if all detours lead there: the own address may lead elsewhere here.
+ * Picks the most useful of the routes' errors. A refused certificate comes first. A foreign cluster
+ * is the cause only if all detours lead there, since a node's listed address may be another host's
+ * in this network.
  */
 function unreached(failures: readonly unknown[]): ThemisError {
   const detours = failures.slice(failures.length > 1 ? 1 : 0);

@@ -1,7 +1,7 @@
 /**
  * Other processes that use the store of a CLI command. A command exits when its work is done, which
- * would cut off their calls: it first serves its callers until they finish, and makes new ones wait
- * for its exit.
+ * would cut off their calls: it first serves its callers until they finish, and makes new callers
+ * wait for its exit.
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -18,14 +18,14 @@ export function declareCommand(): void {
   isCommand = true;
 }
 
-/** Registers a connection as a caller, unless this command is young or ending: then it waits. */
+/** Counts a connection as a caller. While this command is young or ending, the caller must wait. */
 export function greetCaller(connection: object): { isCommand: boolean; ageMs: number } {
   const ageMs = isEnding ? 0 : Math.floor(process.uptime() * 1000);
   if (isCommand && ageMs >= limits.ownerCommandMs) callers.add(connection);
   return { isCommand, ageMs };
 }
 
-/** Resolves when a connection may use the store. Rejects while this command ends. */
+/** Counts a connection as a caller after `ms`. Rejects if this command is ending by then. */
 export async function restCaller(connection: object, ms: number): Promise<null> {
   await pause(timers, ms);
   if (isEnding) throw new ThemisError('THEMIS_CLOSED', 'The command has done its work.');

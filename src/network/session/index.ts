@@ -1,5 +1,11 @@
 /**
  * session: shards and whole stores over a connection, both ends.
+ *
+ *   calls/      the table of all calls, and the codecs of their arguments and answers
+ *   remote-*    the calling end: a node, its shards and fragments, a whole store
+ *   served-*    the answering end of a node; serve-store is that of a process with a store
+ *   legacy/     the caller's fallbacks for earlier releases
+ *
  * Invariants: calls begin in their order; a write without an answer has an unknown outcome.
  */
 

@@ -1,4 +1,4 @@
-/** Refuses the reads and writes of clients at shards that are past their saturation. */
+/** Refuses the reads and writes of clients at shards that are overloaded. */
 
 import { groupOf } from '../../protocols/metadata/index.js';
 import type { BodyReader } from '../../runtime/codec/index.js';
@@ -8,10 +8,11 @@ import { methodOf } from './calls/table.js';
 
 export type AdmitCall = (method: number, body: BodyReader, handler: Handler) => PendingAnswer;
 
+/** Invariants: all connections share the queues of a shard. The metadata shard has none. */
 export class NodeLoad {
   readonly #policy: CallPolicy;
   readonly #isServed: (shard: number) => boolean;
-  /** By twice the group, plus one for its writes. */
+  /** Keyed by 2 * group for reads, and 2 * group + 1 for writes. */
   readonly #queues = new Map<number, SharedLoad>();
 
   constructor(policy: CallPolicy, isServed: (shard: number) => boolean) {
@@ -19,7 +20,7 @@ export class NodeLoad {
     this.#isServed = isServed;
   }
 
-  /** For the calls of one connection. */
+  /** Returns the admission control of one connection. */
   forClient(): AdmitCall {
     const shares = new Map<number, LoadShare>();
     return (method, body, handler) => {

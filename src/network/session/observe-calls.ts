@@ -11,7 +11,7 @@ import type { RemoteNode } from './remote-node.js';
 /** Most nodes whose reasons one error names. */
 const reasonsMax = 5;
 
-/** Merges the answers of the nodes that give one. Throws the first error if none does. */
+/** Merges the measurements of the nodes that answer. Throws if no node answers. */
 export async function askNodes(
   nodes: readonly RemoteNode[],
   { silent: known = [], ...question }: SloQuestion,
@@ -45,7 +45,7 @@ export async function sendSagaCounts(
   await node.caller().call(methods.countSagas, events);
 }
 
-/** Tries the connected nodes in turn, or else all: see GivenUpCalls. */
+/** Finds a node for the counts of GivenUpCalls. Each failure moves on to the next node. */
 export function givenUpSender(nodes: () => readonly RemoteNode[]) {
   let failures = 0;
   return async (): Promise<(counts: readonly number[]) => Promise<void>> => {

@@ -1,5 +1,11 @@
 /** A connection to a node, relayed by another node. */
-import { assert, Deferred, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
+import {
+  assert,
+  Deferred,
+  isThemisError,
+  messageOf,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type FramePort, noListener } from '../../runtime/io/index.js';
 import type { Caller } from '../frames/index.js';
@@ -8,12 +14,13 @@ import { relayFilter } from './legacy/relay.js';
 
 const nothing = (): void => undefined;
 
+/** Invariants: frames keep their order in both directions. `listener.ended` is called once. */
 export class RelayedPort implements FramePort {
   readonly #caller: Caller;
   readonly #node: number;
   readonly #number: number;
   readonly #filter: (frame: Uint8Array) => Uint8Array;
-  /** Bytes that the other end has not taken. */
+  /** Bytes sent that the relay has not acknowledged. */
   #bytes = 0;
   #isFull = false;
   #isOpen = false;
@@ -100,8 +107,8 @@ export class RelayedPort implements FramePort {
   }
 
   /**
-   * Another route may work, unless the relay refuses this end's certificate, or is of version 0.1
-   * and ends at a call that it denies.
+   * THEMIS_UNAVAILABLE, because another route may work. Two refusals keep their codes: that of this
+   * end's certificate, and the denial with which a relay of feature level 0 ends the connection.
    */
   #failureOf(error: unknown): ThemisError {
     const refusal = this.#isOpen ? 'THEMIS_PERMISSION_DENIED' : 'THEMIS_UNAUTHENTICATED';

@@ -1,4 +1,4 @@
-/** A cursor at the other end of a connection; the next page is asked for before it is needed. */
+/** A cursor at the other end of a connection; a scan requests each page ahead of time. */
 
 import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
 import type { Caller } from '../frames/index.js';
@@ -7,6 +7,7 @@ import { closeResource, methods } from './calls/table.js';
 /** Reads of at least this many entries count as a scan. */
 const scanEntriesMin = 100;
 
+/** Invariants: at most one page is read ahead. `seek` discards it, and all buffered entries. */
 export class RemoteCursor implements StoreCursor {
   readonly #caller: Caller;
   readonly #number: number;
@@ -16,10 +17,10 @@ export class RemoteCursor implements StoreCursor {
   #target: Uint8Array | null = null;
   /** Entries that were received and not yet returned. */
   #entries: StoreEntry[] = [];
-  /** The page that was asked for ahead. */
+  /** The page that is read ahead. */
   #ahead: Promise<StoreEntry[]> | null = null;
 
-  /** `opened` is the call that opens it under this number. */
+  /** `opened` is the call that opens the cursor under this number. */
   constructor(caller: Caller, number: number, opened: Promise<void>, readsAhead = true) {
     this.#readsAhead = readsAhead;
     this.#caller = caller;
@@ -29,7 +30,7 @@ export class RemoteCursor implements StoreCursor {
     opened.catch(() => undefined); // Readers see it in nextv.
   }
 
-  /** Begins with entries that came with the answer to its opening. */
+  /** Sets the first entries, which came with the answer to `openRange`. */
   from(entries: StoreEntry[]): this {
     this.#entries = entries;
     return this;
@@ -40,7 +41,7 @@ export class RemoteCursor implements StoreCursor {
       const page = this.#ahead ?? this.#ask(count);
       const isFirst = this.#ahead === null;
       const isScan = this.#readsAhead && count >= scanEntriesMin;
-      // With the first page, so that a short scan learns of its end in the same round trip.
+      // The second page is requested with the first, so that a short scan takes one round trip.
       this.#ahead = isScan && isFirst ? this.#askAhead(count) : null;
       [, this.#entries] = await Promise.all([this.#opened, page]);
       if (isScan && !isFirst && this.#entries.length > 0) this.#ahead = this.#askAhead(count);

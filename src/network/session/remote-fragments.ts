@@ -4,7 +4,12 @@ import { limits } from '../../runtime/config/index.js';
 import { pause } from '../../runtime/io/index.js';
 import type { BlobExtent } from '../../storage/blob/index.js';
 import type { ExpectedFragment, FragmentName } from '../../storage/device/index.js';
-import type { FragmentNode, RepairFence, SealedBytes, SealedRoom } from '../../store/contract/index.js';
+import type {
+  FragmentNode,
+  RepairFence,
+  SealedBytes,
+  SealedRoom,
+} from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { methods } from './calls/table.js';
@@ -20,6 +25,7 @@ export interface RemoteFragmentsDeps {
   readonly policy: CallPolicy;
 }
 
+/** Invariant: every call is safe to repeat, so a lost connection is retried. */
 export class RemoteFragments implements FragmentNode {
   readonly #deps: RemoteFragmentsDeps;
   #heardMs = Number.NEGATIVE_INFINITY;
@@ -79,7 +85,7 @@ export class RemoteFragments implements FragmentNode {
     return this.#call((caller) => caller.call(methods.dropFragment, name, fence));
   }
 
-  /** Reconnects while the node is reachable; every call is safe to repeat. */
+  /** Reconnects and repeats the call for `fragmentNodeSilentMs` at most. */
   async #call<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
     const { remote, policy } = this.#deps;
     const { clock, timers } = policy;

@@ -1,6 +1,6 @@
 /**
- * A remote node. The connection is made on demand, and closed when idle: an open one would keep the
- * process alive.
+ * A remote node. The connection is made on demand, and closed when idle, because a socket keeps
+ * the process alive.
  */
 
 import type { ThemisError } from '../../runtime/base/index.js';
@@ -16,8 +16,8 @@ export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly number: number;
   readonly connect: () => FramePort;
   /**
-   * Asked every `clientIdleMs` whether a better route exists. The connection then ends at a moment
-   * when it is not in use, so that calls keep their order.
+   * Asked every `clientIdleMs` whether a better route exists. If so, the connection is closed as
+   * soon as it is idle, so that calls keep their order.
    */
   readonly isDetour?: () => boolean;
   /** Called when the connection ends, for whatever reason. */
@@ -26,6 +26,7 @@ export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly lost: (error: ThemisError) => void;
 }
 
+/** Invariant: there is at most one connection, so calls to the node keep their order. */
 export class RemoteNode {
   readonly #deps: RemoteNodeDeps;
   #caller: Caller | null = null;
@@ -41,7 +42,7 @@ export class RemoteNode {
     return this.#deps.number;
   }
 
-  /** Of the connection; it is `busy` while calls wait for answers. */
+  /** The connection is `busy` while calls wait for answers. */
   get state(): 'closed' | 'idle' | 'busy' {
     if (this.#caller === null) return 'closed';
     return this.#caller.openCalls > 0 ? 'busy' : 'idle';

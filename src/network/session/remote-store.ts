@@ -1,4 +1,4 @@
-/** A whole store behind a connection: `Themis` uses it like one of its own. */
+/** A whole store behind a connection: `Themis` uses it like a local store. */
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import { silentSagaMeter } from '../../protocols/saga/index.js';
@@ -44,12 +44,13 @@ const wholeBytesMax = 1 << 20;
 
 const newest: ReadPoint = { kind: 'newest' };
 
-/** A snapshot whose version is known when its call was answered. */
+/** `at` is null until the answer to `hold` has brought the version. */
 interface RemoteSnapshot {
   readonly version: Promise<number>;
   at: ReadPoint | null;
 }
 
+/** Invariant: each entry of `#snapshots` has one hold at the other end, released with the entry. */
 export class RemoteStore implements PublicStore {
   readonly #caller: Caller;
   readonly #reads: RemoteReads;
@@ -69,7 +70,7 @@ export class RemoteStore implements PublicStore {
   #nextSnapshot = 1;
   #blobs: BlobsAnswer;
 
-  /** `blobs` as they are now. */
+  /** `blobs`: the current devices, which the getter of that name must return synchronously. */
   constructor(caller: Caller, blobs: BlobsAnswer, storeId: string | null = null) {
     this.watches = { storeId, open: (range, since) => this.#watch(range, since) };
     this.#caller = caller;
@@ -182,7 +183,7 @@ export class RemoteStore implements PublicStore {
       (number) => {
         held.at = { kind: 'held', version: number };
       },
-      () => undefined, // Reads at the snapshot get it.
+      () => undefined, // Reads at the snapshot get the error.
     );
     return snapshot;
   }
@@ -250,7 +251,7 @@ export class RemoteStore implements PublicStore {
     return this.#reads.changes(range);
   }
 
-  /** Each watch reads on its own, because the owner chooses the shard by the range of a call. */
+  /** Watches share no feed, because the other end chooses the shard by the range of a call. */
   #watch(range: KeyRange, since?: WatchSince): ChangeStream {
     const feed = () => this.changes(range);
     const versionAt = async (snapshot?: number): Promise<number> => {
@@ -270,7 +271,7 @@ export class RemoteStore implements PublicStore {
   }
 
   #putLong(key: Uint8Array, value: Uint8Array): Promise<void> {
-    // The caller may use its bytes again after the call.
+    // Copied, because the caller may reuse its buffer after the call.
     return this.putStream(key, new StreamSource([Uint8Array.from(value)]));
   }
 
@@ -293,7 +294,7 @@ export class RemoteStore implements PublicStore {
     return ended;
   }
 
-  /** Where a read is made; null while the version of the snapshot is not known. */
+  /** The read point of a snapshot, or the newest; null while the version is not known. */
   #point(snapshot: number | undefined): ReadPoint | null {
     return snapshot === undefined ? newest : (this.#snapshots.get(snapshot)?.at ?? null);
   }

@@ -6,7 +6,12 @@ import { type FramePort, nodeTimers, packageVersion } from '../../runtime/io/ind
 import { checkedQuestion } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
-import { leasedChunks, type PublicStore, type ScanPoint, StreamSource } from '../../store/contract/index.js';
+import {
+  leasedChunks,
+  type PublicStore,
+  type ScanPoint,
+  StreamSource,
+} from '../../store/contract/index.js';
 import { Answerer, type Handlers, type Resource } from '../frames/index.js';
 import { handlersOf, methods } from './calls/table.js';
 import { greetCaller, removeCaller, restCaller } from './command-callers.js';
@@ -18,8 +23,8 @@ import { answerUnfinished, unfinishedOf } from './unfinished-of.js';
 const timers = nodeTimers();
 
 /**
- * Serves a connection until its caller ends it, or is silent for too long. A connection outlives
- * its store, which would go on answering questions with its last state: `isOpen` ends that.
+ * Serves a connection until its caller ends it, or is silent for too long. A connection may
+ * outlive its store; once `isOpen` is false, questions fail instead of showing the last state.
  */
 export function serveStore(store: PublicStore, port: FramePort, isOpen = () => true): void {
   const shard = wholeStoreAsShard(store);
@@ -119,7 +124,7 @@ function valueHandlers(store: PublicStore, calls: ServedCalls): Handlers {
       });
     },
     openBlob: (number, manifest) => {
-      const chunks = store.blobs.readStream(new BlobReference(manifest), {});
+      const chunks = store.blobs.readStream(new BlobReference(Buffer.from(manifest)), {});
       resources.add(number, new ServedValue(chunks));
     },
   });

@@ -7,9 +7,10 @@ import type { LeasedCursor } from '../../store/contract/index.js';
 import type { Resource } from '../frames/index.js';
 import { entry } from './calls/codecs.js';
 
-/** Entries that are read at once. */
+/** Most entries of one read from the store. */
 const entriesMax = 1_000;
 
+/** Invariant: pages are read one at a time, and each entry that was read is sent once, in order. */
 export class ServedCursor implements Resource {
   readonly #cursor: LeasedCursor;
   /** Entries that were read and did not fit the last page. */
@@ -18,7 +19,7 @@ export class ServedCursor implements Resource {
   /** Serializes the reads of pages. */
   readonly #pages = new SerialQueue();
   #isAtEnd = false;
-  /** An entry that was sent expires or names a large value, so it is read again after a seek. */
+  /** A sent entry has a TTL or a large value, so the caller may not reuse it after a seek. */
   #hasVolatile = false;
 
   constructor(cursor: LeasedCursor) {
@@ -26,11 +27,11 @@ export class ServedCursor implements Resource {
   }
 
   /** Up to `count` entries, from `target` on if there is one; nothing at the end. */
-  next(count: number, target: Buffer | null): Promise<Uint8Array | undefined> {
+  next(count: number, target: Uint8Array | null): Promise<Uint8Array | undefined> {
     return this.#pages.take(() => this.#cursor.use(() => this.#page(count, target)));
   }
 
-  /** The first page. If it is whole, the caller needs the cursor no more. */
+  /** The first page. `isWhole`: it can replace the cursor, which may be closed. */
   async first(count: number): Promise<{ readonly page: Uint8Array; readonly isWhole: boolean }> {
     const page = (await this.next(count, null)) ?? new Uint8Array(0);
     return { page, isWhole: this.#isAtEnd && !this.#hasVolatile };
@@ -40,7 +41,7 @@ export class ServedCursor implements Resource {
     this.#cursor.close().catch(() => undefined); // No caller waits for it.
   }
 
-  async #page(count: number, target: Buffer | null): Promise<Uint8Array | undefined> {
+  async #page(count: number, target: Uint8Array | null): Promise<Uint8Array | undefined> {
     if (target !== null) {
       this.#cursor.seek(target);
       this.#ahead = [];

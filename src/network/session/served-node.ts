@@ -13,7 +13,12 @@ import {
   packageVersion,
   type Runtime,
 } from '../../runtime/io/index.js';
-import { type CallMeter, checkedGivenUp, checkedQuestion, type Observable } from '../../runtime/slo/index.js';
+import {
+  type CallMeter,
+  checkedGivenUp,
+  checkedQuestion,
+  type Observable,
+} from '../../runtime/slo/index.js';
 import type {
   NodeCoordinator,
   NodeReport,
@@ -41,7 +46,7 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly identity: () => NodeIdentity | null;
   /** The shard with this number; undefined when the node has none. */
   readonly serviceOf: (group: number) => ShardService | undefined;
-  /** Throws THEMIS_UNAVAILABLE while the node does not take part. */
+  /** Throws THEMIS_UNAVAILABLE while the node is not serving. */
   readonly engine: () => ServedEngine;
   /** Throws like `engine`. */
   readonly coordinator: () => NodeCoordinator;
@@ -63,6 +68,7 @@ export interface ServedEngine {
   takeSnapshot(): Promise<void>;
 }
 
+/** Invariant: a call is authorized, and then admitted, before its handler runs. */
 export class ServedNode {
   readonly #deps: ServedNodeDeps;
   readonly #shards = new Map<number, ServedReplica>();
@@ -75,14 +81,14 @@ export class ServedNode {
     this.#load = policy && new NodeLoad(policy, (shard) => serviceOf(shard) !== undefined);
   }
 
-  /** Connections that are served. */
+  /** The number of open connections. */
   get connections(): number {
     return this.#open.size;
   }
 
   /**
-   * Serves a connection until it ends or is silent for too long. That of another node has `admit`,
-   * which may refuse each call.
+   * Serves a connection until it ends or is silent for too long. The connection of another node has
+   * `admit`, which may refuse each call; only clients are refused for overload.
    */
   serve(port: FramePort, guard: SessionGuard, admit?: () => void): void {
     const check = new CallCheck(guard);
@@ -146,7 +152,7 @@ export class ServedNode {
     for (const answerer of [...this.#open]) answerer.close(error);
   }
 
-  /** A balanced address may lead a client to the very node that it asks for a relay to. */
+  /** Behind a load balancer, a client may ask this node for a relay to this node itself. */
   #openRelayed(node: number): FramePort {
     const { identity, openPeer, timers } = this.#deps;
     if (node !== identity()?.node) return openPeer(node);

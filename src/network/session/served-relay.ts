@@ -21,6 +21,10 @@ export function relayHandlers(
   });
 }
 
+/**
+ * Invariants: no call passes unchecked. `#bytes` is the sum of `#frames`; from `frameBytesMax` on,
+ * the other node's port is paused.
+ */
 class Relay implements Resource {
   readonly #port: FramePort;
   readonly #calls: RefusedCalls;
@@ -59,7 +63,7 @@ class Relay implements Resource {
     const { passed, failures } = this.#calls.split(frame);
     if (passed.length > 0) this.#hasRoom = this.#port.send(passed);
     if (failures.length > 0) {
-      // They follow the other node's greeting, and wait for a client that reads slowly.
+      // The client must get the other node's hello first. A slow client delays its failures.
       while ((!this.#hasGreeted || this.#isPaused) && this.#ended === null) {
         await this.#changes.wait();
       }

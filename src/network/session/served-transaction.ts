@@ -1,7 +1,7 @@
 /**
  * A transaction whose callback runs at the caller. The attempt is here, at the store: its reads,
- * the check at the commit, and the turns after a conflict. Writes stay at the caller until they are
- * committed.
+ * the check at the commit, and the turns after a conflict. Writes stay at the caller until the
+ * commit.
  *
  *   caller                                   here
  *   transaction ---------------------------> runs attempt 1
@@ -32,6 +32,7 @@ interface ServedAttempt {
   readonly end: (end: AttemptEnd) => void;
 }
 
+/** Invariants: attempts are numbered from 1, and only the newest runs. None begins after `close`. */
 export class ServedTransaction implements Resource {
   /** Settles when the transaction is over. */
   readonly outcome: Promise<void>;
@@ -90,7 +91,7 @@ export class ServedTransaction implements Resource {
   }
 }
 
-/** The caller itself has the callback's error. */
+/** The caller has the callback's own error, which it throws instead. */
 function abandoned(): ThemisError {
   return new ThemisError('THEMIS_ABORTED', 'The callback of the transaction failed.');
 }

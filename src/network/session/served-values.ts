@@ -78,11 +78,16 @@ async function* piecesOf(
 
 interface ArrivedChunk {
   readonly bytes: Uint8Array;
-  /** Answers the caller, which sends another one then. */
+  /** Answers `addChunk`, which lets the caller send another chunk. */
   readonly taken: () => void;
 }
 
-/** Chunks of a value as they arrive. */
+/**
+ * The chunks of a value as they arrive.
+ *
+ * Invariants: the queue is bounded by the caller's window. The iterator ends without an error only
+ * after the caller's end mark, so a lost connection never stores a truncated value.
+ */
 export class ArrivingValue implements Resource, AsyncIterable<Uint8Array> {
   #chunks: ArrivedChunk[] = [];
   #isWhole = false;
@@ -91,7 +96,7 @@ export class ArrivingValue implements Resource, AsyncIterable<Uint8Array> {
   #isClosed = false;
   readonly #changes = new Waiters();
 
-  /** Resolves when the store has taken the chunk. An empty one is the end. */
+  /** Resolves when the store has taken the chunk. An empty chunk marks the end. */
   add(bytes: Uint8Array): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     if (bytes.length === 0) {
@@ -115,7 +120,7 @@ export class ArrivingValue implements Resource, AsyncIterable<Uint8Array> {
     this.#changes.wake();
   }
 
-  /** Without its end, the value replaces nothing. */
+  /** Aborts the write, unless the store has read the whole value. */
   close(): void {
     this.#isClosed = true;
     for (const { taken } of this.#chunks) taken();

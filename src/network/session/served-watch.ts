@@ -43,7 +43,11 @@ export function watchHandlers(
   });
 }
 
-/** A follower whose calls may arrive before its feed is open. */
+/**
+ * A follower whose calls may arrive before its feed is open.
+ *
+ * Invariants: at most one `next` is pending. `closed` is final, and closes a feed that opens later.
+ */
 class ServedFollower implements Resource {
   readonly #open: () => Promise<ChangeFeed>;
   readonly #spans = new Set<number>();

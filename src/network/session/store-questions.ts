@@ -1,4 +1,4 @@
-/** Calls about a whole store that are rare: their arguments and answers are JSON. */
+/** Rare calls about a whole store. They share the method `ask`, and travel as JSON. */
 
 import type {
   TransactionListOptions,
@@ -10,14 +10,14 @@ import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { DeviceStatus, Health, StoreStatus } from '../../store/contract/index.js';
 
 export interface Greeting {
-  /** Of Themis. */
+  /** The package version. */
   readonly version: string;
   readonly process: number;
   /** The process exits when its work is done. */
   readonly isCommand: boolean;
   /** How long that process has run. */
   readonly ageMs: number;
-  /** See StoreWatches; earlier releases leave it out. */
+  /** See StoreWatches; release 0.1.0b leaves it out. */
   readonly storeId?: string | null;
 }
 
@@ -43,7 +43,7 @@ export interface StoreQuestions {
   addDevice: Question<{ readonly path: string; readonly isSpare: boolean }, DeviceStatus>;
   replaceDevice: Question<{ readonly device: number; readonly path: string }, DeviceStatus>;
   removeDevice: Question<{ readonly device: number }, null>;
-  /** Version 0.1 asks without `allowEmpty`, and gives and takes only a complete array. */
+  /** Release 0.1.0b sends no `allowEmpty`; to it and from it, the answer is a complete array. */
   unfinished: Question<
     TransactionListOptions,
     TransactionStatus[] | { transactions: TransactionStatus[]; missingShards: readonly number[] }

@@ -17,7 +17,7 @@ export function unfinishedOf({ unfinished = nothing }: PublicStore): UnfinishedT
   return unfinished;
 }
 
-/** The same for a store that may still be opening. */
+/** The unfinished transactions of a store that may still be opening. */
 export function whenOpened(opened: () => Promise<PublicStore>): UnfinishedTransactions {
   const here = async (): Promise<UnfinishedTransactions> => unfinishedOf(await opened());
   return {
@@ -27,7 +27,7 @@ export function whenOpened(opened: () => Promise<PublicStore>): UnfinishedTransa
   };
 }
 
-/** The same for the store of another process. */
+/** The unfinished transactions of a store that another process has open. */
 export function remoteUnfinished(
   ask: <Name extends QuestionName>(
     name: Name,
