@@ -4,8 +4,6 @@ import { DirectorySlots, RoutedStore, ShardLeader } from '../../cluster/router/i
 import type { CallPolicy } from '../../network/resilience/index.js';
 import type { RemoteNode } from '../../network/session/index.js';
 import {
-  askEvents,
-  askNodes,
   askReport,
   givenUpSender,
   notRelayed,
@@ -35,15 +33,15 @@ import {
 } from '../../store/contract/index.js';
 import { arenaText, scrapeOf } from '../../store/core/index.js';
 import { type BoundedKind, CallTimeout } from './call-timeout.js';
+import { ClusterAccess, type ClusterAccessDeps } from './cluster-access.js';
 import { reportOf, statusOf } from './cluster-report.js';
 import type { ClusterTracker } from './cluster-tracker.js';
 import { firstSlots } from './first-slots.js';
 import { NearReads, type NearReadsDeps } from './near-reads.js';
 import { NodeClock } from './node-clock.js';
-import { RemoteNodes, type RemoteNodesDeps } from './remote-nodes.js';
 import { SessionMetrics } from './session-metrics.js';
 
-export interface ClientStoreDeps extends Omit<RemoteNodesDeps, 'metrics'> {
+export interface ClientStoreDeps extends Omit<ClusterAccessDeps, 'cluster' | 'lost'> {
   readonly view: ClusterTracker;
   /** Ends the waits of `open`. */
   readonly signal?: AbortSignal;
@@ -60,6 +58,13 @@ export interface ClientStoreDeps extends Omit<RemoteNodesDeps, 'metrics'> {
   readonly near: NearReadsDeps | null;
 }
 
+interface ClientParts {
+  readonly access: ClusterAccess;
+  readonly sessionMetrics: SessionMetrics;
+  readonly metadata: ShardLeader;
+  readonly source: DirectorySlots;
+}
+
 type TimedMethod = 'getMany' | 'stat' | 'put' | 'delete' | 'write' | 'afterWrites';
 type ArgumentsOf<Method extends TimedMethod | 'iterate'> = Parameters<RoutedStore[Method]>;
 
@@ -67,18 +72,27 @@ export class ClientStore extends RoutedStore {
   readonly expiryClock: NodeClock;
   readonly calls: GivenUpCalls;
   readonly #deps: ClientStoreDeps;
-  readonly #nodes: RemoteNodes;
+  readonly #access: ClusterAccess;
+  readonly #sessionMetrics: SessionMetrics;
   readonly #metadata: ShardLeader;
   readonly #timeout: CallTimeout | null;
   readonly #sagaMeter: ReportedSagas;
 
   /** Throws THEMIS_UNAVAILABLE when no replica of the metadata shard answers. */
   static async open(deps: ClientStoreDeps): Promise<ClientStore> {
-    const nodes = new RemoteNodes({ ...deps, metrics: new SessionMetrics(deps.arena) });
     const { timers, hold, view, policy } = deps;
+    const sessionMetrics = new SessionMetrics(deps.arena);
+    const access = new ClusterAccess({
+      ...deps,
+      cluster: () => view.newest,
+      lost: (error) => {
+        view.refresh();
+        sessionMetrics.lost(error);
+      },
+    });
     const metadata = new ShardLeader({
       group: 0,
-      services: () => nodes.servicesOf(0),
+      services: () => access.services(0),
       timers,
       hold,
       policy,
@@ -88,7 +102,7 @@ export class ClientStore extends RoutedStore {
     const beganMs = deps.clock.monotonicMs();
     const close = (): void => {
       metadata.close();
-      nodes.close();
+      access.close();
     };
     deps.signal?.addEventListener('abort', close);
     try {
@@ -97,7 +111,7 @@ export class ClientStore extends RoutedStore {
         metadata,
         await firstSlots(metadata, deps.slackMs?.() ?? 0),
       );
-      const store = new ClientStore(deps, nodes, metadata, source);
+      const store = new ClientStore(deps, { access, sessionMetrics, metadata, source });
       // Iterators and snapshots are taken at once at known leaders. A shard may have none for long.
       const leftMs = Math.ceil(limits.clientLeadersMs - (deps.clock.monotonicMs() - beganMs));
       const waitMs = Math.max(leftMs, limits.clientRefreshMs) + (deps.slackMs?.() ?? 0);
@@ -115,21 +129,19 @@ export class ClientStore extends RoutedStore {
 
   private constructor(
     deps: ClientStoreDeps,
-    nodes: RemoteNodes,
-    metadata: ShardLeader,
-    source: DirectorySlots,
+    { access, sessionMetrics, metadata, source }: ClientParts,
   ) {
     const { kernel, clock, timers, hold, view, policy, arena, timeoutMs } = deps;
     const timeout = timeoutMs === undefined ? null : new CallTimeout(timers, timeoutMs);
-    const services = (shard: number): RemoteShard[] => nodes.servicesOf(shard);
+    const services = (shard: number): RemoteShard[] => access.services(shard);
     const replicas = {
       newest: () => view.newest,
-      replicasOf: (group: number) => nodes.replicasOf(group),
+      replicasOf: (group: number) => access.replicas(group),
     };
     const near = deps.near === null ? null : new NearReads(deps.near, replicas);
     const readNear = near === null ? null : near.getMany.bind(near);
     const sagaMeter = new ReportedSagas(defineSagaMetrics(arena), timers, async (events) => {
-      const all = nodes.all();
+      const all = access.nodes();
       const node = all.find(({ state }) => state !== 'closed') ?? all[0];
       if (node !== undefined) await sendSagaCounts(node, events);
     });
@@ -150,15 +162,16 @@ export class ClientStore extends RoutedStore {
       conflicted: defineConflicts(arena),
     });
     this.#deps = deps;
-    this.#nodes = nodes;
+    this.#access = access;
+    this.#sessionMetrics = sessionMetrics;
     this.#metadata = metadata;
     this.#timeout = timeout;
-    const ask = () => nodes.all().map((node) => node.wallClock());
+    const ask = () => access.nodes().map((node) => node.wallClock());
     this.expiryClock = new NodeClock({ clock, timers, ask });
     this.#sagaMeter = sagaMeter;
     this.calls = new GivenUpCalls(
       timers,
-      givenUpSender(() => nodes.all()),
+      givenUpSender(() => access.nodes()),
     );
   }
 
@@ -212,18 +225,16 @@ export class ClientStore extends RoutedStore {
 
   async events(query: EventQuery): Promise<ThemisEvent[]> {
     await this.#deps.view.update();
-    const { timers, slackMs } = this.#deps;
-    const ask = () => askEvents(this.#nodes.all(), { query, timers, slackMs });
-    return (await this.#nodes.round(ask)).events;
+    return (await this.#access.events(query)).events;
   }
 
   metrics(): Promise<string> {
-    this.#nodes.countConnections();
+    this.#sessionMetrics.count(this.#access.sessionStates());
     return arenaText(this.#deps.arena);
   }
 
   async scrape(): Promise<Scrape> {
-    this.#nodes.countConnections();
+    this.#sessionMetrics.count(this.#access.sessionStates());
     return scrapeOf(this.#deps.arena);
   }
 
@@ -235,23 +246,23 @@ export class ClientStore extends RoutedStore {
       flushed,
       within(timers, limits.leaderChangeMs + (slackMs?.() ?? 0), view.update()),
     ]);
-    return this.#nodes.round(() => askNodes(this.#nodes.all(), question, this.#deps));
+    return this.#access.observe(question);
   }
 
   /** At the known nodes, and then at those that have joined since the last look. */
   async takeSnapshot(): Promise<void> {
-    const known = this.#nodes.allDirect();
+    const known = this.#access.nodes('direct');
     await Promise.all(known.map(takeSnapshotAt));
     await this.#deps.view.update();
     const isNew = ({ number }: RemoteNode): boolean => known.every((one) => one.number !== number);
-    await Promise.all(this.#nodes.allDirect().filter(isNew).map(takeSnapshotAt));
+    await Promise.all(this.#access.nodes('direct').filter(isNew).map(takeSnapshotAt));
   }
 
   override async close(): Promise<void> {
     await Promise.all([super.close(), this.#sagaMeter.flush()]);
     await within(this.#deps.timers, limits.sloGivenUpWaitMs, this.calls.close());
     this.#metadata.close();
-    this.#nodes.close();
+    this.#access.close();
     this.#deps.view.close();
     await this.#deps.close();
   }
@@ -278,18 +289,18 @@ export class ClientStore extends RoutedStore {
   }
 
   #reports(): Promise<NodeAnswer[]> {
-    const first = this.#nodes.round(() => this.#firstReports());
+    const first = this.#access.repeatIfRefused(() => this.#firstReports());
     return simultaneous(first, this.#deps.timers, (number) => {
-      const node = this.#nodes.all().find((one) => one.number === number);
+      const node = this.#access.nodes().find((one) => one.number === number);
       return node && askReport(node);
     });
   }
 
   /** Asks the known nodes while the list of nodes is renewed, and then the new ones. */
   async #firstReports(): Promise<NodeAnswer[]> {
-    const asked = new Map(this.#nodes.all().map((node) => [node, askReport(node)]));
+    const asked = new Map(this.#access.nodes().map((node) => [node, askReport(node)]));
     const failure = await this.#deps.view.update();
-    const all = this.#nodes.all().map((node) => asked.get(node) ?? askReport(node));
+    const all = this.#access.nodes().map((node) => asked.get(node) ?? askReport(node));
     const answers = await Promise.all(all);
     // A client that is refused cannot tell how the cluster is.
     const isRefused = failure?.code === 'THEMIS_UNAUTHENTICATED';

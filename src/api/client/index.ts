@@ -3,17 +3,17 @@
  *
  *   connect          checks options, and opens the store
  *   client-store     the router over the shards of remote nodes
+ *   cluster-access   certificates, and a session with each node; needs no leader
  *   node-finder      asks any node for a description of the cluster
  *   cluster-tracker  the newest description, refreshed when a node cannot be reached
- *   remote-nodes     a session with each node, by the routes that NodeDialer chooses
+ *   observe-cluster  the same access for the command line and the console
  *
  * Invariants: a client holds no state but sessions; its view of the cluster is a hint, and the
  * nodes refuse outdated calls. Nothing is sent on a session before its node has named the client's
  * cluster. May import: earlier groups, level, database.
  */
 
-export { ClusterObserver } from './cluster-observer.js';
+export type { ClusterAccess } from './cluster-access.js';
 export { connect, connectWithin } from './connect.js';
 export { type ConnectOptions, isSourceOfNodes } from './connect-options.js';
-export { noAnswer } from './no-answer.js';
-export { observeCluster } from './observe-cluster.js';
+export { noAnswer, observeCluster, type ReachedCluster, reachCluster } from './observe-cluster.js';

@@ -1,82 +1,115 @@
-/** Follows the health and the events of a cluster without a store, so without any leader. */
+/** A cluster for the command line and the console: its nodes without a store, so without leaders. */
 
-import type { KnownCluster } from '../../network/rpc/index.js';
+import type { KnownCluster, RpcClient } from '../../network/rpc/index.js';
 import { checkCluster } from '../../network/session/index.js';
+import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
-import { nodeBackgroundFiles, nodeClock, nodeTimers } from '../../runtime/io/index.js';
+import { holdProcess, nodeBackgroundFiles, nodeClock, nodeTimers } from '../../runtime/io/index.js';
 import type { Observable } from '../../runtime/slo/index.js';
 import { type Health, judge } from '../../store/contract/index.js';
-import { ClusterObserver } from './cluster-observer.js';
+import type { ChannelDeps, ClusterAccess } from './cluster-access.js';
 import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
-import { noAnswer } from './no-answer.js';
+
+export interface ReachedCluster {
+  /** The addresses that the caller gave. */
+  readonly endpoints: readonly string[];
+  /** The list of nodes and shards that `access` uses. The caller may assign a newer one. */
+  cluster: KnownCluster;
+  readonly client: RpcClient;
+  readonly access: ClusterAccess;
+  close(): void;
+}
+
+export interface ReachDeps extends ChannelDeps {
+  /** The folder of certificates; null for plaintext. */
+  readonly certificates: string | null;
+  /** Reads the list of nodes from the endpoints. */
+  readonly describe: (client: RpcClient) => Promise<KnownCluster>;
+}
+
+/** Throws THEMIS_CERTIFICATE_INVALID, and the errors of `describe`. */
+export async function reachCluster(
+  endpoints: readonly string[],
+  deps: ReachDeps,
+): Promise<ReachedCluster> {
+  // Loaded lazily: embedded stores need no network code.
+  const { ClusterAccess, openChannels } = await import('./cluster-access.js');
+  const channels = await openChannels(deps.certificates, 'any', deps);
+  const { client, sessions } = channels;
+  const cluster = await deps.describe(client).catch((error: unknown) => {
+    channels.close();
+    throw error;
+  });
+  const access: ClusterAccess = new ClusterAccess({
+    ...sessions,
+    clock: deps.clock,
+    timers: deps.timers,
+    hold: holdProcess,
+    cluster: () => reached.cluster,
+    given: () => endpoints,
+  });
+  const close = (): void => {
+    access.close();
+    channels.close();
+  };
+  const reached = { endpoints, cluster, client, access, close };
+  return reached;
+}
 
 export interface ObservedCluster extends Observable {
-  /** The addresses that the endpoints stood for at the start. */
+  /** The addresses that the endpoints resolved to at the start. */
   readonly given: readonly string[];
-  /** Judges by the last known directory if no node answers. */
+  /** Uses the last known list of nodes if no node answers. */
   health(): Promise<Health>;
   events(query: EventQuery): Promise<ThemisEvent[]>;
   close(): Promise<void>;
 }
 
-/** `endpoints`: as for `connect`. Throws as `noAnswer` when none answers. */
+/** Follows a cluster as its nodes change. `endpoints`: as for `connect`. Throws `noAnswer`. */
 export async function observeCluster(
   endpoints: string | readonly string[],
   options: Pick<ConnectOptions, 'certificates' | 'insecure'>,
 ): Promise<ObservedCluster> {
   const places = validateConnectOptions(endpoints, options);
-  // Loaded only now: embedded stores need none of it.
-  const { clusterAt, identityOf, RpcClient } = await import('../../network/rpc/index.js');
-  const { CertificateFolder } = await import('../../network/security/index.js');
+  const { clusterAt } = await import('../../network/rpc/index.js');
   const { addressesAt } = await import('../../network/discovery/index.js');
-  const { certificates: path } = options;
   const [files, clock, timers] = [nodeBackgroundFiles(), nodeClock(), nodeTimers()];
   const given = await addressesAt(places, files, timers);
-  const certificates =
-    path === undefined
-      ? null
-      : await CertificateFolder.open({ path, kind: 'any', files, clock, timers });
-  const client = new RpcClient({ certificates, timers });
-  const close = (): void => {
-    client.close();
-    certificates?.close();
-  };
-  const describe = (known: KnownCluster | null): Promise<KnownCluster> => {
+  const describe = (client: RpcClient, known?: KnownCluster): Promise<KnownCluster> => {
     const addresses = new Set([...given, ...(known?.nodes.map(({ address }) => address) ?? [])]);
     const asked = [...addresses].map(async (address) => {
-      const found = await clusterAt(client, address, addresses.size === 1 && known === null);
+      const found = await clusterAt(client, address, addresses.size === 1 && !known);
       checkCluster(address, found.clusterId, (known ?? found).clusterId);
-      return known !== null && known.revision > found.revision ? known : found;
+      return known && known.revision > found.revision ? known : found;
     });
     return Promise.any(asked).catch(({ errors }: AggregateError) => {
-      if (known !== null) return known;
+      if (known) return known;
       throw noAnswer(new Map([...addresses].map((address, at) => [address, errors[at]])));
     });
   };
-  let cluster = await describe(null).catch((error: unknown) => {
-    close();
-    throw error;
-  });
-  const observer = new ClusterObserver({
-    clock,
-    timers,
-    cluster: () => cluster,
-    given: () => given,
-    openSession: (address) => client.shared(address).openSession(),
-    identify: (address) => identityOf(client.shared(address)),
-    slackMs: () => client.slackMs,
-  });
+  const { certificates = null } = options;
+  const reached = await reachCluster(given, { certificates, describe, files, clock, timers });
+  const { access, client } = reached;
   return {
     given,
     async health() {
-      cluster = await describe(cluster);
-      return judge(await observer.report());
+      reached.cluster = await describe(client, reached.cluster);
+      return judge(await access.report());
     },
-    events: async (query) => (await observer.events(query)).events,
-    observe: (question) => observer.observe(question),
-    async close() {
-      observer.close();
-      close();
-    },
+    events: async (query) => (await access.events(query)).events,
+    observe: (question) => access.observe(question),
+    close: async () => reached.close(),
   };
+}
+
+/**
+ * The error of a query that failed at every address. Its code is THEMIS_UNAUTHENTICATED if any node
+ * refused the certificate, and otherwise THEMIS_UNAVAILABLE.
+ */
+export function noAnswer(failures: ReadonlyMap<string, unknown>): ThemisError {
+  const errors = [...failures.values()];
+  const refusal = errors.find((one) => isThemisError(one, 'THEMIS_UNAUTHENTICATED'));
+  const reasons = [...failures].map(([address, error]) => `${address}: ${messageOf(error)}`);
+  const code = refusal === undefined ? 'THEMIS_UNAVAILABLE' : 'THEMIS_UNAUTHENTICATED';
+  return new ThemisError(code, `No node could answer. ${reasons.join(' ')}`);
 }

@@ -2,8 +2,7 @@
 
 import type { ResolverDeps } from '../../network/discovery/index.js';
 import { CallPolicy, PeerCalls } from '../../network/resilience/index.js';
-import { clusterOf, type Dial, identityOf, RpcClient } from '../../network/rpc/index.js';
-import { CertificateFolder } from '../../network/security/index.js';
+import { clusterOf, type Dial } from '../../network/rpc/index.js';
 import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
@@ -22,6 +21,7 @@ import {
 import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
 import { ClientStore } from './client-store.js';
+import { openChannels } from './cluster-access.js';
 import { ClusterTracker } from './cluster-tracker.js';
 import type { ConnectOptions } from './connect-options.js';
 import { checkLoopback, isSilence, NodeFinder } from './node-finder.js';
@@ -127,17 +127,14 @@ async function openOnce(
   options: ConnectOptions,
   machine: OpeningMachine,
 ): Promise<ClientStore> {
-  const { clock, timers, files, random, hold, kernel, dial, signal } = machine;
-  const { certificates: path, zone = null, balancer = 'power-of-two', timeoutMs } = options;
-  const certificates =
-    path === undefined
-      ? null
-      : await CertificateFolder.open({ path, kind: 'client', files, clock, timers });
+  const { clock, timers, random, hold, signal } = machine;
+  const { certificates = null, zone = null, balancer = 'power-of-two', timeoutMs } = options;
+  const channels = await openChannels(certificates, 'client', machine);
+  const { client, sessions } = channels;
   const arena = new MetricsArena();
   const policy = new CallPolicy({ clock, timers, random, arena });
   const peers = new PeerCalls(policy, hold);
-  const client = new RpcClient({ certificates, timers, dial });
-  const closing: { close(): void }[] = certificates === null ? [client] : [client, certificates];
+  const closing: { close(): void }[] = [channels];
   const close = async (): Promise<void> => {
     for (const one of closing) one.close();
   };
@@ -164,24 +161,19 @@ async function openOnce(
     const { readPreference, maxStalenessMs = limits.staleReadMs } = options;
     const near = { maxStalenessMs, balancer, zone, clock, random, calls: peers };
     return await ClientStore.open({
+      ...machine,
+      ...sessions,
       view,
-      kernel,
-      clock,
-      timers,
-      hold,
       policy,
       arena,
       timeoutMs,
       close,
-      signal,
       restoring: options.restoring === true,
       given: () => finder.given,
       openSession: (address) => {
         if (certificates === null) checkLoopback(address);
-        return client.shared(address).openSession();
+        return sessions.openSession(address);
       },
-      identify: (address) => identityOf(client.shared(address)),
-      slackMs: () => client.slackMs,
       near: readPreference === 'nearest' ? near : null,
     });
   } catch (error) {

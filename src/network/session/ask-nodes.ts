@@ -3,9 +3,9 @@
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../../runtime/events/index.js';
-import { type FramePort, RunDeadline, type Timers, within } from '../../runtime/io/index.js';
+import { RunDeadline, type Timers, within } from '../../runtime/io/index.js';
 import { foreignCause, type NodeAnswer, type NodeReport } from '../../store/contract/index.js';
-import { RemoteNode, type RemoteNodeDeps } from './remote-node.js';
+import type { RemoteNode } from './remote-node.js';
 
 export interface GatheredEvents {
   readonly events: ThemisEvent[];
@@ -109,43 +109,4 @@ export function inTime<T>(answer: Promise<T>, { timers, slackMs }: Patience): Pr
     let deadline = new RunDeadline(timers, waitMs, passed);
     answer.then(resolve, reject).finally(() => deadline.cancel());
   });
-}
-
-interface NodePlace {
-  readonly node: number;
-  readonly address: string;
-}
-
-export interface NodeSessionsDeps extends Pick<RemoteNodeDeps, 'timers' | 'hold'> {
-  readonly openSession: (node: NodePlace) => FramePort;
-}
-
-/** A session with each node of a list that changes. */
-export class NodeSessions {
-  readonly #deps: NodeSessionsDeps;
-  #nodes = new Map<string, RemoteNode>();
-
-  constructor(deps: NodeSessionsDeps) {
-    this.#deps = deps;
-  }
-
-  /** Ends the sessions with all other nodes. */
-  to(places: readonly NodePlace[]): RemoteNode[] {
-    const { timers, hold, openSession } = this.#deps;
-    const before = this.#nodes;
-    this.#nodes = new Map(
-      places.map((place) => {
-        const key = `${place.node} ${place.address}`;
-        const connect = () => openSession(place);
-        const deps = { number: place.node, timers, hold, connect, lost: () => undefined };
-        return [key, before.get(key) ?? new RemoteNode(deps)];
-      }),
-    );
-    for (const [key, node] of before) if (!this.#nodes.has(key)) node.close();
-    return [...this.#nodes.values()];
-  }
-
-  close(): void {
-    this.to([]);
-  }
 }

@@ -15,7 +15,7 @@ import {
   type Timers,
 } from '../../runtime/io/index.js';
 import { foreignCause } from '../../store/contract/index.js';
-import { checkIdentity, identityIn, type NodeIdentity } from './node-identity.js';
+import { identityIn, type NodeIdentity } from './node-identity.js';
 
 export interface NodeRoute {
   readonly open: () => FramePort;
@@ -35,14 +35,6 @@ export interface CheckedPortDeps<Route> {
   readonly isFirstFinal?: boolean;
   /** Called with the route that is used, or with null when all have failed. */
   readonly settled?: (route: Route | null) => void;
-}
-
-/** A session of one node with another. A peer that sends no identity is trusted. */
-export function peerPort(timers: Timers, wanted: NodeIdentity, open: () => FramePort): FramePort {
-  const check = (found: NodeIdentity | null): void => {
-    if (found !== null) checkIdentity(`The address of node ${wanted.node}`, found, wanted);
-  };
-  return new CheckedPort({ timers, routes: [{ open, check }] });
 }
 
 /** Invariants: at most one route is used. Once settled, every other port that was tried is ended. */

@@ -14,15 +14,13 @@ export {
   askReport,
   askReports,
   type GatheredEvents,
-  NodeSessions,
   simultaneous,
 } from './ask-nodes.js';
-export { CheckedPort, type NodeRoute, notRelayed, peerPort } from './checked-port.js';
+export { notRelayed } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
-export { type NamedRoute, NodeDialer } from './node-dialer.js';
-export { checkCluster, checkIdentity, type NodeIdentity } from './node-identity.js';
+export { checkCluster, type NodeIdentity } from './node-identity.js';
+export { NodeTable, type NodeTableDeps, type SessionLane } from './node-table.js';
 export { askNodes, givenUpSender, sendSagaCounts } from './observe-calls.js';
-export { RelayedPort } from './relayed-port.js';
 export { RemoteFragments } from './remote-fragments.js';
 export { RemoteNode } from './remote-node.js';
 export { RemoteShard } from './remote-shard.js';

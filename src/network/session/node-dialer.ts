@@ -103,6 +103,13 @@ export class NodeDialer {
     return this.#attempt;
   }
 
+  /** Connects without a relay. The outcome does not affect the routes that `connect` chooses. */
+  connectDirect(): FramePort {
+    const { timers, own, entrances } = this.#deps;
+    const forwarded = entrances().filter(({ kind }) => kind === 'forwarded');
+    return new CheckedPort({ timers, routes: [own, ...forwarded] });
+  }
+
   /** To be called when a connection has ended by a failure. */
   lost(error: unknown): void {
     const route = this.#used;

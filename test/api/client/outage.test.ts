@@ -1,23 +1,16 @@
 /** The sessions of clients and of nodes, while nodes hang and after they are back. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type {
-  ClusterDescription,
-  ClusterTracker,
-} from '../../../src/api/client/cluster-tracker.js';
-import { RemoteNodes } from '../../../src/api/client/remote-nodes.js';
-import { SessionMetrics } from '../../../src/api/client/session-metrics.js';
-import { RoutedPeers } from '../../../src/cluster/member/peers/routed-peers.js';
-import { noGuard, type RemoteShard, ServedNode } from '../../../src/network/session/index.js';
-import type {
-  Introduction,
-  NodeMembership,
-  NodeRecord,
-} from '../../../src/protocols/metadata/index.js';
+import { ClusterAccess } from '../../../src/api/client/cluster-access.js';
+import {
+  NodeTable,
+  noGuard,
+  type RemoteShard,
+  ServedNode,
+} from '../../../src/network/session/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { type FramePort, memoryFramePorts } from '../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 import { VirtualTime } from '../../network/resilience/virtual-time.js';
 
 type ServedNodeDeps = ConstructorParameters<typeof ServedNode>[0];
@@ -69,28 +62,20 @@ class Outage extends VirtualTime {
     for (const [node, far] of this.#waiting.splice(0)) this.#serve(node, far);
   }
 
-  client(): RemoteNodes {
-    const newest: ClusterDescription = { revision: 1, clusterId: 'a', nodes: records, shards: [] };
-    return new RemoteNodes({
-      ...{ clock: this.clock, timers: this.timers, hold, openSession: this.openSession },
-      view: { newest, refresh() {} } as ClusterTracker,
-      given: () => [],
-      identify: () => Promise.reject(new Error('every node sends its identity')),
-      metrics: new SessionMetrics(new MetricsArena()),
-    });
+  client(): ClusterAccess {
+    const { clock, timers, openSession } = this;
+    const cluster = () => ({ revision: 1, clusterId: 'a', nodes: records, shards: [] });
+    return new ClusterAccess({ clock, timers, hold, openSession, cluster, given: () => [] });
   }
 
   /** Of a fourth node, which hears none of the three while they hear each other. */
-  peers(): RoutedPeers {
-    const nodes: readonly Partial<NodeRecord>[] = records;
-    const answer: Partial<Introduction> = { heard: numbers };
-    return new RoutedPeers({
-      ...{ clock: this.clock, timers: this.timers },
-      engine: { isLinked: () => false },
-      membership: () => ({ clusterId: 'a', self: { node: 4 }, nodes }) as NodeMembership,
-      gossip: { answers: new Map(records.map(({ address }) => [address, answer as Introduction])) },
-      links: { openSession: this.openSession },
-    });
+  peers(): NodeTable {
+    const { clock, timers, openSession } = this;
+    const mesh = {
+      isLinked: () => false,
+      neighbours: (target: number) => records.filter(({ node }) => node !== target),
+    };
+    return new NodeTable({ clock, timers, hold, openSession, mesh, clusterId: () => 'a' });
   }
 
   /** One call after the other, so that no timer finds the connection unused. */
@@ -122,10 +107,10 @@ class Outage extends VirtualTime {
 }
 
 const callers: Record<string, (outage: Outage) => RemoteShard[]> = {
-  'a client': (outage) => outage.client().servicesOf(1),
+  'a client': (outage) => outage.client().services(1),
   'a node': (outage) => {
     const peers = outage.peers();
-    return records.map((record) => peers.shardAt(record, 1));
+    return records.map((record) => peers.shard(record, 1));
   },
 };
 
@@ -168,7 +153,7 @@ for (const [name, shardsOf] of Object.entries(callers)) {
 
 test('an address that stays silent is probed ever less', async () => {
   const outage = new Outage();
-  const shard = await reachOnce(outage, outage.client().servicesOf(1));
+  const shard = await reachOnce(outage, outage.client().services(1));
   outage.silent.add(1);
   const callFor = async (durationMs: number): Promise<void> => {
     for (let ms = 0; ms < durationMs; ms += 500) {
@@ -185,8 +170,8 @@ test('an address that stays silent is probed ever less', async () => {
 test('a snapshot takes no relay, and fails as unavailable only while it has to', async () => {
   const outage = new Outage();
   const client = outage.client();
-  const shard = await reachOnce(outage, client.servicesOf(1));
-  const take = () => must(client.allDirect()[0], 'it is listed').takeSnapshot();
+  const shard = await reachOnce(outage, client.services(1));
+  const take = () => must(client.nodes('direct')[0], 'it is listed').takeSnapshot();
   outage.silent.add(1);
   await outage.keepBusy(shard, 2000);
   const refused = take().catch(codeOf);

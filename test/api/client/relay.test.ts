@@ -5,7 +5,8 @@ import * as assert from 'uvu/assert';
 import { Answerer, type Serve } from '../../../src/network/frames/answerer.js';
 import { RefusedCalls } from '../../../src/network/frames/index.js';
 import { methods } from '../../../src/network/session/calls/table.js';
-import { RelayedPort, RemoteNode, RemoteShard } from '../../../src/network/session/index.js';
+import { RemoteNode, RemoteShard } from '../../../src/network/session/index.js';
+import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { codeOf, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import {
   type FramePort,

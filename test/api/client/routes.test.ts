@@ -1,7 +1,7 @@
 /** The time until a client takes a relay, by the state of the node's own address. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RemoteNodes } from '../../../src/api/client/remote-nodes.js';
+import { ClusterAccess } from '../../../src/api/client/cluster-access.js';
 import { CheckedPort } from '../../../src/network/session/checked-port.js';
 import { type NamedRoute, NodeDialer } from '../../../src/network/session/node-dialer.js';
 import { codeOf, messageOf, must, ThemisError } from '../../../src/runtime/base/index.js';
@@ -168,16 +168,18 @@ test('the silence of one route does not hide the refusal on another', async () =
   for (const [errors, code, text] of failures) {
     const [time, left] = [new VirtualTime(), [...errors]];
     const records = [{ node: 1, address: 'listed', zone: '' }];
-    const nodes = new RemoteNodes({
-      ...{ clock: time.clock, timers: time.timers, hold: () => () => undefined },
-      view: { newest: { revision: 1, clusterId: 'a', nodes: records, shards: [] }, refresh() {} },
+    const nodes = new ClusterAccess({
+      clock: time.clock,
+      timers: time.timers,
+      hold: () => () => undefined,
+      cluster: () => ({ revision: 1, clusterId: 'a', nodes: records, shards: [] }),
       given: () => ['forward'],
       identify: () => Promise.reject(new Error('no node answers')),
       openSession: () => {
         throw left.shift();
       },
     });
-    const asked = must(nodes.all()[0], 'there is one').report();
+    const asked = must(nodes.nodes()[0], 'there is one').report();
     const error = await time.until(asked.catch((thrown: unknown) => thrown));
     assert.is(codeOf(foreignCause(error) ?? error), code);
     assert.match(messageOf(error), text);

@@ -11,13 +11,13 @@ import { methods } from '../../../src/network/session/calls/table.js';
 import {
   askNodes,
   givenUpSender,
-  RelayedPort,
   RemoteFragments,
   RemoteNode,
   RemoteShard,
   RemoteStore,
   sendSagaCounts,
 } from '../../../src/network/session/index.js';
+import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { SessionTransaction } from '../../../src/network/session/session-transaction.js';
 import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
 import { asInternal, BlobReference, type StoreCursor } from '../../../src/storage/state/index.js';

@@ -1,32 +1,21 @@
 /** The verdict as one node sees it: it collects the reports of the others, and judges them. */
 
-import { askReports, NodeSessions, type RemoteNode } from '../../../network/session/index.js';
-import {
-  groupOf,
-  type NodeMembership,
-  type NodeRecord,
-} from '../../../protocols/metadata/index.js';
+import { askReports, type RemoteNode } from '../../../network/session/index.js';
+import { groupOf, type NodeMembership } from '../../../protocols/metadata/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import {
-  type FramePort,
-  type TimerHandle,
-  type Timers,
-  within,
-} from '../../../runtime/io/index.js';
+import { type TimerHandle, type Timers, within } from '../../../runtime/io/index.js';
 import {
   type Health,
   judge,
   type NodeReport,
   type PlacedShard,
 } from '../../../store/contract/index.js';
-import { otherNodes } from '../directory/known-nodes.js';
-import { heldByServer } from '../node-links.js';
 
 export interface HealthWatchDeps {
   readonly timers: Timers;
   readonly events: EventRecorder;
-  readonly openSession: (peer: Pick<NodeRecord, 'node' | 'address'>) => FramePort;
+  readonly peers: { reporters(): RemoteNode[] };
   /** Null until the node has read the directory. */
   readonly directory: () => NodeMembership | null;
   readonly report: () => NodeReport;
@@ -41,7 +30,6 @@ const overtakeMs = 200;
 
 export class HealthWatch {
   readonly #deps: HealthWatchDeps;
-  readonly #sessions: NodeSessions;
   /** Null before the first collection. */
   latest: Health | null = null;
   #running: Promise<Health | null> | null = null;
@@ -52,13 +40,10 @@ export class HealthWatch {
   #timer: TimerHandle | null = null;
   #resume: (() => void) | null = null;
   #recorded = '';
-  /** This node's, when the sessions were opened. */
-  #incarnation: number | undefined;
   #isClosed = false;
 
   constructor(deps: HealthWatchDeps) {
     this.#deps = deps;
-    this.#sessions = new NodeSessions({ ...deps, hold: heldByServer });
   }
 
   /** Collects now, and again after each pause. A pause of null lasts until `resume`. */
@@ -105,17 +90,13 @@ export class HealthWatch {
 
   /** A session with each other node. */
   others(): RemoteNode[] {
-    const known = this.#isClosed ? null : this.#deps.directory();
-    // A session names its caller once, and peers refuse that of a fenced incarnation for good.
-    if (known?.self.incarnation !== this.#incarnation) this.#sessions.to([]);
-    this.#incarnation = known?.self.incarnation;
-    return this.#sessions.to(otherNodes(known).filter(({ state }) => state !== 'LEFT'));
+    const { directory, peers } = this.#deps;
+    return this.#isClosed || directory() === null ? [] : peers.reporters();
   }
 
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
-    this.#sessions.close();
   }
 
   async #collect(round: number): Promise<Health | null> {

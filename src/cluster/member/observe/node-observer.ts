@@ -38,7 +38,7 @@ export interface NodeObserverDeps {
   readonly directory: string;
   readonly gossip: Gossip;
   readonly slots: NodeSlots;
-  readonly openSession: HealthWatchDeps['openSession'];
+  readonly peers: HealthWatchDeps['peers'];
   /** `isCalm`: see NodeRounds. */
   readonly node: { readonly address: string; readonly phase: NodePhase; readonly isCalm: boolean };
   readonly state: () => {
@@ -82,7 +82,7 @@ export class NodeObserver {
     this.#watch = new HealthWatch({
       timers: environment.timers,
       events: environment.events,
-      openSession: deps.openSession,
+      peers: deps.peers,
       directory: () => (record.current?.revision === 0 ? null : record.current),
       report: () => this.report(),
       received: ({ groups }) => {

@@ -6,36 +6,35 @@
 import type { CallPolicy } from '../../../network/resilience/index.js';
 import { groupOf, type NodeRecord, slotOf } from '../../../protocols/metadata/index.js';
 import { isThemisError, must } from '../../../runtime/base/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
 import type { KindNumber } from '../../../runtime/slo/index.js';
 import type { ShardService } from '../../../store/contract/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 import { RoutedStore, VersionProofs } from '../../router/index.js';
-import type { Gossip } from '../directory/gossip.js';
+import type { NodeContext } from '../directory/node-context.js';
 import { heldByServer } from '../node-links.js';
-import { RoutedPeers, type RoutedPeersDeps } from './routed-peers.js';
+import type { NodePeers } from './node-peers.js';
 
-export interface NodeStoreDeps extends RoutedPeersDeps {
-  readonly kernel: Kernel;
-  readonly policy: CallPolicy;
+export interface NodeStoreDeps {
+  readonly node: Pick<NodeContext, 'environment' | 'record' | 'gossip'>;
   readonly engine: NodeEngine;
-  readonly gossip: Gossip;
+  readonly peers: NodePeers;
+  readonly policy: CallPolicy;
 }
 
 export class NodeStore extends RoutedStore {
   readonly #deps: NodeStoreDeps;
-  readonly #peers: RoutedPeers;
   readonly #proofs = new Map<number, VersionProofs>();
 
   constructor(deps: NodeStoreDeps) {
-    const { kernel, clock, timers, engine, membership, gossip } = deps;
-    const peers = new RoutedPeers(deps);
+    const { node, engine, peers } = deps;
+    const { clock, timers } = node.environment;
+    const membership = () => node.record.membership;
     const serviceAt = (record: NodeRecord, group: number): ShardService | undefined => {
       const isOwn = record.node === membership().self.node;
-      return isOwn ? engine.serviceOf(group) : peers.shardAt(record, group);
+      return isOwn ? engine.serviceOf(group) : peers.shard(record, group);
     };
     super({
-      kernel,
+      kernel: engine.kernel,
       clock,
       timers,
       hold: heldByServer,
@@ -45,20 +44,19 @@ export class NodeStore extends RoutedStore {
       services: (shard) => {
         const { shards, nodes } = membership();
         const record = shards.find((one) => one.shard === groupOf(shard));
-        const records = nodes.filter(({ node }) => record?.members.includes(node) === true);
+        const records = nodes.filter((one) => record?.members.includes(one.node) === true);
         return records.flatMap((one) => serviceAt(one, shard) ?? []);
       },
       source: {
         get slots() {
           return must(membership().slots, 'a node that serves has a map');
         },
-        refresh: () => gossip.round(),
+        refresh: () => node.gossip.round(),
       },
       form: 'node',
       commitCalls: engine.monitor.calls,
     });
     this.#deps = deps;
-    this.#peers = peers;
   }
 
   gaveUp(kind: KindNumber): void {
@@ -67,8 +65,9 @@ export class NodeStore extends RoutedStore {
 
   /** Reads this node's replica if it is new enough, and otherwise at the leader. */
   async getWithin(key: Uint8Array, maxStalenessMs: number): Promise<Buffer | undefined> {
-    const { membership, kernel, engine, clock } = this.#deps;
-    const shard = membership().slots?.ownerOf(slotOf(key, kernel));
+    const { node, engine } = this.#deps;
+    const { clock } = node.environment;
+    const shard = node.record.membership.slots?.ownerOf(slotOf(key, engine.kernel));
     const own = shard === undefined ? undefined : engine.serviceOf(shard);
     if (shard === undefined || own === undefined) return this.get(key);
     const proofs = this.#proofs.get(shard) ?? new VersionProofs(this.routeTo(shard).leader, clock);
@@ -81,10 +80,5 @@ export class NodeStore extends RoutedStore {
       if (!isThemisError(error) || error.code === 'THEMIS_UNAVAILABLE') throw error;
       return this.get(key);
     }
-  }
-
-  override async close(): Promise<void> {
-    await super.close();
-    this.#peers.close();
   }
 }

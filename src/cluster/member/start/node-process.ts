@@ -1,17 +1,16 @@
 /** A running node and its phases, from listening to stopped. */
 
 import { CallPolicy } from '../../../network/resilience/index.js';
-import { peerPort, ServedNode } from '../../../network/session/index.js';
+import { ServedNode } from '../../../network/session/index.js';
 import type {
   GroupMembers,
   Introduction,
   NodeMembership,
-  NodeRecord,
 } from '../../../protocols/metadata/index.js';
 import { Deferred, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventFile } from '../../../runtime/events/index.js';
-import { type FramePort, type Network, packageVersion } from '../../../runtime/io/index.js';
+import { type Network, packageVersion } from '../../../runtime/io/index.js';
 import { type SloOptions, type SloReport, sloOf } from '../../../runtime/slo/index.js';
 import { MetricsArena } from '../../../runtime/telemetry/index.js';
 import type { Health } from '../../../store/contract/index.js';
@@ -32,7 +31,6 @@ import {
   identityOf,
   introductionOf,
   placedGroups,
-  sharesShard,
   wantedMembers,
 } from '../directory/known-nodes.js';
 import { LeaderDuties } from '../directory/leader-duties.js';
@@ -52,7 +50,7 @@ import { nodeFailure } from '../node-failure.js';
 import { heldByServer, type NodeEnvironment, type NodeHandlers } from '../node-links.js';
 import { NodeObserver } from '../observe/node-observer.js';
 import { startProbe } from '../observe/shard-probe.js';
-import { FragmentPeers } from '../peers/fragment-peers.js';
+import { NodePeers } from '../peers/node-peers.js';
 import { NodeStore } from '../peers/node-store.js';
 import { replicaStatuses } from '../replica-statuses.js';
 import { PlaceFinder } from './find-place.js';
@@ -84,7 +82,7 @@ export class NodeProcess implements RunningNode {
   readonly #calls: ServedNode;
   readonly #policy: CallPolicy;
   readonly #callMetrics = new MetricsArena();
-  readonly #peers: FragmentPeers;
+  readonly #peers: NodePeers;
   readonly #journals = new KnownJournals(() => {
     if (this.#engine === null) return null;
     const { self, groups } = this.#record.membership;
@@ -110,13 +108,7 @@ export class NodeProcess implements RunningNode {
     this.#record = record;
     this.#watch = new TopologyWatch(record);
     this.#policy = new CallPolicy({ clock, timers, random, arena: this.#callMetrics });
-    this.#peers = new FragmentPeers({
-      policy: this.#policy,
-      openSession: (peer) => this.#openSession(peer),
-      membership: () => record.current,
-      isHeard: (record) => this.#isReachable(record),
-      lossesOf: (node) => this.#gossip.fragmentLosses.get(node) ?? 0,
-    });
+    this.#peers = new NodePeers(this, this.#policy);
     this.#calls = new ServedNode({
       clock,
       timers,
@@ -128,7 +120,7 @@ export class NodeProcess implements RunningNode {
       coordinator: () => this.#routed().coordinator,
       report: () => this.observer.report(),
       events: environment.events,
-      openPeer: (node) => this.#peers.open(node),
+      openPeer: (node) => this.#peers.openRelayed(node),
     });
     this.#gossip = this.#createGossip(environment);
     const introductions = () => [this.#introduction(), ...this.#gossip.answers.values()];
@@ -167,7 +159,7 @@ export class NodeProcess implements RunningNode {
       zone: deps.zone,
       directory: folder.directory,
       state: () => ({ waitsFor: this.#waitsFor(), engine: this.#engine }),
-      openSession: (peer) => this.#openSession(peer),
+      peers: this.#peers,
     });
     this.#rounds = new NodeRounds({ ...environment, gossip, observer: this.observer });
   }
@@ -188,6 +180,22 @@ export class NodeProcess implements RunningNode {
 
   get phase(): NodePhase {
     return this.#phase;
+  }
+
+  get environment(): NodeEnvironment {
+    return this.#deps.environment;
+  }
+
+  get record(): MembershipRecord {
+    return this.#record;
+  }
+
+  get gossip(): Gossip {
+    return this.#gossip;
+  }
+
+  get engine(): NodeEngine | null {
+    return this.#engine;
   }
 
   get isCalm(): boolean {
@@ -318,7 +326,7 @@ export class NodeProcess implements RunningNode {
       events,
       directory: this.#deps.folder.directory,
       options: engine,
-      others: () => this.#peers.all(),
+      others: () => this.#peers.fragments(),
       records: () => this.#record.membership.nodes,
       disks: this.#gossip,
       wanted: (group) => wantedMembers(this.#record.membership, group),
@@ -357,24 +365,8 @@ export class NodeProcess implements RunningNode {
   /** Reads and writes for clients that call any node. */
   #routed(): NodeStore {
     const engine = this.#opened(this.#phase === 'starting' ? null : this.#engine);
-    const { clock, timers, links } = this.#deps.environment;
-    this.#store ??= new NodeStore({
-      kernel: engine.kernel,
-      clock,
-      timers,
-      policy: this.#policy,
-      engine,
-      membership: () => this.#record.membership,
-      gossip: this.#gossip,
-      links,
-    });
+    this.#store ??= new NodeStore({ node: this, engine, peers: this.#peers, policy: this.#policy });
     return this.#store;
-  }
-
-  #openSession({ node, address }: Pick<NodeRecord, 'node' | 'address'>): FramePort {
-    const { links, timers } = this.#deps.environment;
-    const { clusterId, self } = this.#record.membership;
-    return peerPort(timers, { clusterId, node }, () => links.openSession(address, self));
   }
 
   /** Other nodes need its fragments while it waits for leaders. */
@@ -382,12 +374,6 @@ export class NodeProcess implements RunningNode {
     if (engine !== null) return engine;
     const why = this.#phase === 'stopped' ? 'it has stopped' : this.#waitsFor();
     throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
-  }
-
-  /** Heartbeats pass between nodes that have a shard in common; the others answer gossip. */
-  #isReachable({ node, address }: NodeRecord): boolean {
-    if (this.#engine?.hears(node) === true) return true;
-    return !sharesShard(this.#record.membership, node) && this.#gossip.answers.has(address);
   }
 
   #introduction(): Introduction {
@@ -513,8 +499,9 @@ export class NodeProcess implements RunningNode {
     this.#watch.close();
     this.#calls.close();
     this.#peers.close();
-    // Its calls end when their callers' connections close.
-    this.#store?.close().catch(() => undefined);
+    // The store's open calls may reconnect. They end when their callers' connections close.
+    const disconnect = (): void => this.#peers.close();
+    this.#store?.close().then(disconnect, disconnect);
     const ended = await Promise.allSettled([this.#stopEngine(), environment.links.close()]);
     await this.#record.settled();
     await this.#deps.eventFile?.close();

@@ -3,32 +3,21 @@
  * is never relayed: it takes the listed address, or a given one that leads to the node.
  */
 
-import {
-  clusterAt,
-  type KnownCluster,
-  type RpcChannel,
-  type RpcClient,
-  statusOf,
-} from '../../../network/rpc/index.js';
+import type { ReachedCluster } from '../../../api/client/index.js';
+import { clusterAt, type RpcChannel, statusOf } from '../../../network/rpc/index.js';
 import { checkCluster, notRelayed } from '../../../network/session/index.js';
 import type { NodeRecord } from '../../../protocols/metadata/index.js';
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 
-export interface GivenCluster {
-  readonly cluster: KnownCluster;
-  readonly endpoints: readonly string[];
-  readonly client: RpcClient;
-}
-
 /** Forwarded ports, load balancers and other names. */
-export function unlistedOf({ cluster, endpoints }: GivenCluster): string[] {
+export function unlistedOf({ cluster, endpoints }: ReachedCluster): string[] {
   return endpoints.filter((one) => !cluster.nodes.some(({ address }) => address === one));
 }
 
 /** `call` must begin at once, so that it gets the connection on which the node named itself. */
 export function callNode(
-  given: GivenCluster,
+  given: ReachedCluster,
   record: NodeRecord,
   call: (channel: RpcChannel) => Promise<void>,
 ): Promise<void> {
@@ -45,7 +34,7 @@ export function callNode(
 
 /** Looks for all `nodes` at once. `channelTo` takes the listed address of one of them. */
 export async function withDirectChannels<T>(
-  given: GivenCluster,
+  given: ReachedCluster,
   nodes: readonly NodeRecord[],
   use: (channelTo: (address: string) => Promise<RpcChannel>) => Promise<T>,
 ): Promise<T> {
@@ -54,14 +43,14 @@ export async function withDirectChannels<T>(
 }
 
 class ChannelSearch {
-  readonly #given: GivenCluster;
+  readonly #given: ReachedCluster;
   /** By listed address. */
   readonly #results = new Map<string, Promise<RpcChannel>>();
   /** By node, until it is found. */
   readonly #missing = new Map<number, (channel: RpcChannel) => void>();
   readonly #found: RpcChannel[] = [];
 
-  constructor(given: GivenCluster, nodes: readonly NodeRecord[]) {
+  constructor(given: ReachedCluster, nodes: readonly NodeRecord[]) {
     this.#given = given;
     // Behind a load balancer, each connection may lead to another node.
     const tries = limits.balancedTriesMax * given.cluster.nodes.length;

@@ -1,16 +1,15 @@
 /** Queries the status of a cluster's nodes, as their client. */
 
-import { ClusterObserver, isSourceOfNodes, noAnswer } from '../../../api/client/index.js';
+import {
+  type ClusterAccess,
+  isSourceOfNodes,
+  noAnswer,
+  type ReachedCluster,
+  reachCluster,
+} from '../../../api/client/index.js';
 import { addressesAt } from '../../../network/discovery/index.js';
 import { Deadline } from '../../../network/resilience/index.js';
-import {
-  identityOf,
-  MetadataClient,
-  type RpcChannel,
-  RpcClient,
-  statusOf,
-} from '../../../network/rpc/index.js';
-import { CertificateFolder } from '../../../network/security/index.js';
+import { MetadataClient, type RpcChannel, statusOf } from '../../../network/rpc/index.js';
 import type { ClusterChange } from '../../../protocols/metadata/index.js';
 import {
   type ErrorCode,
@@ -28,38 +27,24 @@ import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf, throwIfAborted } from '../common/with-store.js';
 import { ChangeRequests } from './change-requests.js';
-import { callNode, type GivenCluster, unlistedOf, withDirectChannels } from './direct-channels.js';
+import { callNode, unlistedOf, withDirectChannels } from './direct-channels.js';
 import { findCluster } from './given-endpoints.js';
-
-interface ReachedCluster extends GivenCluster {
-  readonly observer: ClusterObserver;
-}
 
 /** Throws as `noAnswer` when none of the endpoints answers. */
 async function withCluster<T>(
   context: CommandContext,
   use: (reached: ReachedCluster) => Promise<T>,
 ): Promise<T> {
-  const { clock, timers } = context.environment;
+  const { clock, timers, fileSystem } = context.environment;
   const endpoints = await addressesOf(context);
-  const certificates = await openCertificates(context);
-  const client = new RpcClient({ certificates, timers });
-  try {
-    const cluster = await findCluster(context, client, endpoints);
-    const observer = new ClusterObserver({
-      clock,
-      timers,
-      cluster: () => cluster,
-      given: () => endpoints,
-      openSession: (address) => client.shared(address).openSession(),
-      identify: (address) => identityOf(client.shared(address)),
-      slackMs: () => client.slackMs,
-    });
-    return await use({ cluster, endpoints, client, observer }).finally(() => observer.close());
-  } finally {
-    client.close();
-    certificates?.close();
-  }
+  const reached = await reachCluster(endpoints, {
+    clock,
+    timers,
+    files: backgroundFilesOver(fileSystem),
+    certificates: certificatesOf(context),
+    describe: (client) => findCluster(context, client, endpoints),
+  });
+  return use(reached).finally(reached.close);
 }
 
 /**
@@ -77,9 +62,9 @@ export async function refuseSeveralClusters(context: CommandContext): Promise<vo
 /** Needs one node that answers, and no majority. */
 export function withObserver<T>(
   context: CommandContext,
-  use: (observer: ClusterObserver, reached: GivenCluster) => Promise<T>,
+  use: (access: ClusterAccess, reached: ReachedCluster) => Promise<T>,
 ): Promise<T> {
-  const observed = withCluster(context, (reached) => use(reached.observer, reached));
+  const observed = withCluster(context, (reached) => use(reached.access, reached));
   return untilAborted(context.signal, observed);
 }
 
@@ -172,7 +157,7 @@ async function changeAt(
 /** Throws if the metadata shard has a leader that only a relay reaches: waiting would not help. */
 async function checkLeaderReached(reached: ReachedCluster): Promise<void> {
   if (unlistedOf(reached).length === 0) return;
-  const { groups } = judge(await reached.observer.report());
+  const { groups } = judge(await reached.access.report());
   const leader = groups.find(({ group }) => group === 0)?.leader;
   const record = reached.cluster.nodes.find(({ node }) => node === leader);
   if (record === undefined) return;
@@ -267,13 +252,4 @@ async function addressesOf({ settings, environment }: CommandContext): Promise<s
     throw new ThemisError('THEMIS_USAGE', `${JSON.stringify(endpoint)} in --endpoints ${problem}`);
   }
   return endpoints;
-}
-
-/** A node's folder may have no certificate of a client. */
-export async function openCertificates(context: CommandContext): Promise<CertificateFolder | null> {
-  const path = certificatesOf(context);
-  if (path === null) return null;
-  const { fileSystem, clock, timers } = context.environment;
-  const files = backgroundFilesOver(fileSystem);
-  return CertificateFolder.open({ path, kind: 'any', files, clock, timers });
 }

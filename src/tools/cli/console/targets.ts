@@ -2,10 +2,11 @@
 
 import { observeCluster } from '../../../api/client/index.js';
 import type { Themis } from '../../../api/database/index.js';
-import { roles } from '../../../network/security/index.js';
+import { CertificateFolder, roles } from '../../../network/security/index.js';
 import { isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.js';
+import { backgroundFilesOver } from '../../../runtime/io/index.js';
 import type { ClusterControl, ConsoleTarget } from '../../console/index.js';
-import { changeCluster, drainNode, fenceNode, openCertificates } from '../cluster/read.js';
+import { changeCluster, drainNode, fenceNode } from '../cluster/read.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf, readStore, storeFolder } from '../common/with-store.js';
@@ -104,6 +105,15 @@ function controlOf(context: () => CommandContext): ClusterControl {
     },
     rehearseFence: async (node) => void (await fenceNode(context(), node, true)),
   };
+}
+
+/** A node's folder may have no certificate of a client. */
+async function openCertificates(context: CommandContext): Promise<CertificateFolder | null> {
+  const path = certificatesOf(context);
+  if (path === null) return null;
+  const { fileSystem, clock, timers } = context.environment;
+  const files = backgroundFilesOver(fileSystem);
+  return CertificateFolder.open({ path, kind: 'any', files, clock, timers });
 }
 
 /** After its program has ended, a store is not opened: the lock would keep the program out. */

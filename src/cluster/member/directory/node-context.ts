@@ -1,0 +1,35 @@
+/** A running node, as its own parts see it. `NodeProcess` implements it and owns all parts. */
+
+import type { Introduction } from '../../../protocols/metadata/index.js';
+import type { NodeEngine } from '../../replica/index.js';
+import type { NodeOptions, NodePhase } from '../node.js';
+import type { NodeData, NodeEnvironment } from '../node-links.js';
+import type { Gossip } from './gossip.js';
+import type { MembershipRecord } from './membership-record.js';
+
+export interface NodeContext {
+  readonly environment: NodeEnvironment;
+  readonly options: NodeOptions;
+  readonly zone: string;
+  /** This node's copy of the directory, and its own name. */
+  readonly record: MembershipRecord;
+  readonly gossip: Gossip;
+  readonly address: string;
+  readonly phase: NodePhase;
+  /** Why the node does not serve, as a clause. */
+  readonly waitsFor: string;
+  /** See NodeRounds. */
+  readonly isCalm: boolean;
+  /** The node's log and replicas; null until the handshake has ended, and after the stop. */
+  readonly engine: NodeEngine | null;
+  /** The engine once its replicas take part in consensus; otherwise null. */
+  readonly startedEngine: NodeEngine | null;
+  /** The engine while the phase is `ready`; otherwise null. */
+  readonly readyEngine: NodeEngine | null;
+  /** The latest introduction of every reachable node, this node's first. */
+  introductions(): readonly Introduction[];
+  /** The store of the whole cluster. Throws THEMIS_UNAVAILABLE while the node starts. */
+  store(): NodeData;
+  /** Stops the node because of an error that no retry can fix. */
+  fail(error: unknown): void;
+}

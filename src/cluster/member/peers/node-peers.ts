@@ -1,0 +1,115 @@
+/**
+ * The other nodes of the cluster, as this node calls them. While the link to a node is cut, in
+ * either direction, a third node relays calls and fragments, as it does for clients.
+ */
+
+import type { CallPolicy } from '../../../network/resilience/index.js';
+import {
+  NodeTable,
+  RemoteFragments,
+  type RemoteNode,
+  type RemoteShard,
+} from '../../../network/session/index.js';
+import { isPresent, type NodeRecord } from '../../../protocols/metadata/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import type { FramePort } from '../../../runtime/io/index.js';
+import { otherNodes, sharesShard } from '../directory/known-nodes.js';
+import type { NodeContext } from '../directory/node-context.js';
+import { heldByServer } from '../node-links.js';
+
+type PeersContext = Pick<NodeContext, 'environment' | 'record' | 'gossip' | 'engine'>;
+
+export class NodePeers {
+  readonly #node: PeersContext;
+  readonly #policy: CallPolicy;
+  readonly #table: NodeTable;
+  /** Keyed by session, so that an entry ends with the address of its node. */
+  readonly #fragments = new WeakMap<RemoteNode, { state: string; remote: RemoteFragments }>();
+  /** This node's incarnation when `reporters` was last called. */
+  #incarnation: number | undefined;
+
+  constructor(node: PeersContext, policy: CallPolicy) {
+    const { environment, record } = node;
+    this.#node = node;
+    this.#policy = policy;
+    this.#table = new NodeTable({
+      clock: environment.clock,
+      timers: environment.timers,
+      hold: heldByServer,
+      clusterId: () => record.membership.clusterId,
+      openSession: (address) => environment.links.openSession(address, record.membership.self),
+      mesh: {
+        isLinked: (peer) => node.engine?.isLinked(peer) === true,
+        neighbours: (peer) => this.#neighbours(peer),
+      },
+    });
+  }
+
+  shard(peer: NodeRecord, group: number): RemoteShard {
+    return this.#table.shard(peer, group);
+  }
+
+  /** The other nodes that may store fragments of large values. */
+  fragments(): RemoteFragments[] {
+    return this.#others.filter(isPresent).map((peer) => this.#fragmentsAt(peer));
+  }
+
+  /** Sessions for reports and events, with every other node that has not left. */
+  reporters(): RemoteNode[] {
+    const { incarnation } = this.#node.record.membership.self;
+    // A connection names its caller once, and peers refuse a fenced incarnation for good.
+    if (incarnation !== (this.#incarnation ?? incarnation)) this.#table.disconnect();
+    this.#incarnation = incarnation;
+    const members = this.#others.filter(({ state }) => state !== 'LEFT');
+    return members.map((peer) => this.#table.session(peer, 'direct'));
+  }
+
+  /** The onward connection of a relay. Throws THEMIS_UNAVAILABLE for an unknown node. */
+  openRelayed(number: number): FramePort {
+    const peer = this.#others.find(({ node }) => node === number);
+    if (peer !== undefined) return this.#table.openDirect(peer);
+    throw new ThemisError('THEMIS_UNAVAILABLE', `This node knows no other node ${number}.`);
+  }
+
+  close(): void {
+    this.#table.disconnect();
+  }
+
+  get #others(): readonly NodeRecord[] {
+    return otherNodes(this.#node.record.current);
+  }
+
+  #neighbours(peer: number): NodeRecord[] {
+    const { answers } = this.#node.gossip;
+    return this.#others.filter(({ node, address }) => {
+      return node !== peer && answers.get(address)?.heard.includes(peer) === true;
+    });
+  }
+
+  #fragmentsAt(peer: NodeRecord): RemoteFragments {
+    const { node, state } = peer;
+    const session = this.#table.session(peer, 'fragments');
+    const known = this.#fragments.get(session);
+    if (known?.state === state) return known.remote;
+    const { record, gossip } = this.#node;
+    const remote = new RemoteFragments({
+      remote: session,
+      policy: this.#policy,
+      isLeaving: state === 'DRAINING',
+      isHeard: () => this.#isReachable(peer),
+      lossMark: () => {
+        const start = record.current?.starts.find((one) => one.node === node);
+        return `${start?.incarnation}.${start?.boot}.${gossip.fragmentLosses.get(node) ?? 0}`;
+      },
+    });
+    this.#fragments.set(session, { state, remote });
+    return remote;
+  }
+
+  /** Only nodes that share a shard exchange heartbeats; for the others, gossip decides. */
+  #isReachable({ node, address }: NodeRecord): boolean {
+    const { engine, record, gossip } = this.#node;
+    if (engine?.hears(node) === true) return true;
+    return !sharesShard(record.membership, node) && gossip.answers.has(address);
+  }
+}
