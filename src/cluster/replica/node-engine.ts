@@ -265,6 +265,11 @@ export class NodeEngine {
     return this.#running?.isLinked(node) === true;
   }
 
+  /** Whether `relay` is linked to this node, and reports that it receives heartbeats of `node`. */
+  hearsThrough(relay: number, node: number): boolean {
+    return this.#running?.hearsThrough(relay, node) === true;
+  }
+
   committed(group: number): number {
     return this.#running?.replica(group)?.commitIndex ?? 0;
   }

@@ -1,22 +1,31 @@
-/** A node routes single calls, as of gRPC clients, around a link that is cut. */
+/** A node routes single calls, as of gRPC clients, and fragments around a link that is cut. */
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../src/runtime/base/index.js';
+import type { NodeProcess } from '../../../src/cluster/member/index.js';
+import { MiB, must } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import { NodeWorld } from './node-world.js';
+
+/** Cuts the link between the leader of the only shard and a follower. Returns both, in that order. */
+async function cutAtLeader(world: NodeWorld, isOneWay: boolean) {
+  const nodes = await world.startAll([1, 2, 3], { shards: 1 });
+  const roleOf = (at: number) => nodes[at]?.status().groups.find(({ group }) => group === 1)?.role;
+  const leaderAt = () => [0, 1, 2].findIndex((at) => roleOf(at) === 'leader');
+  await world.until(() => leaderAt() >= 0);
+  const endAt = (at: number) => {
+    const process = must(nodes[at], 'it is a peer') as NodeProcess;
+    return { node: at + 1, address: process.address, process };
+  };
+  const ends = [endAt(leaderAt()), endAt((leaderAt() + 1) % 3)] as const;
+  Object.assign(world.land, { cut: ends, isOneWay });
+  return ends;
+}
 
 async function callAround(isOneWay: boolean): Promise<void> {
   const world = new NodeWorld(3);
   try {
-    const nodes = await world.startAll([1, 2, 3], { shards: 1 });
-    const roleOf = (at: number) =>
-      nodes[at]?.status().groups.find(({ group }) => group === 1)?.role;
-    const leaderAt = () => [0, 1, 2].findIndex((at) => roleOf(at) === 'leader');
-    await world.until(() => leaderAt() >= 0);
-    const ends = [leaderAt(), (leaderAt() + 1) % 3].map((at) => {
-      return { node: at + 1, address: must(world.peers[at], 'it is a peer') };
-    });
-    Object.assign(world.land, { cut: ends, isOneWay });
+    const ends = await cutAtLeader(world, isOneWay);
     const stores = ends.map(({ address }) =>
       must(world.land.handlers.get(address), 'it runs').store(),
     );
@@ -35,5 +44,29 @@ test('a follower that does not reach its leader calls it through the third node'
 });
 
 test('the same while it still gets the heartbeats of the leader', () => callAround(true));
+
+test('fragments pass through the third node while two nodes do not reach each other', async () => {
+  const world = new NodeWorld(3);
+  try {
+    const [leader, follower] = await cutAtLeader(world, false);
+    const engine = must(leader.process.engine, 'it is ready');
+    const store = must(world.land.handlers.get(leader.address), 'it runs').store();
+    await world.until(() => !engine.hears(follower.node));
+    // Until then the follower counts as reachable because of its last heartbeat.
+    const silentAtMs = performance.now() + limits.fragmentNodeSilentMs;
+    await world.until(() => performance.now() > silentAtMs);
+    const value = Buffer.alloc(5 * MiB, 'frames');
+    const keys = Array.from({ length: 4 }, (_, at) => Buffer.from(`film ${at}`));
+    for (const key of keys) await store.put(key, value);
+    assert.ok(must(follower.process.observer.report().fragments, 'it reports them') > 0);
+    for (const key of keys) {
+      const { large } = must(await store.stat(key), 'it was written');
+      assert.is(large?.present, large?.fragments);
+      assert.ok(value.equals(must(await store.get(key), 'it was written')));
+    }
+  } finally {
+    await world.close();
+  }
+});
 
 test.run();

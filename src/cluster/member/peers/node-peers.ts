@@ -110,6 +110,8 @@ export class NodePeers {
   #isReachable({ node, address }: NodeRecord): boolean {
     const { engine, record, gossip } = this.#node;
     if (engine?.hears(node) === true) return true;
-    return !sharesShard(record.membership, node) && gossip.answers.has(address);
+    if (!sharesShard(record.membership, node)) return gossip.answers.has(address);
+    // Heartbeats show the exit of a node within a fraction of a second; gossip would lag.
+    return this.#others.some((relay) => engine?.hearsThrough(relay.node, node) === true);
   }
 }

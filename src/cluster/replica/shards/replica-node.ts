@@ -167,6 +167,10 @@ export class ReplicaNode {
     return areConnected(this.#node.view, this.#options.self.node, node);
   }
 
+  hearsThrough(relay: number, node: number): boolean {
+    return this.isLinked(relay) && this.#node.view.heardBy(relay).has(node);
+  }
+
   /** Whether another node is reachable and reports that it is fit to lead. */
   canLead(node: number): boolean {
     return this.hears(node) && this.#node.view.isFit(node);
