@@ -134,7 +134,8 @@ export class NodeTable {
   #session(listed: ListedNode, lane: SessionLane): DialledSession {
     const { node, address } = listed;
     const { lanes } = this.#row(listed);
-    const session = lanes.get(lane) ?? this.#newSession(node, lane, this.#routeBy('own', address, node));
+    const session =
+      lanes.get(lane) ?? this.#newSession(node, lane, this.#routeBy('own', address, node));
     lanes.set(lane, session);
     return session;
   }

@@ -46,6 +46,7 @@ export type {
 } from './fragment-node.js';
 export { durabilityOf } from './health/durability.js';
 export { judge, verdictCodes } from './health/judge.js';
+export { withoutNode } from './health/without-node.js';
 export { groupName } from './health/words.js';
 export type {
   Activity,

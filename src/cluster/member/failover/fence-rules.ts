@@ -1,29 +1,31 @@
-/** Decides whether the cluster can do without a node, and what its fence changes. Pure. */
+/**
+ * Decides from gossip whether a node may be fenced, and computes the fence's update. Pure. To fence
+ * a node is to end its incarnation in the directory: all nodes refuse that process and its folder.
+ */
 
 import type { MemberName } from '../../../protocols/consensus/index.js';
 import {
-  type GroupMembers,
   type Introduction,
   inState,
   isTakingPart,
   type NodeRecord,
   type Topology,
   type TopologyUpdate,
-  type ValueRisk,
 } from '../../../protocols/metadata/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
+import { groupName, withoutNode } from '../../../store/contract/index.js';
 import { withSpareFor } from './spares.js';
 
 export interface NodeNeed {
-  /** `unknown` ends by itself, for example with an election. */
+  /** `unknown` is temporary: it ends with an election or a survey. */
   readonly kind: 'needed' | 'unknown';
   /** A sentence without its period. */
   readonly why: string;
 }
 
 /**
- * Why the cluster may need this node, or null. `answers` are recent introductions; that of the node
- * itself may be older, since it counts for no majority.
+ * Why the cluster may need this node, or null. `answers` are recent introductions. The node's own
+ * may be older, since its vote is not counted.
  */
 export function needOf(
   node: number,
@@ -31,28 +33,40 @@ export function needOf(
   answers: readonly Introduction[],
 ): NodeNeed | null {
   const current = answers.filter((answer) => isCurrent(answer, topology));
-  const able = current.flatMap(({ membership, vitals }) => {
-    // As in the verdict of the health: a full disk stores nothing, although it takes deletes.
-    const isStoring = vitals?.isStalled !== true && vitals?.isDiskFull !== true;
-    const isAble = membership?.self.node !== node && isStoring;
-    return isAble && membership !== null ? [membership.self] : [];
-  });
-  const led = current.flatMap((answer) => answer.led).sort((a, b) => b.epoch - a.epoch);
-  const needs = topology.shards.flatMap(({ shard, members }): NodeNeed[] => {
-    const group = led.find((one) => one.group === shard);
-    if (group !== undefined) return majorityNeed(node, group, able);
-    // Without a leader the voters are unknown; the directory's members are the best guess.
-    const voters = topology.nodes.filter((record) => members.includes(record.node));
-    const unknown = { kind: 'unknown', why: `${nameOf(shard)} has no leader` } as const;
-    return [...majorityNeed(node, { group: shard, voters }, able), unknown];
-  });
-  const record = topology.nodes.find((one) => one.node === node);
+  const groups = groupsOf(topology, current);
+  const isJoining = topology.nodes.some((one) => one.node === node && one.state === 'JOINING');
   const own = current.find(({ membership }) => membership?.self.node === node);
-  if (record?.state !== 'JOINING' && own?.fragments !== 0) {
-    const risks = current.flatMap(({ vitals }) => vitals?.risks ?? []);
-    needs.push(...risks.flatMap((risk) => valueNeed(node, risk)));
+  const risks =
+    isJoining || own?.fragments === 0 ? [] : current.flatMap(({ vitals }) => vitals?.risks ?? []);
+  const values = risks.map((risk) => {
+    return {
+      ...risk,
+      isSurveyed: risk.surveyed.length > 0,
+      wasAsked: risk.surveyed.includes(node),
+    };
+  });
+  const { quorums, valueNeeds } = withoutNode(node, { groups, values });
+  const short = quorums.find(({ needsNode }) => needsNode);
+  if (short !== undefined) {
+    const [name, { length }] = [groupName(short.group.shard), short.group.replicas];
+    const why =
+      length === 1
+        ? `it has the only copy of ${name}`
+        : `${name} would be left with ${short.left} of its ${length} replicas, which is no majority`;
+    return { kind: 'needed', why };
   }
-  return needs.find(({ kind }) => kind === 'needed') ?? needs[0] ?? null;
+  const exposed = valueNeeds.find(({ need }) => need !== 'unsurveyed')?.values.shard;
+  if (exposed !== undefined) {
+    return {
+      kind: 'needed',
+      why: `it may have the only copy of a large value of shard ${exposed}`,
+    };
+  }
+  const unled = groups.find(({ isLed }) => !isLed)?.shard;
+  if (unled !== undefined) return { kind: 'unknown', why: `${groupName(unled)} has no leader` };
+  const unsurveyed = valueNeeds[0]?.values.shard;
+  if (unsurveyed === undefined) return null;
+  return { kind: 'unknown', why: `the large values of shard ${unsurveyed} are being surveyed` };
 }
 
 /** Throws THEMIS_FENCE_REFUSED, or THEMIS_UNAVAILABLE while the answer is unknown. */
@@ -94,33 +108,24 @@ export function isCurrent(answer: Introduction, { nodes }: Topology): boolean {
   return isTakingPart(answer) && nodes.some((record) => isSame(record, self));
 }
 
-function majorityNeed(
-  node: number,
-  { group, voters }: Pick<GroupMembers, 'group' | 'voters'>,
-  able: readonly MemberName[],
-): NodeNeed[] {
-  if (voters.every((voter) => voter.node !== node)) return [];
-  const left = voters.filter((voter) => able.some((one) => isSame(voter, one))).length;
-  if (2 * left > voters.length) return [];
-  const why =
-    voters.length === 1
-      ? `it has the only copy of ${nameOf(group)}`
-      : `${nameOf(group)} would be left with ${left} of its ${voters.length} replicas, which is no majority`;
-  return [{ kind: 'needed', why }];
-}
-
-function valueNeed(node: number, { shard, surveyed, isFragile, isLost }: ValueRisk): NodeNeed[] {
-  if (surveyed.length === 0) {
-    return [{ kind: 'unknown', why: `the large values of shard ${shard} are being surveyed` }];
-  }
-  if (!(surveyed.includes(node) ? isFragile : isLost)) return [];
-  return [{ kind: 'needed', why: `it may have the only copy of a large value of shard ${shard}` }];
+/** The voters of each shard, as its newest leader reports them. */
+function groupsOf({ shards, nodes }: Topology, current: readonly Introduction[]) {
+  // As in the health verdict, a full disk does not count, although it still accepts deletes.
+  const storing = current.filter(({ vitals }) => !vitals?.isStalled && !vitals?.isDiskFull);
+  const led = current.flatMap((answer) => answer.led).sort((a, b) => b.epoch - a.epoch);
+  return shards.map(({ shard, members }) => {
+    const group = led.find((one) => one.group === shard);
+    // Without a leader the voters are unknown; the directory's members are the best guess.
+    const voters = group?.voters ?? nodes.filter(({ node }) => members.includes(node));
+    const replicas = voters.map((voter) => ({
+      node: voter.node,
+      isVoter: true,
+      counts: storing.some(({ membership }) => isSame(voter, membership?.self)),
+    }));
+    return { shard, replicas, isLed: group !== undefined };
+  });
 }
 
 function isSame(a: MemberName, b: MemberName | undefined): boolean {
   return a.node === b?.node && a.incarnation === b.incarnation;
-}
-
-function nameOf(shard: number): string {
-  return shard === 0 ? 'the metadata shard' : `shard ${shard}`;
 }

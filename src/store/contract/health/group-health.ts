@@ -3,6 +3,7 @@ import { groupBy } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { ClusterReport, GroupHealth, ReplicaHealth } from '../health-report.js';
 import type { NodeReport, ReplicaReport } from '../node-report.js';
+import { majorityOf } from './without-node.js';
 
 interface AnsweredReplica extends ReplicaReport {
   readonly node: number;
@@ -34,10 +35,6 @@ export function judgeGroups(cluster: ClusterReport): GroupHealth[] {
 /** A new shard holds no keys until its split is done. */
 export function usedGroups(groups: readonly GroupHealth[]): GroupHealth[] {
   return groups.filter(({ group, slots }) => group === 0 || slots > 0);
-}
-
-export function majorityOf({ replicas }: Pick<GroupHealth, 'replicas'>): number {
-  return Math.floor(replicas.filter(({ isVoter }) => isVoter).length / 2) + 1;
 }
 
 function judgeGroup(

@@ -10,7 +10,13 @@ import type {
   ReportedNode,
 } from '../health-report.js';
 import { parityOf, withoutParity } from './blob-findings.js';
-import { majorityOf, usedGroups } from './group-health.js';
+import { usedGroups } from './group-health.js';
+import {
+  type QuorumLeft,
+  type SurveyedValues,
+  type ValueNeed,
+  withoutNode,
+} from './without-node.js';
 import { capitalized, counted, groupsName, named } from './words.js';
 
 export function judgeNodes(
@@ -21,11 +27,19 @@ export function judgeNodes(
   const shards = groups.filter(({ group }) => group !== 0);
   const used = usedGroups(groups);
   const draining = drainingInOrder(cluster);
-  const valuesAtRisk = valueRisks(cluster, shards, values);
+  const survey = surveyOf(cluster, shards, values);
+  const parity = parityOf(cluster);
   return cluster.nodes.map((reported) => {
     const { report, why: _, ...record } = { why: '', ...reported };
     const { node } = record;
-    const going = draining.includes(node) ? draining.slice(0, draining.indexOf(node)) : draining;
+    const stopping = draining.includes(node) ? draining.slice(0, draining.indexOf(node)) : draining;
+    // The survey may have missed a node that is still starting.
+    const wasAsked = report?.waitsFor === undefined ? true : null;
+    const { quorums, valueNeeds } = withoutNode(node, {
+      groups,
+      stopping,
+      values: [{ ...survey, wasAsked }],
+    });
     return {
       ...record,
       version: report?.version ?? null,
@@ -33,7 +47,11 @@ export function judgeNodes(
       leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
       holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
       whyNotStop:
-        quorumAtRisk(node, going, groups) ?? startAtRisk(reported, cluster) ?? valuesAtRisk(report),
+        quorumAtRisk(node, stopping, quorums) ??
+        startAtRisk(reported, cluster) ??
+        (report?.isDeviceFailed === true
+          ? null
+          : valuesAtRisk(valueNeeds[0]?.need, survey, parity)),
     };
   });
 }
@@ -87,24 +105,18 @@ function conditionOf(
   return { condition: report.phase === 'draining' ? 'draining' : 'ok', why: '' };
 }
 
-/** `going`: other nodes that are about to stop. */
+/** `stopping`: other nodes that are about to stop. */
 function quorumAtRisk(
   node: number,
-  going: readonly number[],
-  groups: readonly GroupHealth[],
+  stopping: readonly number[],
+  quorums: readonly QuorumLeft<GroupHealth>[],
 ): string | null {
-  const stays = (replica: ReplicaHealth): boolean => {
-    return replica.counts && replica.node !== node && !going.includes(replica.node);
-  };
-  const atRisk = groups.filter((group) => {
-    const isVoter = group.replicas.some((replica) => replica.node === node && replica.isVoter);
-    return isVoter && group.replicas.filter(stays).length < majorityOf(group);
-  });
+  const atRisk = quorums.filter(({ needsNode }) => needsNode).map(({ group }) => group);
   if (atRisk.length === 0) return null;
-  const others = atRisk.flatMap(({ replicas }) => replicas).filter((one) => one.node !== node);
-  const reasons = new Map(
-    others.filter((one) => !stays(one)).map((one) => [one.node, one.problem ?? 'draining']),
-  );
+  const missing = atRisk
+    .flatMap(({ replicas }) => replicas)
+    .filter((one) => one.node !== node && (!one.counts || stopping.includes(one.node)));
+  const reasons = new Map(missing.map((one) => [one.node, one.problem ?? 'draining']));
   const texts = [...reasons].map(([other, problem]) => `${named('node', [other])}: ${problem}`);
   const subject = capitalized(groupsName(atRisk.map(({ group }) => group)));
   return `${subject} would have no majority (${texts.join(', ') || 'too few replicas'}).`;
@@ -119,12 +131,29 @@ function startAtRisk(own: ReportedNode, { nodes }: ClusterReport): string | null
   return `It could not start again: that needs a majority of all nodes (${absent}: silent).`;
 }
 
-/** Returns why the large values need a node with this report, or null. */
-function valueRisks(
+interface ClusterSurvey extends Omit<SurveyedValues, 'wasAsked'> {
+  /** Values that cannot lose another fragment. */
+  readonly fragileCount: number;
+}
+
+function valuesAtRisk(
+  need: ValueNeed | undefined,
+  { fragileCount }: ClusterSurvey,
+  parity: number,
+): string | null {
+  if (parity === 0) return withoutParity;
+  if (need === undefined) return null;
+  return need === 'fragile'
+    ? `The repair of ${counted(fragileCount, 'large value')} has not ended.`
+    : 'The survey of large values has not ended.';
+}
+
+/** The surveys of all shards as one. */
+function surveyOf(
   cluster: ClusterReport,
   shards: readonly GroupHealth[],
   values: readonly ShardHealthReport[],
-): (report: ReportedNode['report']) => string | null {
+): ClusterSurvey {
   // Between two leaders nobody reports the values of a shard. Earlier releases have no `isServing`.
   const replicas = cluster.nodes.flatMap(({ report }) => report?.groups ?? []);
   const led = new Set(
@@ -135,15 +164,7 @@ function valueRisks(
     values.some(({ lastScan }) => lastScan === null) ||
     (hasValues && shards.some(({ group, slots }) => slots > 0 && !led.has(group)));
   const exposed = values.filter(({ redundancyLeft }) => redundancyLeft === 0);
-  const count = exposed.reduce((sum, { documentsDegraded }) => sum + documentsDegraded, 0);
-  const hasLost = values.some(({ documentsUnrecoverable }) => documentsUnrecoverable > 0);
-  const parity = parityOf(cluster);
-  return (report) => {
-    if (report?.isDeviceFailed === true) return null;
-    if (parity === 0) return withoutParity;
-    if (count > 0) return `The repair of ${counted(count, 'large value')} has not ended.`;
-    // No survey has asked a node that starts, which may have what counts as lost.
-    const isAwaited = isUnsurveyed || (hasLost && report?.waitsFor !== undefined);
-    return isAwaited ? 'The survey of large values has not ended.' : null;
-  };
+  const fragileCount = exposed.reduce((sum, { documentsDegraded }) => sum + documentsDegraded, 0);
+  const isLost = values.some(({ documentsUnrecoverable }) => documentsUnrecoverable > 0);
+  return { isSurveyed: !isUnsurveyed, isFragile: fragileCount > 0, isLost, fragileCount };
 }

@@ -1,5 +1,10 @@
 /** The consequences of actions on nodes and shards, from the cluster's health. Pure. */
-import type { GroupHealth, Health, NodeHealth } from '../../../store/contract/index.js';
+import {
+  type GroupHealth,
+  type Health,
+  type NodeHealth,
+  withoutNode,
+} from '../../../store/contract/index.js';
 import type { ActionForecast, NodeAction, ShardAction } from '../model.js';
 import { counted, numbered } from '../phrases.js';
 
@@ -115,11 +120,9 @@ function ofStay({ node, state }: NodeHealth): Consequences {
 }
 
 function ofFence({ node, condition, holds }: NodeHealth, { groups }: Members): Consequences {
-  const exposed = groups.filter(({ group, mayFail, replicas }) => {
-    const counts = replicas.some((replica) => replica.node === node && replica.counts);
-    return group !== 0 && mayFail - (counts ? 1 : 0) === 0 && holds.includes(group);
-  });
-  const shards = exposed.map(({ group }) => group);
+  const shards = withoutNode(node, { groups, values: [] })
+    .quorums.filter(({ group: { group }, margin }) => margin === 0 && holds.includes(group))
+    .map(({ group }) => group.group);
   const warnings = ['This cannot be undone: the data in its folder is never used again.'];
   if (condition !== 'silent') warnings.push(`Node ${node} still answers. Its process will exit.`);
   if (shards.length > 0) {
