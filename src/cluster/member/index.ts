@@ -5,9 +5,9 @@
  *
  * The loose files are a node's types, options and links. Each folder imports only earlier ones:
  *
- *   directory/   the handshake, gossip, and the metadata leader's duties
+ *   directory/   the handshake, gossip, transfers of leadership, and the metadata leader's duties
+ *   peers/       sessions with other nodes, and the store of the whole cluster
  *   observe/     status, health, events and probes
- *   peers/       the store and the fragments of other nodes
  *   start/       the process of a node, from its folder to its stop
  *   embedded/    all nodes of a cluster in one process
  *   survivors/   recovery of stopped nodes without a majority

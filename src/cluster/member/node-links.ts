@@ -15,7 +15,6 @@ import type { Archiver } from '../../store/backup/index.js';
 import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../replica/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { PowerPolicy } from './failover/power-switch.js';
-import type { VoterStatus } from './replica-statuses.js';
 
 /** The whole cluster's store, as one node serves it to gRPC clients. */
 export interface NodeData extends RoutedStore {
@@ -23,6 +22,15 @@ export interface NodeData extends RoutedStore {
   getWithin(key: Uint8Array, maxStalenessMs: number): Promise<Buffer | undefined>;
   /** Counts a call that ended without the answer of a replica. */
   gaveUp(kind: KindNumber): void;
+}
+
+/** A voting replica in the answer of `ShardingService.Status`. */
+export interface VoterStatus {
+  readonly shard: number;
+  /** 0 while it is unknown. */
+  readonly leader: number;
+  readonly appliedIndex: number;
+  readonly largeValues: Record<'degraded' | 'lost' | 'redundancyLeft', number> | undefined;
 }
 
 export type NodeHandlers = MetadataHandlers & {

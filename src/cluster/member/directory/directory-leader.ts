@@ -20,51 +20,53 @@ import {
 } from '../../../protocols/metadata/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
 import { renamed, upkeepOf } from './directory-upkeep.js';
 import { withFences } from './handshake.js';
 import { atNewestAddresses, nodesAt, sharesShard } from './known-nodes.js';
-import type { MembershipRecord } from './membership-record.js';
+import { Duty, type NodeContext } from './node-context.js';
 
-export interface DirectoryLeaderDeps {
-  /** See Observations. */
-  readonly reached: ReadonlySet<string>;
-  readonly clock: Clock;
-  readonly record: MembershipRecord;
-  /** Null while another node leads. */
-  readonly directory: () => Promise<ClusterDirectory | null>;
-  readonly introductions: () => readonly Introduction[];
-  /** Whether that node's heartbeats arrive here. */
-  readonly hears: (node: number) => boolean;
-  readonly nodeLostMs: number;
-}
+type LeaderContext = Pick<NodeContext, 'environment' | 'record' | 'gossip' | 'engine' | 'introductions' | 'fail'>;
 
+/**
+ * Invariants:
+ * - Updates run one at a time, each on the newest directory, and commit only under one ballot.
+ * - An incarnation of a node is assigned once: each new one is above all that are known.
+ */
 export class DirectoryLeader {
-  readonly #deps: DirectoryLeaderDeps;
+  readonly #node: LeaderContext;
+  readonly #upkeep: Duty;
   /** When each node last answered, since this node became the leader. */
   readonly #seenMs = new Map<number, number>();
 
-  constructor(deps: DirectoryLeaderDeps) {
-    this.#deps = deps;
+  constructor(node: LeaderContext) {
+    this.#node = node;
+    this.#upkeep = new Duty(node);
   }
 
-  /** Brings the directory up to date, if this node leads; true when something changed. */
-  async update(): Promise<boolean> {
-    const directory = await this.#deps.directory();
+  /** Brings the directory up to date if this node leads, and gossips each change at once. */
+  poll(): void {
+    this.#upkeep.run(async () => {
+      if (await this.#update()) await this.#node.gossip.round();
+    });
+  }
+
+  /** Returns whether the directory has changed. */
+  async #update(): Promise<boolean> {
+    const directory = (await this.#node.engine?.directory()) ?? null;
     if (directory === null) {
       this.#seenMs.clear();
       return false;
     }
-    const introductions = this.#deps.introductions();
+    const introductions = this.#node.introductions();
     const lost = this.#lostNodes(introductions);
     await directory.update((known) => {
-      const { nodes, groups, replicas } = this.#deps.record.membership;
+      const { nodes, groups, replicas } = this.#node.record.membership;
       const founding = () => foundingTopology(addressesOf(nodes), groups - 1, replicas);
       if (known.slots === null) return founding();
       // Embedded clusters of format 1 have no record of the metadata shard.
       const lacksOwn = known.shards.every(({ shard }) => shard !== 0);
       if (lacksOwn) return { shards: founding().shards.slice(0, 1) };
-      return upkeepOf(known, { introductions, lost, reached: this.#deps.reached });
+      return upkeepOf(known, { introductions, lost, reached: this.#node.gossip.reached });
     });
     return this.#learn(directory);
   }
@@ -81,7 +83,7 @@ export class DirectoryLeader {
     await this.#learn(directory);
     const { node, incarnation } = name;
     const self = { node, incarnation, boot: 0 };
-    return { ...this.#deps.record.membership, phase: 'joining', self };
+    return { ...this.#node.record.membership, phase: 'joining', self };
   }
 
   change(change: Exclude<ClusterChange, FenceRequest>): Promise<void> {
@@ -105,7 +107,7 @@ export class DirectoryLeader {
 
   /** A node of an earlier release would take writes of slots that its shard has given away. */
   #checkReleases({ nodes }: Topology): void {
-    const able = this.#deps.introductions().flatMap(({ membership, splitsShards }) => {
+    const able = this.#node.introductions().flatMap(({ membership, splitsShards }) => {
       return membership !== null && splitsShards === true ? [membership.self.node] : [];
     });
     const others = nodes.filter(({ node, state }) => state !== 'LEFT' && !able.includes(node));
@@ -118,14 +120,14 @@ export class DirectoryLeader {
   }
 
   async #leading(): Promise<ClusterDirectory> {
-    const directory = await this.#deps.directory();
-    if (directory !== null && this.#deps.record.membership.revision > 0) return directory;
+    const directory = (await this.#node.engine?.directory()) ?? null;
+    if (directory !== null && this.#node.record.membership.revision > 0) return directory;
     throw new ThemisError('THEMIS_NOT_LEADER', 'This node does not lead the metadata shard.');
   }
 
   /** Stores a copy of the directory in the node's folder. */
   async #learn(directory: ClusterDirectory): Promise<boolean> {
-    const { record } = this.#deps;
+    const { record } = this.#node;
     const before = record.membership.revision;
     const { powerOffs, ...newest } = await directory.read();
     await record.update((own) => {
@@ -155,7 +157,7 @@ export class DirectoryLeader {
       throw new ThemisError('LEVEL_LOCKED', message);
     }
     // A recovery may have lost the directory's newest records; stored starts outlast it.
-    const start = this.#deps.record.membership.starts.find(({ node }) => node === known.node);
+    const start = this.#node.record.membership.starts.find(({ node }) => node === known.node);
     const used = [known, former, start].map((name) => name?.incarnation ?? 0);
     const incarnation = Math.max(...used) + 1;
     const state = known.state === 'LEFT' ? 'JOINING' : known.state;
@@ -164,7 +166,7 @@ export class DirectoryLeader {
 
   /** Throws THEMIS_CONFIG_INVALID rather than guess: the wrong node would lose its data, too. */
   #ownerOf(address: string, nodes: readonly NodeRecord[]): NodeRecord | undefined {
-    const newest = atNewestAddresses({ ...this.#deps.record.membership, nodes });
+    const newest = atNewestAddresses({ ...this.#node.record.membership, nodes });
     const owners = nodesAt(newest.nodes, address);
     const members = owners.filter(({ state, isFenced }) => state !== 'LEFT' && isFenced !== true);
     if (members.length < 2) return owners[0];
@@ -177,13 +179,13 @@ export class DirectoryLeader {
 
   /** Whether a process other than the one at `address` runs as this node. */
   #isTaken(node: number, { shards }: Topology, address: string): boolean {
-    const { hears, introductions, record } = this.#deps;
-    if (hears(node)) return true;
+    const { engine, record } = this.#node;
+    if (engine?.hears(node) === true) return true;
     const isNear = sharesShard({ self: record.membership.self, shards }, node);
     // Heartbeats pass between nodes that have a shard in common; the others answer gossip.
     return (
       !isNear &&
-      introductions().some((other) => {
+      this.#node.introductions().some((other) => {
         const isNamed = other.membership?.self.node === node;
         return isNamed && other.address !== address && isTakingPart(other);
       })
@@ -191,7 +193,8 @@ export class DirectoryLeader {
   }
 
   #lostNodes(introductions: readonly Introduction[]): ReadonlySet<number> {
-    const { clock, nodeLostMs, record } = this.#deps;
+    const { environment, record } = this.#node;
+    const { clock, nodeLostMs } = environment;
     const nowMs = clock.monotonicMs();
     for (const { membership } of introductions) {
       if (membership !== null) this.#seenMs.set(membership.self.node, nowMs);

@@ -4,7 +4,7 @@
  */
 
 import type { NodeMembership } from '../../../protocols/metadata/index.js';
-import { must, SerialQueue } from '../../../runtime/base/index.js';
+import { must, SerialQueue, Waiters } from '../../../runtime/base/index.js';
 import { atNewestAddresses } from './known-nodes.js';
 
 interface Update {
@@ -18,6 +18,8 @@ export class MembershipRecord {
   #current: NodeMembership | null;
   readonly #updates = new SerialQueue();
   readonly #waiting: Update[] = [];
+  readonly #watchers = new Waiters();
+  #areWatchesEnded = false;
   /** Called after each change. */
   changed: () => void = () => undefined;
 
@@ -51,6 +53,24 @@ export class MembershipRecord {
     });
   }
 
+  /** Yields the newest version at once, and again at each new revision, until the signal aborts. */
+  async *watch(signal: AbortSignal): AsyncIterable<NodeMembership> {
+    let revision = 0;
+    signal.addEventListener('abort', () => this.#watchers.wake(), { once: true });
+    while (!signal.aborted && !this.#areWatchesEnded) {
+      const current = this.#current;
+      if (current !== null && current.revision > revision) {
+        revision = current.revision;
+        yield current;
+      } else await this.#watchers.wait();
+    }
+  }
+
+  endWatches(): void {
+    this.#areWatchesEnded = true;
+    this.#watchers.wake();
+  }
+
   async #apply(updates: readonly Update[]): Promise<void> {
     const [changing, others]: [Update[], Update[]] = [[], []];
     let membership = this.#current;
@@ -68,6 +88,7 @@ export class MembershipRecord {
         await this.#write(membership);
         this.#current = membership;
         this.changed();
+        this.#watchers.wake();
       }
       for (const { resolve } of updates) resolve();
     } catch (error) {

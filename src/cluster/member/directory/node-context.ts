@@ -1,6 +1,7 @@
 /** A running node, as its own parts see it. `NodeProcess` implements it and owns all parts. */
 
 import type { Introduction } from '../../../protocols/metadata/index.js';
+import { isThemisError } from '../../../runtime/base/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 import type { NodeOptions, NodePhase } from '../node.js';
 import type { NodeData, NodeEnvironment } from '../node-links.js';
@@ -32,4 +33,33 @@ export interface NodeContext {
   store(): NodeData;
   /** Stops the node because of an error that no retry can fix. */
   fail(error: unknown): void;
+}
+
+/** Background work that a node repeats. Invariant: at most one run is under way. */
+export class Duty {
+  readonly #node: Pick<NodeContext, 'fail'>;
+  #isRunning = false;
+
+  constructor(node: Pick<NodeContext, 'fail'>) {
+    this.#node = node;
+  }
+
+  /**
+   * Does nothing while a run is under way. A ThemisError, such as a lost leadership, is left to the
+   * next run; any other error stops the node.
+   */
+  run(work: () => Promise<void>): void {
+    if (!this.#isRunning) void this.#run(work);
+  }
+
+  async #run(work: () => Promise<void>): Promise<void> {
+    this.#isRunning = true;
+    try {
+      await work();
+    } catch (error) {
+      if (!isThemisError(error)) this.#node.fail(error);
+    } finally {
+      this.#isRunning = false;
+    }
+  }
 }

@@ -3,59 +3,41 @@
  * lists it; the metadata leader moves slots to it.
  */
 
-import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { systemFailure } from '../../../runtime/io/index.js';
 import type { SplitReport } from '../../../store/contract/index.js';
 import type { NodeEngine } from '../../replica/index.js';
-import type { RoutedStore } from '../../router/index.js';
-import type { MembershipRecord } from './membership-record.js';
+import { Duty, type NodeContext } from './node-context.js';
 import { SlotMover } from './slot-mover.js';
 
-export interface NodeSlotsDeps {
-  readonly record: MembershipRecord;
-  /** Null while the node does not serve. */
-  readonly engine: () => NodeEngine | null;
-  /** The shards of the cluster, as this node reaches them. */
-  readonly store: () => Pick<RoutedStore, 'routeTo'>;
-  /** Called with errors that come from neither a shard nor a disk. */
-  readonly failed: (error: unknown) => void;
-}
+type SlotsContext = Pick<NodeContext, 'record' | 'readyEngine' | 'store' | 'fail'>;
 
 /** Consecutive failures before a move is reported; any change of leader can cause fewer. */
 const failuresMin = 3;
 
+/** Invariant: this node adds one group at a time, in order, and runs at most one `SlotMover`. */
 export class NodeSlots {
-  readonly #deps: NodeSlotsDeps;
+  readonly #node: SlotsContext;
+  readonly #adding: Duty;
+  readonly #moving: Duty;
   /** Consecutive failures of the current move. */
   #failures = 0;
   #failure = '';
   /** Keys that the current attempt has copied. */
   #copied = 0;
-  #isAdding = false;
-  #isMoving = false;
 
-  constructor(deps: NodeSlotsDeps) {
-    this.#deps = deps;
+  constructor(node: SlotsContext) {
+    this.#node = node;
+    this.#adding = new Duty(node);
+    this.#moving = new Duty(node);
   }
 
   /** Call when the directory or its leader may have changed. The next call retries a failure. */
   poll(): void {
-    const engine = this.#deps.engine();
+    const engine = this.#node.readyEngine;
     if (engine === null) return;
-    if (!this.#isAdding) {
-      this.#isAdding = true;
-      const added = this.#addGroups(engine).finally(() => {
-        this.#isAdding = false;
-      });
-      this.#watch(added);
-    }
-    if (!this.#isMoving) {
-      this.#isMoving = true;
-      const moved = this.#moveSlots(engine).finally(() => {
-        this.#isMoving = false;
-      });
-      this.#watch(moved);
-    }
+    this.#adding.run(() => this.#addGroups(engine).catch(throwAsRetryable));
+    this.#moving.run(() => this.#moveSlots(engine).catch(throwAsRetryable));
   }
 
   /** Why the slots of a splitting shard do not move, as sentences. */
@@ -66,22 +48,14 @@ export class NodeSlots {
 
   /** Undefined unless a shard is being split. */
   report(): SplitReport | undefined {
-    const move = this.#deps.record.current?.move;
+    const move = this.#node.record.current?.move;
     if (move === undefined || move.phase === 'done') return undefined;
     const failure = this.#failures === 0 ? null : this.#failure;
     return { from: move.from, to: move.to, phase: move.phase, keys: this.#copied, failure };
   }
 
-  #watch(work: Promise<void>): void {
-    work.catch((error: unknown) => {
-      // The next call retries: a full disk may have space by then.
-      const failure = systemFailure('Taking part in a new shard', error);
-      if (!isThemisError(failure)) this.#deps.failed(error);
-    });
-  }
-
   async #addGroups(engine: NodeEngine): Promise<void> {
-    const { record } = this.#deps;
+    const { record } = this.#node;
     const founders = () => {
       return record.membership.shards.find(({ shard }) => shard === engine.groupCount)?.founders;
     };
@@ -107,17 +81,21 @@ export class NodeSlots {
   async #continueMove(engine: NodeEngine): Promise<void> {
     const known = await engine.directory();
     if (known === null || ((await known.read()).move?.phase ?? 'done') === 'done') return;
-    const { store } = this.#deps;
     const directory = async () => {
       const found = await engine.directory();
       if (found !== null) return found;
       throw new ThemisError('THEMIS_NOT_LEADER', 'Another node leads the metadata shard.');
     };
-    const leaderOf = (shard: number) => store().routeTo(shard).leader;
+    const leaderOf = (shard: number) => this.#node.store().routeTo(shard).leader;
     this.#copied = 0;
     const copied = (keys: number): void => {
       this.#copied += keys;
     };
     await new SlotMover({ kernel: engine.kernel, directory, leaderOf, copied }).run();
   }
+}
+
+/** An error of the disk does not stop the node: a full disk may have space at the next poll. */
+function throwAsRetryable(error: unknown): never {
+  throw systemFailure('Taking part in a new shard', error);
 }

@@ -1,24 +1,25 @@
 /** A node as operators see it: its status, checks, report, verdict and events. */
 
 import { askEvents, type GatheredEvents } from '../../../network/session/index.js';
-import type { NodeMembership } from '../../../protocols/metadata/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { groupOf, type NodeMembership, slotOf } from '../../../protocols/metadata/index.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventQuery } from '../../../runtime/events/index.js';
 import { packageVersion, whyNoThreads } from '../../../runtime/io/index.js';
+import { DiskGauge, diskFamilies } from '../../../runtime/slo/index.js';
 import { MetricsArena } from '../../../runtime/telemetry/index.js';
 import { type RepairCounts, repairCountsOf } from '../../../storage/blob/index.js';
-import type { Health, NodeReport } from '../../../store/contract/index.js';
-import { arenaText } from '../../../store/core/index.js';
+import { decodeRestore, type Health, type NodeReport, restoreKey } from '../../../store/contract/index.js';
+import { arenaText, defineHealthGauges, scrapeOf, scrapeText, unjudgedNode } from '../../../store/core/index.js';
 import type { NodeEngine, ReplicaSummary } from '../../replica/index.js';
-import type { Gossip } from '../directory/gossip.js';
 import { addressesOf, placedGroups } from '../directory/known-nodes.js';
-import type { MembershipRecord } from '../directory/membership-record.js';
+import type { NodeContext } from '../directory/node-context.js';
 import type { NodeSlots } from '../directory/node-slots.js';
-import type { NodeCheck, NodeFailure, NodePhase, NodeStatus } from '../node.js';
-import type { NodeData, NodeEnvironment } from '../node-links.js';
+import type { NodeCheck, NodeFailure, NodeStatus } from '../node.js';
+import type { NodeEnvironment, NodeHandlers } from '../node-links.js';
+import type { NodePeers } from '../peers/node-peers.js';
 import { CatchUp } from './catch-up.js';
-import { HealthWatch, type HealthWatchDeps, reportedDirectory } from './health-watch.js';
+import { HealthWatch, reportedDirectory } from './health-watch.js';
 import {
   awayNodes,
   hasLeft,
@@ -28,31 +29,14 @@ import {
   whyNotStoring,
 } from './node-checks.js';
 import { NodeEvents } from './node-events.js';
-import { RestoreWatch } from './restore-watch.js';
-import { WaitingMetrics } from './waiting-metrics.js';
-
-export interface NodeObserverDeps {
-  readonly environment: NodeEnvironment;
-  readonly record: MembershipRecord;
-  readonly zone: string;
-  readonly directory: string;
-  readonly gossip: Gossip;
-  readonly slots: NodeSlots;
-  readonly peers: HealthWatchDeps['peers'];
-  /** `isCalm`: see NodeRounds. */
-  readonly node: { readonly address: string; readonly phase: NodePhase; readonly isCalm: boolean };
-  readonly state: () => {
-    /** Why the node does not serve yet. */
-    readonly waitsFor: string;
-    readonly engine: NodeEngine | null;
-  };
-}
 
 export class NodeObserver {
-  readonly #deps: NodeObserverDeps;
+  readonly #node: NodeContext;
+  readonly #slots: NodeSlots;
+  /** The path of the node's folder. */
+  readonly #folder: string;
   readonly #events: NodeEvents;
   readonly #watch: HealthWatch;
-  readonly #restore = new RestoreWatch();
   readonly #catchUps = new Map<number, CatchUp>();
   /** By group: its leader, and the monotonic time at which the one before it ended. */
   readonly #leaders = new Map<number, { leader: number | null; leftMs: number }>();
@@ -62,7 +46,8 @@ export class NodeObserver {
     'themis_node_may_stop',
     '1 while all data stays available without this node.',
   );
-  #waiting: WaitingMetrics | null = null;
+  #waiting: ReturnType<typeof waitingMetrics> | null = null;
+  #isRestoring = false;
   /** Stays true: under overload, lag must not take every node out of service. */
   #hasCaughtUp: boolean;
   /** Rounds without a collection. Lag is measured by collections, so their time does not count. */
@@ -73,16 +58,18 @@ export class NodeObserver {
   #unreadyRounds = 0;
   #drainingSinceMs: number | undefined;
 
-  constructor(deps: NodeObserverDeps) {
-    const { environment, record } = deps;
-    this.#deps = deps;
-    this.#events = new NodeEvents(environment.events, record.current, deps.zone);
+  constructor(node: NodeContext, peers: NodePeers, slots: NodeSlots, folder: string) {
+    const { environment, record } = node;
+    this.#node = node;
+    this.#slots = slots;
+    this.#folder = folder;
+    this.#events = new NodeEvents(environment.events, record.current, node.zone);
     environment.events.node = record.current?.self.node ?? null;
     this.#hasCaughtUp = environment.isObserved !== true;
     this.#watch = new HealthWatch({
       timers: environment.timers,
       events: environment.events,
-      peers: deps.peers,
+      peers,
       directory: () => (record.current?.revision === 0 ? null : record.current),
       report: () => this.report(),
       received: ({ groups }) => {
@@ -102,21 +89,20 @@ export class NodeObserver {
   get isSettled(): boolean {
     const { latest } = this;
     const isWell = latest?.verdict === 'healthy' && latest.findings.length === 0;
-    return isWell && latest.activities.length === 0 && this.#state.phase === 'ready';
+    return isWell && latest.activities.length === 0 && this.#node.phase === 'ready';
   }
 
   get leadsDirectory(): boolean {
-    return (this.#state.engine?.metadataBallot ?? null) !== null;
+    return (this.#node.engine?.metadataBallot ?? null) !== null;
   }
 
   get syncs(): number {
-    return this.#state.engine?.node.replicaNode?.syncs ?? 0;
+    return this.#node.engine?.node.replicaNode?.syncs ?? 0;
   }
 
   /** See NodeRounds. */
   signs(): string {
-    const { gossip } = this.#deps;
-    const { engine } = this.#state;
+    const { gossip, engine } = this.#node;
     const { count, losses } = engine?.largeValues.fragments ?? {};
     const disk = [engine?.logState, engine?.isDiskFull, count, losses];
     const peers = [engine?.node.replicaNode?.viewVersion, gossip.changes];
@@ -124,13 +110,13 @@ export class NodeObserver {
   }
 
   start(): void {
-    if (this.#deps.environment.isObserved !== true) return;
+    if (this.#node.environment.isObserved !== true) return;
     this.#watch.start(() => {
-      if (this.#deps.node.isCalm) return null;
-      const isCatchingUp = this.#state.phase === 'ready' && this.catchingUp() !== '';
-      const isSpaced = this.#state.phase === 'ready' && this.#roundsOfCollection > 1;
+      if (this.#node.isCalm) return null;
+      const isCatchingUp = this.#node.phase === 'ready' && this.catchingUp() !== '';
+      const isSpaced = this.#node.phase === 'ready' && this.#roundsOfCollection > 1;
       if (!isCatchingUp) return isSpaced ? null : limits.healthPollMs;
-      const shardsMs = (this.#deps.record.current?.groups ?? 0) * limits.healthPollShardMs;
+      const shardsMs = (this.#node.record.current?.groups ?? 0) * limits.healthPollShardMs;
       return Math.min(limits.healthPollMs, Math.max(limits.healthPollStartMs, shardsMs));
     });
   }
@@ -138,39 +124,39 @@ export class NodeObserver {
   async health(): Promise<Health> {
     const health = await this.#watch.collect();
     if (health !== null) return health;
-    const { phase, waitsFor } = this.#state;
+    const { phase, waitsFor } = this.#node;
     const why = phase === 'starting' ? waitsFor : 'it is stopping';
     throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
   }
 
   /** Of all nodes that answer in time. */
   events(query: EventQuery): Promise<GatheredEvents> {
-    const { events, timers } = this.#deps.environment;
+    const { events, timers } = this.#node.environment;
     return askEvents(this.#watch.others(), { query, timers, own: events.all });
   }
 
   metStranger(other: NodeMembership): void {
-    this.#events.stranger(other, this.#deps.node.address);
+    this.#events.stranger(other, this.#node.address);
   }
 
   repairCounts(): RepairCounts {
-    return repairCountsOf(this.#state.engine?.arena);
+    return repairCountsOf(this.#node.engine?.arena);
   }
 
   async metricsText(): Promise<string> {
-    const { engine } = this.#state;
+    const { engine } = this.#node;
     const own = this.latest?.nodes.find(({ node }) => node === this.#self);
     this.#ready.set(readinessOf(this.checks()).reasons.length === 0 ? 1 : 0);
     // The verdict does not list a node that has left.
     this.#mayStop.set(this.latest !== null && (own?.whyNotStop ?? null) === null ? 1 : 0);
-    const archive = (await this.#deps.environment.archiver?.metricsText()) ?? '';
+    const archive = (await this.#node.environment.archiver?.metricsText()) ?? '';
     const ofShards = await (engine?.metricsText() ?? this.#waitingText());
     return ofShards + (await arenaText(this.#arena)) + archive;
   }
 
   status(): NodeStatus {
-    const { current } = this.#deps.record;
-    const { address, phase, engine } = this.#state;
+    const { address, phase, engine, record } = this.#node;
+    const { current } = record;
     return {
       clusterId: current?.clusterId ?? null,
       node: current?.self.node ?? null,
@@ -183,9 +169,24 @@ export class NodeObserver {
     };
   }
 
+  /** The answer of `ShardingService.Status`, which lists only voting replicas. */
+  grpcStatus(): ReturnType<NodeHandlers['status']> {
+    const reports = this.#node.engine?.valueReports ?? [];
+    const voting = this.#openGroups().filter(({ role }) => role !== 'none' && role !== 'learner');
+    const replicas = voting.map(({ group, leader, applied }) => {
+      const report = reports.find(({ shardId }) => shardId === `${group}`);
+      const largeValues = report && {
+        degraded: report.documentsDegraded,
+        lost: report.documentsUnrecoverable,
+        redundancyLeft: report.redundancyLeft ?? 0,
+      };
+      return { shard: group, leader: leader ?? 0, appliedIndex: applied, largeValues };
+    });
+    return { version: packageVersion(), node: this.#self, replicas };
+  }
+
   checks(): readonly NodeCheck[] {
-    const { slots, environment, record } = this.#deps;
-    const { phase, waitsFor, engine } = this.#state;
+    const { environment, record, phase, waitsFor, engine } = this.#node;
     // No call waits for the first election of a split's new shard.
     const isUnused = (group: number) => record.current?.slots?.rangesOf(group).length === 0;
     return nodeChecks({
@@ -195,7 +196,7 @@ export class NodeObserver {
       groups: this.#openGroups().filter(
         ({ group, leader }) => leader !== null || group === 0 || !isUnused(group),
       ),
-      findings: [...(engine?.findings() ?? []), ...slots.findings()],
+      findings: [...(engine?.findings() ?? []), ...this.#slots.findings()],
       security: this.#security(),
       isExpired: environment.links.isExpired?.() === true,
       catchingUp: this.catchingUp(),
@@ -204,10 +205,9 @@ export class NodeObserver {
   }
 
   report(): NodeReport {
-    const { slots, environment, record } = this.#deps;
+    const { environment, record, phase, waitsFor, engine } = this.#node;
     const { links, clock, owner, archiver } = environment;
     const archive = archiver?.status();
-    const { phase, waitsFor, engine } = this.#state;
     if (owner !== undefined) this.#compare((group) => owner.committed(group));
     const subject = `Node ${this.#self}`;
     // The nodes of an embedded store serve it before they have read the directory.
@@ -231,8 +231,8 @@ export class NodeObserver {
         ? [`${subject} does not serve yet: ${waitsFor}.`]
         : [
             ...(engine?.findings() ?? []),
-            ...slots.findings(),
-            ...this.#restore.findings,
+            ...this.#slots.findings(),
+            ...(this.#isRestoring ? ['A restore is unfinished; wait, or run it again.'] : []),
             ...this.#security().map((one) => `${subject}: ${one}`),
             ...[archive?.problem, whyNoThreads()].flatMap((one) =>
               one ? `${subject}: ${one}` : [],
@@ -251,7 +251,7 @@ export class NodeObserver {
       ...(Number.isFinite(parityMin) && { parityMin }),
       segmentBytes: engine?.node.report.segmentBytes,
       directory: isStarting || owner !== undefined ? undefined : reportedDirectory(record.current),
-      split: slots.report(),
+      split: this.#slots.report(),
       hasVersionFloors: true,
       audit: engine?.node.audit,
       ...(archive && { archive }),
@@ -259,13 +259,14 @@ export class NodeObserver {
   }
 
   /** Call it when the node serves. It writes the archive while it leads the metadata shard. */
-  startArchive(store: () => NodeData): void {
-    const { archiver, events } = this.#deps.environment;
-    archiver?.start({ events, store, term: () => this.#state.engine?.metadataBallot ?? null });
+  startArchive(): void {
+    const store = () => this.#node.store();
+    const { archiver, events } = this.#node.environment;
+    archiver?.start({ events, store, term: () => this.#node.engine?.metadataBallot ?? null });
   }
 
   directoryChanged(): void {
-    const { environment, record } = this.#deps;
+    const { environment, record } = this.#node;
     if (record.current === null) return;
     environment.events.node = record.current.self.node;
     this.#events.directory(record.current);
@@ -274,24 +275,24 @@ export class NodeObserver {
 
   /** Sets the answer to gRPC's health checks. */
   publishServing(): void {
-    const { environment, record, node } = this.#deps;
+    const { environment, record, phase } = this.#node;
     const isOut = hasLeft(this.#self, record.current?.nodes ?? []);
     const isUnready = this.#unreadyRounds >= limits.unreadyRounds;
-    environment.links.setServing(node.phase === 'ready' && !isOut && !isUnready);
+    environment.links.setServing(phase === 'ready' && !isOut && !isUnready);
   }
 
   /** A node that catches up after its start counts as serving: it asks the leaders. */
   #followReadiness(): void {
     const { reasons } = readinessOf(this.checks().filter(({ name }) => name !== 'caught-up'));
-    const isUnready = this.#state.phase === 'ready' && reasons.length > 0;
+    const isUnready = this.#node.phase === 'ready' && reasons.length > 0;
     this.#unreadyRounds = isUnready ? this.#unreadyRounds + 1 : 0;
     this.publishServing();
   }
 
   /** `only`: the one group that has changed. */
   groupsChanged(only?: number): void {
-    if (this.#state.phase === 'stopped') return;
-    const { owner } = this.#deps.environment;
+    if (this.#node.phase === 'stopped') return;
+    const { owner } = this.#node.environment;
     const groups = this.#openGroups(only);
     this.#noteLeaders(groups);
     this.#events.leaders(groups);
@@ -308,9 +309,7 @@ export class NodeObserver {
     }
     this.groupsChanged();
     this.#followReadiness();
-    const { environment, record } = this.#deps;
-    if (environment.isObserved)
-      void this.#restore.poll(this.#state.engine, record.current?.slots ?? null);
+    if (this.#node.environment.isObserved) void this.#pollRestore();
     this.#events.peers(awayNodes(peers), peers.nodes);
     this.#events.security(this.#security());
   }
@@ -325,54 +324,64 @@ export class NodeObserver {
   /** `why`: null when the node was asked to stop. */
   close(why: NodeFailure | null): void {
     this.#watch.close();
-    void this.#deps.environment.archiver?.abort();
+    void this.#node.environment.archiver?.abort();
     if (why === null) return;
     const { code, message } = why;
-    this.#deps.environment.events.record('error', 'node failed', `The node stops: ${message}`, {
+    this.#node.environment.events.record('error', 'node failed', `The node stops: ${message}`, {
       code,
     });
   }
 
   #waitingText(): Promise<string> {
-    this.#waiting ??= new WaitingMetrics(this.#deps.environment, this.#deps.directory);
-    return this.#waiting.text(this.latest);
+    this.#waiting ??= waitingMetrics(this.#node.environment, this.#folder);
+    return this.#waiting(this.latest);
   }
 
-  get #state() {
-    const { node, state } = this.#deps;
-    return { address: node.address, phase: node.phase, ...state() };
+  /** Only the leader of the shard that holds the restore's record reports an unfinished restore. */
+  async #pollRestore(): Promise<void> {
+    const { engine, record } = this.#node;
+    const slots = record.current?.slots ?? null;
+    const group = engine && slots && groupOf(slots.ownerOf(slotOf(restoreKey, engine.kernel)));
+    const host = group === null ? undefined : engine?.node.hosts[group];
+    try {
+      const value = host?.isServing === true ? await host.replica?.store.get(restoreKey) : undefined;
+      this.#isRestoring = decodeRestore(value) !== null;
+    } catch (error) {
+      // An unreadable state has a finding of its own.
+      if (!isThemisError(error)) throw error;
+    }
   }
 
   get #self(): number {
-    return this.#deps.record.current?.self.node ?? 0;
+    return this.#node.record.current?.self.node ?? 0;
   }
 
   /** A collection asks every node, so a large cluster collects less often. */
   get #roundsOfCollection(): number {
-    return Math.ceil((addressesOf(this.#deps.record.current).length - 1) / limits.peersOfRoundMax);
+    return Math.ceil((addressesOf(this.#node.record.current).length - 1) / limits.peersOfRoundMax);
   }
 
   get #watchedMs(): number {
-    return this.#deps.environment.clock.monotonicMs() - this.#skippedRounds * limits.gossipMs;
+    return this.#node.environment.clock.monotonicMs() - this.#skippedRounds * limits.gossipMs;
   }
 
   /** Why the node has not caught up since its start; empty once it has. */
   catchingUp(): string {
     const why = this.#hasCaughtUp ? '' : whyCatchingUp(this.#self, this.latest);
-    this.#hasCaughtUp ||= why === '' && this.#state.phase === 'ready';
+    this.#hasCaughtUp ||= why === '' && this.#node.phase === 'ready';
     return why;
   }
 
   /** `leaderIndex`: the commit index that a group's leader has now, or null if unknown. */
   #compare(leaderIndex: (group: number) => number | null): void {
-    for (const { group } of this.#state.engine?.node.hosts ?? []) {
+    for (const { group } of this.#node.engine?.node.hosts ?? []) {
       const index = leaderIndex(group);
       if (index !== null) this.#sample(group, index);
     }
   }
 
   #sample(group: number, leaderIndex: number): void {
-    const { engine } = this.#state;
+    const { engine } = this.#node;
     if (engine === null) return;
     const catchUp = this.#catchUps.get(group) ?? new CatchUp();
     this.#catchUps.set(group, catchUp);
@@ -380,11 +389,11 @@ export class NodeObserver {
   }
 
   #openGroups(only?: number): ReplicaSummary[] {
-    return placedGroups(this.#deps.record.current, this.#state.engine?.openGroups(only) ?? []);
+    return placedGroups(this.#node.record.current, this.#node.engine?.openGroups(only) ?? []);
   }
 
   #noteLeaders(groups: readonly ReplicaSummary[]): void {
-    const nowMs = this.#deps.environment.clock.monotonicMs();
+    const nowMs = this.#node.environment.clock.monotonicMs();
     for (const { group, leader } of groups) {
       const before = this.#leaders.get(group) ?? { leader, leftMs: Number.NEGATIVE_INFINITY };
       const isGone = before.leader !== null && before.leader !== leader;
@@ -393,8 +402,8 @@ export class NodeObserver {
   }
 
   #replicaReports(groups: readonly ReplicaSummary[]): NodeReport['groups'] {
-    const { clock, isObserved, owner } = this.#deps.environment;
-    const incarnation = this.#deps.record.current?.self.incarnation;
+    const { clock, isObserved, owner } = this.#node.environment;
+    const incarnation = this.#node.record.current?.self.incarnation;
     const nowMs = clock.monotonicMs();
     const isMeasured = isObserved === true || owner !== undefined;
     return groups.flatMap((replica) => {
@@ -418,12 +427,12 @@ export class NodeObserver {
   }
 
   #security(): readonly string[] {
-    const { environment, gossip } = this.#deps;
+    const { environment, gossip } = this.#node;
     return [...environment.links.findings(), ...gossip.refusals.values()];
   }
 
   #peers() {
-    const { record, gossip } = this.#deps;
+    const { record, gossip } = this.#node;
     const introduced = [...gossip.answers.values()];
     return {
       self: record.current?.self.node ?? null,
@@ -431,4 +440,16 @@ export class NodeObserver {
       reachable: new Set(introduced.flatMap(({ membership }) => membership?.self.node ?? [])),
     };
   }
+}
+
+/** Renders the gauges that alerts need from a node without an engine, as during a lost majority. */
+function waitingMetrics({ machine: { host }, clock, timers }: NodeEnvironment, directory: string) {
+  const arena = new MetricsArena();
+  const showHealth = defineHealthGauges(arena);
+  const disk = host === undefined ? null : new DiskGauge({ host, directory, clock, timers });
+  return async (health: Health | null): Promise<string> => {
+    await disk?.measure();
+    showHealth(health ?? unjudgedNode);
+    return scrapeText(scrapeOf(arena, diskFamilies(disk)));
+  };
 }

@@ -21,8 +21,8 @@ import { probeKeysStart } from '../../../storage/state/index.js';
 import type { GroupHealth } from '../../../store/contract/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 import type { RoutedStore } from '../../router/index.js';
+import type { NodeContext } from '../directory/node-context.js';
 import type { NodePhase } from '../node.js';
-import type { NodeEnvironment } from '../node-links.js';
 import { Absences, type ProbeRecord } from './absences.js';
 
 export interface ShardProbeDeps extends Timing {
@@ -39,19 +39,19 @@ export interface ShardProbeDeps extends Timing {
   readonly store: () => Pick<RoutedStore, 'put' | 'get'>;
 }
 
-/** Starts the rounds of a node's objectives, which end with its engine. */
-export function startProbe(
-  { kernel, monitor, health }: NodeEngine,
-  node: { readonly phase: NodePhase; readonly isCalm: boolean },
-  record: { readonly membership: NodeMembership },
-  { clock, timers, owner }: NodeEnvironment,
-  store: ShardProbeDeps['store'],
-): void {
+/** Starts the periodic probes of a node. They end with its engine. */
+export function startProbe(node: NodeContext, { kernel, monitor, health }: NodeEngine): void {
+  const { clock, timers, owner } = node.environment;
   // An embedded cluster measures its nodes together, and writes nothing while it is idle.
   if (owner !== undefined) return;
-  const state = { membership: () => record.membership, phase: () => node.phase, health };
-  const isCalm = () => node.isCalm;
-  monitor.start(new ShardProbe({ kernel, clock, timers, monitor, store, isCalm, ...state }).run);
+  const probe = new ShardProbe({
+    kernel, clock, timers, monitor, health,
+    membership: () => node.record.membership,
+    phase: () => node.phase,
+    isCalm: () => node.isCalm,
+    store: () => node.store(),
+  });
+  monitor.start(probe.run);
 }
 
 export class ShardProbe {

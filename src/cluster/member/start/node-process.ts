@@ -1,26 +1,30 @@
-/** A running node and its phases, from listening to stopped. */
+/**
+ * A running node: it owns all parts, starts and stops them, and passes events between them. Each
+ * part reads the node's state through `NodeContext`. The life of a node:
+ *
+ *   starting   `begin` listens. `#run` does the handshake (find-place.ts), opens the engine and
+ *              starts its replicas
+ *   ready      `#becomeReady`, once the node has the directory and its shards have leaders
+ *   draining   `drain` transfers its leaderships; it still replicates
+ *   stopped    `#close`, after `stop` or `fail`
+ *
+ * Four events drive the parts: a round of the timer (`#onRound`), an introduction from another node
+ * (`#onIntroduction`), a change of the stored membership (`#onMembership`), and a change of a
+ * group's leader or members (`#onGroup`).
+ */
 
 import { CallPolicy } from '../../../network/resilience/index.js';
 import { ServedNode } from '../../../network/session/index.js';
-import type {
-  GroupMembers,
-  Introduction,
-  NodeMembership,
-} from '../../../protocols/metadata/index.js';
-import { Deferred, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import type { Introduction, NodeMembership } from '../../../protocols/metadata/index.js';
+import { assert, Deferred, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventFile } from '../../../runtime/events/index.js';
-import { type Network, packageVersion } from '../../../runtime/io/index.js';
+import type { Network } from '../../../runtime/io/index.js';
 import { type SloOptions, type SloReport, sloOf } from '../../../runtime/slo/index.js';
 import { MetricsArena } from '../../../runtime/telemetry/index.js';
 import type { Health } from '../../../store/contract/index.js';
 import { arenaText } from '../../../store/core/index.js';
-import {
-  NodeEngine,
-  type NodeEngineDeps,
-  type NodeFolder,
-  type ReplicaSummary,
-} from '../../replica/index.js';
+import { NodeEngine, type NodeEngineDeps, type NodeFolder } from '../../replica/index.js';
 import { DirectoryLeader } from '../directory/directory-leader.js';
 import { Gossip } from '../directory/gossip.js';
 import { isReplaced, merged, replaced } from '../directory/handshake.js';
@@ -33,26 +37,17 @@ import {
   placedGroups,
   wantedMembers,
 } from '../directory/known-nodes.js';
-import { LeaderDuties } from '../directory/leader-duties.js';
+import { LeaderTransfers } from '../directory/leader-transfers.js';
 import { MembershipRecord } from '../directory/membership-record.js';
+import type { NodeContext } from '../directory/node-context.js';
 import { Failover } from '../directory/node-failover.js';
 import { NodeSlots } from '../directory/node-slots.js';
-import { TopologyWatch } from '../directory/topology-watch.js';
-import type {
-  NodeCheck,
-  NodeFailure,
-  NodeOptions,
-  NodePhase,
-  NodeStatus,
-  RunningNode,
-} from '../node.js';
-import { nodeFailure } from '../node-failure.js';
+import type { NodeCheck, NodeFailure, NodeOptions, NodePhase, NodeStatus, RunningNode } from '../node.js';
 import { heldByServer, type NodeEnvironment, type NodeHandlers } from '../node-links.js';
 import { NodeObserver } from '../observe/node-observer.js';
 import { startProbe } from '../observe/shard-probe.js';
 import { NodePeers } from '../peers/node-peers.js';
 import { NodeStore } from '../peers/node-store.js';
-import { replicaStatuses } from '../replica-statuses.js';
 import { PlaceFinder } from './find-place.js';
 import { whyLeaderless } from './leaderless.js';
 import { NodeRounds } from './node-rounds.js';
@@ -66,113 +61,97 @@ export interface NodeProcessDeps {
   readonly eventFile: EventFile | null;
 }
 
-export class NodeProcess implements RunningNode {
-  readonly #deps: NodeProcessDeps;
-  readonly #record: MembershipRecord;
-  readonly #gossip: Gossip;
-  readonly #directory: DirectoryLeader;
-  readonly #duties: LeaderDuties;
-  readonly #failover: Failover;
-  readonly #slots: NodeSlots;
-  readonly #rounds: NodeRounds;
-  readonly #watch: TopologyWatch;
+const phases: readonly NodePhase[] = ['starting', 'ready', 'draining', 'stopped'];
+
+/**
+ * Invariants:
+ * - The phase only moves forward.
+ * - A node has one engine in its life, and is ready only after that engine has started.
+ * - The folder stays locked until the engine and the membership record have closed their files.
+ */
+export class NodeProcess implements RunningNode, NodeContext {
+  readonly environment: NodeEnvironment;
+  readonly options: NodeOptions;
+  readonly zone: string;
+  readonly record: MembershipRecord;
+  readonly gossip: Gossip;
+  /** Status, checks, reports and events. */
   readonly observer: NodeObserver;
-  readonly #ready = new Deferred<void>();
-  readonly #stopped = new Deferred<NodeFailure | null>();
-  readonly #calls: ServedNode;
+  readonly #folder: NodeFolder;
+  readonly #eventFile: EventFile | null;
+  readonly #journals: KnownJournals;
+  /** Changes the directory while this node leads the metadata shard. */
+  readonly #directory: DirectoryLeader;
+  /** Splits of shards. */
+  readonly #slots: NodeSlots;
+  readonly #transfers: LeaderTransfers;
+  readonly #failover: Failover;
+  readonly #rounds: NodeRounds;
+  /** Outgoing sessions. */
+  readonly #peers: NodePeers;
+  /** Incoming sessions. */
+  readonly #served: ServedNode;
   readonly #policy: CallPolicy;
   readonly #callMetrics = new MetricsArena();
-  readonly #peers: NodePeers;
-  readonly #journals = new KnownJournals(() => {
-    if (this.#engine === null) return null;
-    const { self, groups } = this.#record.membership;
-    return { ...self, records: this.#engine.journalled(groups) };
-  });
+  readonly #ready = new Deferred<void>();
+  readonly #stopped = new Deferred<NodeFailure | null>();
   #address = '';
   #phase: NodePhase = 'starting';
-  #waitsFor = (): string => 'it is starting';
-  #finding: Promise<NodeEngine> | null = null;
+  #startWaitsFor = (): string => 'it is starting';
+  #network: Network | null = null;
+  /** The handshake, which ends by opening the engine. */
+  #opening: Promise<NodeEngine> | null = null;
   #engine: NodeEngine | null = null;
   #hasStarted = false;
-  /** Created for the first client that needs it. */
+  /** Created at its first use. */
   #store: NodeStore | null = null;
-  #network: Network | null = null;
-  #ending: Promise<void> | null = null;
+  #closing: Promise<void> | null = null;
 
-  constructor(deps: NodeProcessDeps) {
-    const { folder, membership, environment } = deps;
-    const { clock, timers, random, nodeLostMs } = environment;
-    this.#deps = deps;
-    const record = new MembershipRecord(membership, (next) => folder.write(next));
-    record.changed = () => this.#learned();
-    this.#record = record;
-    this.#watch = new TopologyWatch(record);
-    this.#policy = new CallPolicy({ clock, timers, random, arena: this.#callMetrics });
-    this.#peers = new NodePeers(this, this.#policy);
-    this.#calls = new ServedNode({
-      clock,
-      timers,
-      hold: heldByServer,
-      policy: this.#policy,
-      identity: () => identityOf(record.current),
-      serviceOf: (group) => this.#engine?.serviceOf(group),
-      engine: () => this.#opened(),
-      coordinator: () => this.#routed().coordinator,
-      report: () => this.observer.report(),
-      events: environment.events,
-      openPeer: (node) => this.#peers.openRelayed(node),
-    });
-    this.#gossip = this.#createGossip(environment);
-    const introductions = () => [this.#introduction(), ...this.#gossip.answers.values()];
-    this.#directory = new DirectoryLeader({
-      clock,
-      record,
-      directory: async () => (await this.#engine?.directory()) ?? null,
-      introductions,
-      hears: (node) => this.#engine?.hears(node) === true,
-      nodeLostMs,
-      reached: this.#gossip.reached,
-    });
-    const engine = () => (this.#phase === 'ready' ? this.#engine : null);
-    const store = () => this.#routed();
-    const failed = (error: unknown) => this.#fail(error);
-    this.#slots = new NodeSlots({ record, engine, store, failed });
-    const [directory, gossip] = [this.#directory, this.#gossip];
-    this.#duties = new LeaderDuties({ directory, gossip, engine, introductions, failed });
-    this.#failover = new Failover({
-      environment,
-      record,
-      directory,
-      introductions,
-      failed,
-      wantsSpare: deps.options.spare === true,
-      engine: () => (this.#hasStarted ? this.#engine : null),
-      isServing: () => this.#phase === 'ready',
-      isCatchingUp: () => this.observer.catchingUp() !== '',
-    });
-    this.observer = new NodeObserver({
-      environment,
-      record,
-      gossip,
-      slots: this.#slots,
-      node: this,
-      zone: deps.zone,
-      directory: folder.directory,
-      state: () => ({ waitsFor: this.#waitsFor(), engine: this.#engine }),
-      peers: this.#peers,
-    });
-    this.#rounds = new NodeRounds({ ...environment, gossip, observer: this.observer });
-  }
-
-  #createGossip({ clock, links }: NodeProcessDeps['environment']): Gossip {
-    return new Gossip({
+  constructor({ options, zone, folder, membership, environment, eventFile }: NodeProcessDeps) {
+    const { links, clock, timers, random, events } = environment;
+    this.environment = environment;
+    this.options = options;
+    this.zone = zone;
+    this.#folder = folder;
+    this.#eventFile = eventFile;
+    this.record = new MembershipRecord(membership, (next) => folder.write(next));
+    this.record.changed = () => this.#onMembership();
+    this.gossip = new Gossip({
       clock,
       links,
       introduction: () => this.#introduction(),
-      addresses: () => this.#others(),
-      learn: (other) => this.#learn(other),
+      addresses: () => this.#gossipAddresses(),
+      learn: (other) => this.#onIntroduction(other),
+    });
+    this.#journals = new KnownJournals(() => {
+      if (this.#engine === null) return null;
+      const { self, groups } = this.record.membership;
+      return { ...self, records: this.#engine.journalled(groups) };
+    });
+    this.#policy = new CallPolicy({ clock, timers, random, arena: this.#callMetrics });
+    this.#peers = new NodePeers(this, this.#policy);
+    this.#directory = new DirectoryLeader(this);
+    this.#slots = new NodeSlots(this);
+    this.#transfers = new LeaderTransfers(this);
+    this.observer = new NodeObserver(this, this.#peers, this.#slots, folder.directory);
+    this.#failover = new Failover(this, this.#directory, this.#transfers, this.observer);
+    this.#rounds = new NodeRounds({ timers, events, gossip: this.gossip, observer: this.observer });
+    this.#served = new ServedNode({
+      clock,
+      timers,
+      events,
+      hold: heldByServer,
+      policy: this.#policy,
+      identity: () => identityOf(this.record.current),
+      serviceOf: (group) => this.#engine?.serviceOf(group),
+      engine: () => this.#requireEngine(),
+      coordinator: () => this.store().coordinator,
+      report: () => this.observer.report(),
+      openPeer: (node) => this.#peers.openRelayed(node),
     });
   }
+
+  // The node as its owner sees it: RunningNode.
 
   get address(): string {
     return this.#address;
@@ -180,40 +159,6 @@ export class NodeProcess implements RunningNode {
 
   get phase(): NodePhase {
     return this.#phase;
-  }
-
-  get environment(): NodeEnvironment {
-    return this.#deps.environment;
-  }
-
-  get record(): MembershipRecord {
-    return this.#record;
-  }
-
-  get gossip(): Gossip {
-    return this.#gossip;
-  }
-
-  get engine(): NodeEngine | null {
-    return this.#engine;
-  }
-
-  get isCalm(): boolean {
-    return this.#rounds.isCalm;
-  }
-
-  /** Listens, then continues the start in the background. */
-  async begin(listen: string, advertised: string | null): Promise<void> {
-    const { links } = this.#deps.environment;
-    const bound = await links.listen(listen, this.#services());
-    this.#address = advertised ?? bound;
-    this.#network = links.network({
-      addressOf: (node) => addressOf(this.#record.current, node),
-      start: () => this.#record.membership.self,
-      isReplaced: (start) => isReplaced(this.#record.membership, start),
-    });
-    this.observer.start();
-    void this.#run().catch((error: unknown) => this.#fail(error));
   }
 
   whenReady(): Promise<void> {
@@ -239,275 +184,331 @@ export class NodeProcess implements RunningNode {
   async metrics(): Promise<string> {
     const own = (await this.observer.metricsText()) + (await arenaText(this.#callMetrics));
     const failover = await this.#failover.metricsText();
-    return own + failover + (await this.#deps.environment.links.metricsText());
+    return own + failover + (await this.environment.links.metricsText());
   }
 
   async slo(options?: SloOptions): Promise<SloReport> {
-    return sloOf(this.#opened().monitor, options);
+    return sloOf(this.#requireEngine().monitor, options);
   }
 
   async drain(): Promise<void> {
     if (this.#phase !== 'ready' && this.#phase !== 'draining') return;
     this.#setPhase('draining');
-    await this.#deps.environment.archiver?.flush();
+    await this.environment.archiver?.flush();
     await Promise.all([this.#engine?.resign(), this.#failover.announce()]);
-    await this.#calls.answered();
+    await this.#served.answered();
     await this.#engine?.node.shortenLog();
   }
 
   stop(): Promise<void> {
-    return this.#end(null);
+    this.#closing ??= this.#close(null);
+    return this.#closing;
   }
 
-  async #run(): Promise<void> {
-    const { options, zone, folder, environment } = this.#deps;
-    const { links, clock, timers, random } = environment;
-    const finder = new PlaceFinder({
-      address: this.#address,
-      options,
-      record: this.#record,
-      gossip: this.#gossip,
-      journals: this.#journals,
-      callsOf: (address) => links.callsOf(address),
-      numberNamed: links.numberNamed,
-      openEngine: (membership) => this.#openEngine(membership, options),
-      zone,
-      folder,
-      clock,
-      timers,
-      random,
-      isOwned: environment.owner !== undefined,
-      waits: (why) => {
-        this.#waitsFor = () => why;
-      },
-      rejoins: (why) => environment.owner?.rejoins(why),
-      isStopped: () => this.#ending !== null,
-    });
-    this.#finding = finder.find().then((found) => {
-      this.#engine = found;
-      found.health = () => this.observer.latest;
-      return found;
-    });
-    const engine = await this.#finding;
-    if (this.#ending !== null) return;
-    this.#waitsFor = whyLeaderless({ engine, record: this.#record, gossip: this.#gossip, clock });
-    startProbe(engine, this, this.#record, environment, () => this.#routed());
-    await engine.start();
-    await this.#record.update((own) => {
-      return own === null || own.phase === 'member' ? own : { ...own, phase: 'member' };
-    });
-    if (this.#ending !== null) return;
-    this.#hasStarted = true;
-    environment.owner?.started();
-    this.#settle();
-    this.#rounds.start(() => {
-      this.#poll();
-      // Resumes membership changes that a leadership transfer postponed.
-      this.#reconcileMembers();
-      this.observer.poll();
-      this.#failover.poll();
-      engine.leadIfNeeded();
-      if (this.#phase === 'draining') this.#duties.giveWay(engine);
-      // Leaders in one process share its event loop, so balancing them gains nothing.
-      if (environment.owner === undefined) this.#duties.spreadLeaders();
-    });
-    this.#poll();
+  // The node as its parts see it: NodeContext.
+
+  get waitsFor(): string {
+    return this.#phase === 'starting' ? this.#startWaitsFor() : `it is ${this.#phase}`;
   }
 
-  #openEngine(membership: NodeMembership, { engine = {} }: NodeOptions): Promise<NodeEngine> {
-    const network = this.#network;
-    if (network === null) throw new ThemisError('THEMIS_CLOSED', 'The node does not listen.');
-    this.#deps.environment.links.requireNumber(membership.self.node);
-    const { owner, machine, events } = this.#deps.environment;
-    const deps: NodeEngineDeps = {
-      machine,
-      membership,
-      network,
-      events,
-      directory: this.#deps.folder.directory,
-      options: engine,
-      others: () => this.#peers.fragments(),
-      records: () => this.#record.membership.nodes,
-      disks: this.#gossip,
-      wanted: (group) => wantedMembers(this.#record.membership, group),
-      peerOf: (shard) => this.#routed().peerOf(shard),
-      slots: () => this.#record.membership.slots,
-      changed: (group) => this.#changed(group),
-      failed: (error) => this.#fail(error),
-    };
-    return owner?.openEngine(deps) ?? NodeEngine.open(deps);
+  get isCalm(): boolean {
+    return this.#rounds.isCalm;
   }
 
-  #services(): NodeHandlers {
+  get engine(): NodeEngine | null {
+    return this.#engine;
+  }
+
+  get startedEngine(): NodeEngine | null {
+    return this.#hasStarted ? this.#engine : null;
+  }
+
+  get readyEngine(): NodeEngine | null {
+    return this.#phase === 'ready' ? this.#engine : null;
+  }
+
+  introductions(): Introduction[] {
+    return [this.#introduction(), ...this.gossip.answers.values()];
+  }
+
+  store(): NodeStore {
+    if (this.#phase === 'starting') throw this.#notServing();
+    const engine = this.#requireEngine();
+    this.#store ??= new NodeStore({ node: this, engine, peers: this.#peers, policy: this.#policy });
+    return this.#store;
+  }
+
+  fail(error: unknown): void {
+    this.#closing ??= this.#close(nodeFailure(error));
+  }
+
+  // The start.
+
+  /** Listens, then continues the start in the background. */
+  async begin(listen: string, advertised: string | null): Promise<void> {
+    const { links } = this.environment;
+    const bound = await links.listen(listen, this.#handlers());
+    this.#address = advertised ?? bound;
+    this.#network = links.network({
+      addressOf: (node) => addressOf(this.record.current, node),
+      start: () => this.record.membership.self,
+      isReplaced: (start) => isReplaced(this.record.membership, start),
+    });
+    this.observer.start();
+    void this.#run().catch((error: unknown) => this.fail(error));
+  }
+
+  #handlers(): NodeHandlers {
     return {
-      store: () => this.#routed(),
+      store: () => this.store(),
       session: (port, guard, caller) => {
-        this.#calls.serve(port, guard, caller ? () => this.#failover.admit(caller) : undefined);
+        this.#served.serve(port, guard, caller ? () => this.#failover.admit(caller) : undefined);
       },
       introduce: async (other) => {
-        await this.#learn(other);
-        this.#gossip.receive(other);
+        await this.#onIntroduction(other);
+        this.gossip.receive(other);
         return this.#introduction();
       },
       join: (request) => this.#directory.join(request),
       change: (one) =>
         one.kind === 'fence' ? this.#failover.fence(one) : this.#directory.change(one),
       drain: () => this.drain(),
-      watch: (signal) => this.#watch.values(signal),
-      status: () => ({
-        version: packageVersion(),
-        node: this.#record.current?.self.node ?? 0,
-        replicas: replicaStatuses(this.#groups(), this.#engine?.valueReports ?? []),
-      }),
+      watch: (signal) => this.record.watch(signal),
+      status: () => this.observer.grpcStatus(),
     };
   }
 
-  /** Reads and writes for clients that call any node. */
-  #routed(): NodeStore {
-    const engine = this.#opened(this.#phase === 'starting' ? null : this.#engine);
-    this.#store ??= new NodeStore({ node: this, engine, peers: this.#peers, policy: this.#policy });
-    return this.#store;
+  async #run(): Promise<void> {
+    const { record, gossip, environment } = this;
+    this.#opening = this.#handshake().then((opened) => {
+      assert(this.#engine === null, 'a node has one engine');
+      this.#engine = opened;
+      opened.health = () => this.observer.latest;
+      return opened;
+    });
+    const engine = await this.#opening;
+    if (this.#closing !== null) return;
+    this.#startWaitsFor = whyLeaderless({ engine, record, gossip, clock: environment.clock });
+    startProbe(this, engine);
+    await engine.start();
+    await record.update((own) => {
+      return own === null || own.phase === 'member' ? own : { ...own, phase: 'member' };
+    });
+    if (this.#closing !== null) return;
+    this.#hasStarted = true;
+    environment.owner?.started();
+    this.#becomeReady();
+    this.#rounds.start(() => this.#onRound(engine));
+    this.#pollDirectory();
   }
 
-  /** Other nodes need its fragments while it waits for leaders. */
-  #opened(engine = this.#engine): NodeEngine {
-    if (engine !== null) return engine;
-    const why = this.#phase === 'stopped' ? 'it has stopped' : this.#waitsFor();
-    throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
+  #handshake(): Promise<NodeEngine> {
+    const { links, clock, timers, random, owner } = this.environment;
+    const finder = new PlaceFinder({
+      clock,
+      timers,
+      random,
+      address: this.#address,
+      options: this.options,
+      zone: this.zone,
+      folder: this.#folder,
+      record: this.record,
+      gossip: this.gossip,
+      journals: this.#journals,
+      isOwned: owner !== undefined,
+      numberNamed: links.numberNamed,
+      callsOf: (address) => links.callsOf(address),
+      openEngine: (membership) => this.#openEngine(membership),
+      waits: (why) => {
+        this.#startWaitsFor = () => why;
+      },
+      rejoins: (why) => owner?.rejoins(why),
+      isStopped: () => this.#closing !== null,
+    });
+    return finder.find();
+  }
+
+  #openEngine(membership: NodeMembership): Promise<NodeEngine> {
+    const { links, owner, machine, events } = this.environment;
+    const network = this.#network;
+    if (network === null) throw new ThemisError('THEMIS_CLOSED', 'The node does not listen.');
+    links.requireNumber(membership.self.node);
+    const deps: NodeEngineDeps = {
+      machine,
+      membership,
+      network,
+      events,
+      directory: this.#folder.directory,
+      options: this.options.engine ?? {},
+      disks: this.gossip,
+      others: () => this.#peers.fragments(),
+      records: () => this.record.membership.nodes,
+      wanted: (group) => wantedMembers(this.record.membership, group),
+      peerOf: (shard) => this.store().peerOf(shard),
+      slots: () => this.record.membership.slots,
+      changed: (group) => this.#onGroup(group),
+      failed: (error) => this.fail(error),
+    };
+    return owner?.openEngine(deps) ?? NodeEngine.open(deps);
+  }
+
+  /** Does nothing until the node has read the directory, and each of its replicas has a leader. */
+  #becomeReady(): void {
+    const engine = this.startedEngine;
+    if (this.#phase !== 'starting' || engine === null) return;
+    const { membership } = this.record;
+    if (membership.revision === 0) return;
+    const isPlacedHere = (group: number): boolean =>
+      placedGroups(membership, engine.openGroups(group)).some(({ role }) => role !== 'none');
+    if (engine.node.hosts.some(({ group, leader }) => leader === null && isPlacedHere(group))) return;
+    engine.node.giveUpMissing();
+    this.#setPhase('ready');
+    engine.keepFragments((values) => this.store().unnamed(values));
+    this.observer.startArchive();
+    this.#ready.resolve();
+  }
+
+  // The four events.
+
+  #onRound(engine: NodeEngine): void {
+    this.#pollDirectory();
+    // Resumes membership changes that a leadership transfer postponed.
+    this.#reconcileMembers();
+    this.observer.poll();
+    this.#failover.poll();
+    engine.leadIfNeeded();
+    if (this.#phase === 'draining') this.#transfers.whileDraining(engine);
+    // The nodes of an embedded cluster share one event loop, so balancing them gains nothing.
+    if (this.environment.owner === undefined) this.#transfers.balance();
+  }
+
+  /** Resolves when the other node's newer starts and directory are durable here. */
+  async #onIntroduction(other: Introduction): Promise<void> {
+    const { membership, led, journals = [] } = other;
+    if (membership === null || this.#closing !== null) return;
+    this.#failover.received(other);
+    try {
+      await this.record.update((own) => own && merged(own, membership));
+    } catch (error) {
+      // A starting node that cannot store answers would wait forever.
+      if (!this.#hasStarted) this.fail(error);
+      throw error;
+    }
+    if (membership.clusterId !== this.record.current?.clusterId) {
+      this.observer.metStranger(membership);
+      return;
+    }
+    this.#journals.learn(journals);
+    // Deletes the replicas that their leaders no longer list. The next call retries a failure.
+    this.readyEngine?.retire(led).catch((error: unknown) => {
+      if (!isThemisError(error)) this.fail(error);
+    });
+  }
+
+  #onMembership(): void {
+    const { current } = this.record;
+    this.#rounds.stir();
+    this.observer.directoryChanged();
+    if (this.#engine !== null && current !== null && isReplaced(current)) {
+      this.fail(replaced(current));
+      return;
+    }
+    this.#reconcileMembers();
+    this.#becomeReady();
+    this.#slots.poll();
+  }
+
+  #onGroup(group: number): void {
+    this.#rounds.stir();
+    this.observer.groupsChanged(group);
+    if (group === 0) this.#pollDirectory();
+    this.#becomeReady();
+  }
+
+  #pollDirectory(): void {
+    if (this.#closing !== null) return;
+    this.#slots.poll();
+    this.#directory.poll();
+  }
+
+  /** The leader of each group moves its members towards those in the directory. */
+  #reconcileMembers(): void {
+    for (const { group } of this.#engine?.node.hosts ?? []) this.#engine?.reconcile(group);
   }
 
   #introduction(): Introduction {
     return {
-      ...introductionOf(this.#deps, this.#address, this.#record.current, this.#engine),
+      ...introductionOf(this, this.#address, this.record.current, this.#engine),
       journals: this.#journals.all(),
       vitals: this.#failover.vitals(),
     };
   }
 
-  #others(): string[] {
-    // After the first start the directory has the newest addresses; the given ones are seeds.
-    const given = this.#phase === 'starting' ? (this.#deps.options.peers ?? []) : [];
-    const all = new Set([...addressesOf(this.#record.current), ...given]);
+  #gossipAddresses(): string[] {
+    // The option `peers` only seeds the start; afterwards the directory has newer addresses.
+    const seeds = this.#phase === 'starting' ? (this.options.peers ?? []) : [];
+    const all = new Set([...addressesOf(this.record.current), ...seeds]);
     return [...all].filter((address) => address !== this.#address);
   }
 
-  async #learn(other: Introduction): Promise<void> {
-    const { membership, led, journals = [] } = other;
-    if (membership === null || this.#ending !== null) return;
-    this.#failover.received(other);
-    try {
-      await this.#record.update((own) => own && merged(own, membership));
-    } catch (error) {
-      // A starting node that cannot store answers would wait forever.
-      if (!this.#hasStarted) this.#fail(error);
-      throw error;
-    }
-    const isSame = membership.clusterId === this.#record.current?.clusterId;
-    if (isSame) this.#journals.learn(journals);
-    else this.observer.metStranger(membership);
-    if (isSame && this.#phase === 'ready') this.#retire(led);
+  /** Works before the node is ready: other nodes need its fragments while it waits for leaders. */
+  #requireEngine(): NodeEngine {
+    if (this.#engine === null) throw this.#notServing();
+    return this.#engine;
   }
 
-  #retire(led: readonly GroupMembers[]): void {
-    this.#engine?.retire(led).catch((error: unknown) => {
-      // The next call deletes the remainder.
-      if (!isThemisError(error)) this.#fail(error);
-    });
-  }
-
-  /** Called when the membership record has changed. */
-  #learned(): void {
-    const { current } = this.#record;
-    this.#rounds.stir();
-    this.observer.directoryChanged();
-    if (this.#engine !== null && current !== null && isReplaced(current)) {
-      this.#fail(replaced(current));
-      return;
-    }
-    this.#reconcileMembers();
-    this.#watch.changed();
-    this.#settle();
-    this.#slots.poll();
-  }
-
-  #reconcileMembers(): void {
-    for (const { group } of this.#engine?.node.hosts ?? []) this.#engine?.reconcile(group);
-  }
-
-  #changed(group: number): void {
-    this.#rounds.stir();
-    this.observer.groupsChanged(group);
-    if (group === 0) this.#poll();
-    this.#settle();
-  }
-
-  #settle(): void {
-    if (this.#phase !== 'starting' || this.#engine === null || !this.#hasStarted) return;
-    const { revision } = this.#record.membership;
-    const isWaiting = ({ group, leader }: Pick<ReplicaSummary, 'group' | 'leader'>): boolean =>
-      leader === null && this.#groups(group).some(({ role }) => role !== 'none');
-    if (revision === 0 || this.#engine.node.hosts.some(isWaiting)) return;
-    this.#engine.node.giveUpMissing();
-    this.#setPhase('ready');
-    this.#engine.keepFragments((values) => this.#routed().unnamed(values));
-    this.observer.startArchive(() => this.#routed());
-    this.#ready.resolve();
-  }
-
-  #poll(): void {
-    if (this.#ending !== null) return;
-    this.#slots.poll();
-    this.#duties.keepDirectory();
+  #notServing(): ThemisError {
+    const why = this.#phase === 'stopped' ? 'it has stopped' : this.waitsFor;
+    return new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
   }
 
   #setPhase(phase: NodePhase): void {
+    assert(phases.indexOf(phase) >= phases.indexOf(this.#phase), 'the phase only moves forward');
     this.#phase = phase;
-    if (phase !== 'starting') this.#waitsFor = () => `it is ${phase}`;
     this.observer.publishServing();
   }
 
-  #groups(only?: number): ReplicaSummary[] {
-    return placedGroups(this.#record.current, this.#engine?.openGroups(only) ?? []);
-  }
+  // The stop.
 
-  #fail(error: unknown): void {
-    void this.#end(nodeFailure(error));
-  }
-
-  #end(why: NodeFailure | null): Promise<void> {
-    this.#ending ??= this.#close(why);
-    return this.#ending;
-  }
-
-  async #stopEngine(): Promise<void> {
-    // The folder stays locked until an engine that is being opened has closed its files.
-    if (this.#engine === null) await this.#finding?.catch(() => null);
-    const engine = this.#engine;
-    this.#engine = null;
-    await engine?.stop();
-  }
-
+  /** `why` is null for a stop on request, which lets the calls of gRPC clients finish. */
   async #close(why: NodeFailure | null): Promise<void> {
-    const { folder, environment } = this.#deps;
+    const { links } = this.environment;
     this.#setPhase('stopped');
     this.observer.close(why);
     this.#rounds.close();
     this.#failover.close();
-    if (why === null) await environment.links.finishCalls(limits.rpcFinishMs);
-    else void environment.links.finishCalls(0);
-    this.#gossip.close();
-    this.#watch.close();
-    this.#calls.close();
+    if (why === null) await links.finishCalls(limits.rpcFinishMs);
+    else void links.finishCalls(0);
+    this.gossip.close();
+    this.record.endWatches();
+    this.#served.close();
     this.#peers.close();
     // The store's open calls may reconnect. They end when their callers' connections close.
     const disconnect = (): void => this.#peers.close();
     this.#store?.close().then(disconnect, disconnect);
-    const ended = await Promise.allSettled([this.#stopEngine(), environment.links.close()]);
-    await this.#record.settled();
-    await this.#deps.eventFile?.close();
-    ended.push(...(await Promise.allSettled([folder.close()])));
+    const ended = await Promise.allSettled([this.#stopEngine(), links.close()]);
+    await this.record.settled();
+    await this.#eventFile?.close();
+    ended.push(...(await Promise.allSettled([this.#folder.close()])));
     this.#ready.reject(why ?? new ThemisError('THEMIS_CLOSED', 'The node was stopped.'));
     const failure = ended.find((result) => result.status === 'rejected');
     this.#stopped.resolve(why ?? (failure ? nodeFailure(failure.reason) : null));
   }
+
+  async #stopEngine(): Promise<void> {
+    // The folder stays locked until an engine that is being opened has closed its files.
+    if (this.#engine === null) await this.#opening?.catch(() => null);
+    const engine = this.#engine;
+    this.#engine = null;
+    await engine?.stop();
+  }
+}
+
+/** An error without a code is a defect of Themis. */
+function nodeFailure(error: unknown): NodeFailure {
+  return hasCode(error) ? error : new ThemisError('THEMIS_ASSERTION', messageOf(error), error);
+}
+
+function hasCode(error: unknown): error is NodeFailure {
+  return error instanceof Error && 'code' in error && typeof error.code === 'string';
 }

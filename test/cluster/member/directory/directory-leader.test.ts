@@ -3,6 +3,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DirectoryLeader } from '../../../../src/cluster/member/directory/directory-leader.js';
 import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.js';
+import type { Gossip } from '../../../../src/cluster/member/directory/gossip.js';
+import type { NodeEnvironment } from '../../../../src/cluster/member/node-links.js';
+import type { NodeEngine } from '../../../../src/cluster/replica/index.js';
 import { metadataStoreOn } from '../../../../src/cluster/replica/metadata-port.js';
 import {
   ClusterDirectory,
@@ -27,25 +30,31 @@ const membershipOf = (node: number): NodeMembership => ({
   starts: [],
 });
 
+/** Node 1, which receives no heartbeats. */
+function leaderOf(directory: ClusterDirectory, introductions: () => Introduction[]) {
+  const engine: Partial<NodeEngine> = { directory: async () => directory, hears: () => false };
+  return new DirectoryLeader({
+    environment: { clock: nodeClock(), nodeLostMs: 1_000 } as NodeEnvironment,
+    record: new MembershipRecord(membershipOf(1), async () => undefined),
+    gossip: { reached: new Set(addresses) } as Gossip,
+    engine: engine as NodeEngine,
+    introductions,
+    fail: (error) => assert.unreachable(String(error)),
+  });
+}
+
 test('a shard is split when all nodes are of this release, one shard at a time', async () => {
   const { store } = await openOn(newMachine());
   const directory = new ClusterDirectory(metadataStoreOn(store));
   await directory.update(() => foundingTopology(addresses, 2));
   const old = new Set([3]);
-  const leader = new DirectoryLeader({
-    clock: nodeClock(),
-    record: new MembershipRecord(membershipOf(1), async () => undefined),
-    directory: async () => directory,
-    introductions: () =>
-      addresses.map((address, at): Introduction => {
-        const membership = membershipOf(at + 1);
-        const state = { address, zone: '', plan: null, heard: [], led: [], fragments: 0 };
-        return { ...state, membership, splitsShards: !old.has(at + 1) };
-      }),
-    reached: new Set(addresses),
-    hears: () => true,
-    nodeLostMs: 1_000,
-  });
+  const leader = leaderOf(directory, () =>
+    addresses.map((address, at): Introduction => {
+      const membership = membershipOf(at + 1);
+      const state = { address, zone: '', plan: null, heard: [], led: [], fragments: 0 };
+      return { ...state, membership, splitsShards: !old.has(at + 1) };
+    }),
+  );
   const split = (shard: number) => leader.change({ kind: 'split', shard }).then(() => 'ok', codeOf);
   assert.is(await split(1), 'THEMIS_UNAVAILABLE');
   assert.is((await directory.read()).shards.length, 3);
@@ -74,15 +83,7 @@ test('an empty folder joins as the member at its address, not as one that had it
       return { ...one, address: 'shared:1', ...(one.node === 2 && former) };
     });
     await directory.update(() => ({ ...founded, nodes }));
-    const leader = new DirectoryLeader({
-      clock: nodeClock(),
-      record: new MembershipRecord(membershipOf(1), async () => undefined),
-      directory: async () => directory,
-      introductions: () => [],
-      reached: new Set(),
-      hears: () => false,
-      nodeLostMs: 1_000,
-    });
+    const leader = leaderOf(directory, () => []);
     const joined = await leader.join({ address: 'shared:1', zone: '', former: null }).then(
       ({ self }) => self,
       (error: Error) => error.message,

@@ -39,9 +39,9 @@ test('the reason is among the findings until the move goes on', async () => {
   };
   const slots = new NodeSlots({
     record: new MembershipRecord({ ...topology, ...rest, self }, async () => undefined),
-    engine: () => engine as NodeEngine,
-    store: () => ({ routeTo: () => ({ leader }) as never }),
-    failed: (error) => assert.unreachable(String(error)),
+    readyEngine: engine as NodeEngine,
+    store: () => ({ routeTo: () => ({ leader }) }) as never,
+    fail: (error) => assert.unreachable(String(error)),
   });
   const look = async (): Promise<void> => {
     const { move } = await directory.read();
