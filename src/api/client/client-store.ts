@@ -11,21 +11,24 @@ import {
   sendSagaCounts,
   simultaneous,
 } from '../../network/session/index.js';
+import { readSlots, type SlotMap } from '../../protocols/metadata/index.js';
 import { defineSagaMetrics, ReportedSagas } from '../../protocols/saga/index.js';
 import { defineConflicts } from '../../protocols/transaction/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { fellSilent, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import { type TimerHandle, within } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { GivenUpCalls, type Measurements, type SloQuestion } from '../../runtime/slo/index.js';
-import type { MetricsArena, Scrape } from '../../runtime/telemetry/index.js';
+import type { Counter, Gauge, MetricsArena, Scrape } from '../../runtime/telemetry/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import {
   decodeRestore,
   type Health,
   judge,
   type NodeAnswer,
+  type ReadPoint,
+  type ShardService,
   refuseHalfRestored,
   restoreKey,
   type StoreStatus,
@@ -36,10 +39,8 @@ import { type BoundedKind, CallTimeout } from './call-timeout.js';
 import { ClusterAccess, type ClusterAccessDeps } from './cluster-access.js';
 import { reportOf, statusOf } from './cluster-report.js';
 import type { ClusterTracker } from './cluster-tracker.js';
-import { firstSlots } from './first-slots.js';
 import { NearReads, type NearReadsDeps } from './near-reads.js';
 import { NodeClock } from './node-clock.js';
-import { SessionMetrics } from './session-metrics.js';
 
 export interface ClientStoreDeps extends Omit<ClusterAccessDeps, 'cluster' | 'lost'> {
   readonly view: ClusterTracker;
@@ -314,4 +315,51 @@ function takeSnapshotAt(node: RemoteNode): Promise<void> {
     const isUnsent = isThemisError(error, 'THEMIS_UNAVAILABLE') && error.hints.wasSent === false;
     throw isUnsent ? notRelayed(node.number, error) : error;
   });
+}
+
+/**
+ * Reads the slot map at the leader of the metadata shard, or at any replica if there is no leader.
+ * An outdated map is safe: shards refuse calls made with it. Throws THEMIS_UNAVAILABLE.
+ */
+async function firstSlots(metadata: ShardLeader, slackMs: number): Promise<SlotMap> {
+  if (!(await metadata.seek(limits.clientLeadersMs + slackMs))) {
+    const applied = metadata.services.map(async (service) => {
+      return (await slotsAt(service, { kind: 'applied', from: 1 })) ?? Promise.reject();
+    });
+    const slots = await Promise.any(applied).catch(() => null); // The next read reports the cause.
+    if (slots !== null) return slots;
+  }
+  const slots = await metadata.read((service) => slotsAt(service, { kind: 'newest' }));
+  return must(slots, 'a cluster that answers has a map');
+}
+
+function slotsAt(service: ShardService, at: ReadPoint): Promise<SlotMap | null> {
+  return readSlots(async (key) => (await service.getMany([key], at))[0]);
+}
+
+/** Metrics of a client's sessions. They have no label for the node: there may be many. */
+class SessionMetrics {
+  readonly #gauges: ReadonlyMap<string, Gauge>;
+  readonly #hung: Counter;
+
+  constructor(arena: MetricsArena) {
+    const gaugeOf = (state: string): [string, Gauge] => {
+      return [state, arena.gauge('themis_rpc_connections', 'Connections to peers.', { state })];
+    };
+    this.#gauges = new Map(['idle', 'busy'].map(gaugeOf));
+    this.#hung = arena.counter(
+      'themis_rpc_connections_hung_total',
+      'Connections closed because the peer did not answer on them.',
+    );
+  }
+
+  /** `states`: one for each connection. */
+  count(states: readonly string[]): void {
+    for (const [state, gauge] of this.#gauges)
+      gauge.set(states.filter((one) => one === state).length);
+  }
+
+  lost(error: unknown): void {
+    if (fellSilent(error)) this.#hung.inc();
+  }
 }

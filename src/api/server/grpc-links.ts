@@ -10,6 +10,7 @@ import {
   fullText,
   GrpcNetwork,
   healthService,
+  type Interceptor,
   leaseService,
   MetadataClient,
   metadataService,
@@ -26,7 +27,7 @@ import {
 } from '../../network/rpc/index.js';
 import { type AuditEntry, AuditLog, CertificateFolder } from '../../network/security/index.js';
 import type { NodePlaces, NodeStart } from '../../protocols/metadata/index.js';
-import { hostPortOf, must } from '../../runtime/base/index.js';
+import { hostPortOf, isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
 import type {
@@ -37,9 +38,9 @@ import type {
   ServeBytes,
   Timing,
 } from '../../runtime/io/index.js';
+import { isGivenUp, type KindNumber, kinds } from '../../runtime/slo/index.js';
 import { type Counter, type Gauge, MetricsArena } from '../../runtime/telemetry/index.js';
 import { arenaText } from '../../store/core/index.js';
-import { givenUpCalls } from './given-up-calls.js';
 import { leaseHandlers } from './lease-handlers.js';
 import type { NodeAdminDeps } from './node-admin.js';
 import { dataHandlers } from './sharding-handlers.js';
@@ -241,4 +242,34 @@ function recordCertificates(certificates: CertificateFolder, events: EventRecord
     const message = `The certificate ${path} was replaced; ${serial} is valid until ${expires}.`;
     events.record('info', 'certificate replaced', message, { path, serial, expires });
   });
+}
+
+const kindsByMethod: ReadonlyMap<string, KindNumber> = new Map([
+  ['ShardingService/Get', kinds.read],
+  ['ShardingService/Put', kinds.write],
+  ['ShardingService/Delete', kinds.write],
+  ['ShardingService/Batch', kinds.write],
+  ['ShardingService/Scan', kinds.scan],
+  ['TransactionService/Read', kinds.read],
+  ['TransactionService/Write', kinds.transaction],
+  ['LeaseService/Write', kinds.transaction],
+]);
+
+/**
+ * Counts the gRPC calls that ended without a replica's answer, as a client counts its own. Nothing
+ * is counted while `store` throws, during the start and after the stop.
+ */
+function givenUpCalls(store: () => { gaveUp(kind: KindNumber): void }): Interceptor {
+  return {
+    end: ({ path }, _status, error) => {
+      if (!isThemisError(error)) return;
+      const kind = kindsByMethod.get(path.slice(path.lastIndexOf('.') + 1));
+      if (kind === undefined || !isGivenUp(kind, error)) return;
+      try {
+        store().gaveUp(kind);
+      } catch (refusal) {
+        if (!isThemisError(refusal)) throw refusal;
+      }
+    },
+  };
 }

@@ -5,6 +5,5 @@
  * every promise that it made under that name. May import: earlier groups, level, database.
  */
 
-export { adminApis } from './admin-apis.js';
 export { nodePages } from './node-pages.js';
-export { startNode } from './start-node.js';
+export { adminApis, startNode } from './start-node.js';

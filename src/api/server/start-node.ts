@@ -1,7 +1,10 @@
 /** The public way to make this process a node. */
 import type { NodeOptions, RunningNode } from '../../cluster/member/index.js';
-import { workingFolder } from '../../runtime/io/index.js';
+import { type HttpApi, workingFolder } from '../../runtime/io/index.js';
 import { absolute, wholePaths } from '../../store/core/index.js';
+
+/** By running node: creates its admin API for an HTTP server on `httpHost`. Not public. */
+export const adminApis = new WeakMap<RunningNode, (httpHost: string) => HttpApi>();
 
 /**
  * Starts a node in this process, and resolves when it listens; `whenReady` resolves when it serves.
@@ -15,7 +18,9 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const folder = workingFolder();
   // Loaded lazily: embedded stores need no gRPC.
   const { startWithSockets } = await import('./start-with-sockets.js');
-  return startWithSockets(own, folder);
+  const { running, adminApi } = await startWithSockets(own, folder);
+  adminApis.set(running, adminApi);
+  return running;
 }
 
 /** The caller may change its working directory and these objects. Faults are refused later. */

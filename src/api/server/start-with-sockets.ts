@@ -15,6 +15,7 @@ import { EventLog } from '../../runtime/events/index.js';
 import {
   alignedTimers,
   connectionBounds,
+  type HttpApi,
   holdProcess,
   nodeClock,
   nodeJsonCalls,
@@ -25,7 +26,6 @@ import {
 } from '../../runtime/io/index.js';
 import { Archiver, refuseUnfinishedCopy } from '../../store/backup/index.js';
 import { auditFileName, pinnedIn } from '../../store/core/index.js';
-import { adminApis } from './admin-apis.js';
 import { AnnouncedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
 import { nodeAdmin } from './node-admin.js';
@@ -35,7 +35,7 @@ import { powerPolicyOf } from './power-policy.js';
 export async function startWithSockets(
   options: NodeOptions,
   folder: string | null,
-): Promise<RunningNode> {
+): Promise<{ running: RunningNode; adminApi: (httpHost: string) => HttpApi }> {
   // Loaded before the node serves: at the first scrape it would hold up calls.
   await import('prom-client');
   const clock = nodeClock();
@@ -82,8 +82,7 @@ export async function startWithSockets(
     const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
     const running = etcd === null ? node : new AnnouncedNode(node, options.zone, etcd, deps);
     const admin = { ...links.forAdmin, node, events, clock, timers };
-    adminApis.set(running, (httpHost) => nodeAdmin(admin, httpHost));
-    return running;
+    return { running, adminApi: (httpHost) => nodeAdmin(admin, httpHost) };
   } catch (error) {
     await archiver?.abort();
     await links.close();
