@@ -19,7 +19,7 @@ export class CallTimeout {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** The wait for a leader ends a little earlier: its error says that nothing was done. */
+  /** Shorter than the timeout, because this wait's error guarantees that nothing was written. */
   get leaderWaitMs(): number {
     return Math.ceil(0.9 * this.#timeoutMs);
   }
@@ -37,7 +37,7 @@ export class CallTimeout {
     });
   }
 
-  /** Bounds each step. A late one ends the cursor, because its entries would be missing. */
+  /** Bounds each step. A timeout fails the cursor for good: its entries would be skipped. */
   ofCursor(cursor: StoreCursor): StoreCursor {
     let failure: ThemisError | null = null;
     const late = (error: ThemisError): void => {
@@ -50,9 +50,10 @@ export class CallTimeout {
         if (failure === null) cursor.seek(target);
       },
       close: async () => {
-        // The node closes it when it answers again, or with the session.
+        // Errors are ignored: the node closes the cursor at the latest when the session ends.
         const closed = cursor.close().catch(() => undefined);
-        if (failure === null) await this.of(closed, 'read').catch(() => undefined); // The same.
+        // A timeout is ignored for the same reason.
+        if (failure === null) await this.of(closed, 'read').catch(() => undefined);
       },
     };
   }

@@ -1,4 +1,4 @@
-/** The store of a cluster whose nodes are all behind connections. */
+/** The store behind `connect`: a router whose shards are all in other processes. */
 
 import { DirectorySlots, RoutedStore, ShardLeader } from '../../cluster/router/index.js';
 import type { CallPolicy } from '../../network/resilience/index.js';
@@ -28,9 +28,9 @@ import {
   judge,
   type NodeAnswer,
   type ReadPoint,
-  type ShardService,
   refuseHalfRestored,
   restoreKey,
+  type ShardService,
   type StoreStatus,
   type UnfinishedRestore,
 } from '../../store/contract/index.js';
@@ -44,7 +44,7 @@ import { NodeClock } from './node-clock.js';
 
 export interface ClientStoreDeps extends Omit<ClusterAccessDeps, 'cluster' | 'lost'> {
   readonly view: ClusterTracker;
-  /** Ends the waits of `open`. */
+  /** Aborts `open`. */
   readonly signal?: AbortSignal;
   readonly kernel: Kernel;
   readonly policy: CallPolicy;
@@ -113,7 +113,8 @@ export class ClientStore extends RoutedStore {
         await firstSlots(metadata, deps.slackMs?.() ?? 0),
       );
       const store = new ClientStore(deps, { access, sessionMetrics, metadata, source });
-      // Iterators and snapshots are taken at once at known leaders. A shard may have none for long.
+      // Finds the leaders now, so that the first iterator or snapshot starts without a delay.
+      // The wait is bounded, because a shard may lack a leader for a long time.
       const leftMs = Math.ceil(limits.clientLeadersMs - (deps.clock.monotonicMs() - beganMs));
       const waitMs = Math.max(leftMs, limits.clientRefreshMs) + (deps.slackMs?.() ?? 0);
       const sought = store.leaders.map((leader) => leader.seek(waitMs));
@@ -176,7 +177,7 @@ export class ClientStore extends RoutedStore {
     );
   }
 
-  /** `get` and `has` call it. */
+  /** Also bounds `get` and `has`, which call it. */
   override getMany(...taken: ArgumentsOf<'getMany'>): ReturnType<RoutedStore['getMany']> {
     return this.bounded(super.getMany(...taken), 'read');
   }
@@ -207,7 +208,7 @@ export class ClientStore extends RoutedStore {
     return this.#timeout?.ofCursor(cursor) ?? cursor;
   }
 
-  /** Throws THEMIS_CALL_UNKNOWN while a node would ignore the floor. */
+  /** Throws THEMIS_CALL_UNKNOWN if a node runs a release that ignores version floors. */
   override async writeFloor(...taken: Parameters<RoutedStore['writeFloor']>): Promise<void> {
     const old = (await this.#reports()).find(({ report }) => report && !report.hasVersionFloors);
     if (old === undefined) return super.writeFloor(...taken);
@@ -242,7 +243,7 @@ export class ClientStore extends RoutedStore {
   async observe(question: SloQuestion): Promise<Measurements> {
     const { timers, view, slackMs } = this.#deps;
     const flushed = within(timers, limits.sloGivenUpWaitMs, this.calls.flush());
-    // Nodes may have joined since the last look.
+    // Nodes may have joined since the last refresh.
     await Promise.all([
       flushed,
       within(timers, limits.leaderChangeMs + (slackMs?.() ?? 0), view.update()),
@@ -250,7 +251,7 @@ export class ClientStore extends RoutedStore {
     return this.#access.observe(question);
   }
 
-  /** At the known nodes, and then at those that have joined since the last look. */
+  /** Snapshots the known nodes, and then any nodes that have joined since the last refresh. */
   async takeSnapshot(): Promise<void> {
     const known = this.#access.nodes('direct');
     await Promise.all(known.map(takeSnapshotAt));
@@ -272,7 +273,7 @@ export class ClientStore extends RoutedStore {
     return this.#timeout?.of(call, kind) ?? call;
   }
 
-  /** Null also where the record cannot be read in time: the other shards can still be used. */
+  /** Also null if the record cannot be read in time: the other shards remain usable. */
   async #restoreAtOpen(): Promise<UnfinishedRestore | null> {
     const service = this.routeTo(this.shardOf(restoreKey)).leader.current;
     if (service === null) return null;
@@ -297,13 +298,13 @@ export class ClientStore extends RoutedStore {
     });
   }
 
-  /** Asks the known nodes while the list of nodes is renewed, and then the new ones. */
+  /** Asks the known nodes while the list of nodes is refreshed, and then any new nodes. */
   async #firstReports(): Promise<NodeAnswer[]> {
     const asked = new Map(this.#access.nodes().map((node) => [node, askReport(node)]));
     const failure = await this.#deps.view.update();
     const all = this.#access.nodes().map((node) => asked.get(node) ?? askReport(node));
     const answers = await Promise.all(all);
-    // A client that is refused cannot tell how the cluster is.
+    // If every node refuses the certificate, the cluster must not be reported as down.
     const isRefused = failure?.code === 'THEMIS_UNAUTHENTICATED';
     if (isRefused && answers.every(({ report }) => report === null)) throw failure;
     return answers;
@@ -353,7 +354,6 @@ class SessionMetrics {
     );
   }
 
-  /** `states`: one for each connection. */
   count(states: readonly string[]): void {
     for (const [state, gauge] of this.#gauges)
       gauge.set(states.filter((one) => one === state).length);

@@ -1,6 +1,6 @@
 /**
- * Access to the nodes of a cluster from outside: certificates, the list of nodes, and a session with
- * each. It needs no leader and no majority. `connect`, the command line and the console build on it.
+ * Access to the nodes of a cluster from outside: certificates, the list of nodes, and a session
+ * with each. It needs no leader. `connect`, the command line and the console build on it.
  */
 
 import { type Dial, identityOf, RpcClient } from '../../network/rpc/index.js';
@@ -21,7 +21,7 @@ import { groupOf } from '../../protocols/metadata/index.js';
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery } from '../../runtime/events/index.js';
-import { type BackgroundFiles, type Clock, type Timers, within } from '../../runtime/io/index.js';
+import { type BackgroundFiles, type Timing, within } from '../../runtime/io/index.js';
 import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { ClusterReport } from '../../store/contract/index.js';
 import { reportOf } from './cluster-report.js';
@@ -35,9 +35,7 @@ export interface ClusterAccessDeps extends Omit<NodeTableDeps, 'clusterId' | 'fo
   readonly given: () => readonly string[];
 }
 
-export interface ChannelDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
+export interface ChannelDeps extends Timing {
   readonly files: BackgroundFiles;
   /** Default: sockets of this machine. */
   readonly dial?: Dial | undefined;
@@ -76,6 +74,7 @@ export async function openChannels(
   };
 }
 
+/** Invariant: each call uses the list of nodes that is newest when it is made. */
 export class ClusterAccess {
   readonly #deps: ClusterAccessDeps;
   readonly #table: NodeTable;

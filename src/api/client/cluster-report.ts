@@ -61,7 +61,7 @@ export function statusOf(answers: readonly NodeAnswer[]): StoreStatus {
   };
 }
 
-/** That of the node which writes the archive, or else of any node that has one. */
+/** The archive status of the node that writes the archive, or else of any standby. */
 function archiveOf(answers: readonly NodeAnswer[]): Pick<StoreStatus, 'archive'> {
   const known = answers.flatMap(({ report }) => report?.archive ?? []);
   const archive = known.find(({ state }) => state !== 'standby') ?? known[0];

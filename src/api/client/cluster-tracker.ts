@@ -1,7 +1,7 @@
 /** The nodes of a cluster, from the newest description that a node has sent. */
 
 import type { NodeState } from '../../protocols/metadata/index.js';
-import { isThemisError, type ThemisError } from '../../runtime/base/index.js';
+import { assert, isThemisError, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 
@@ -31,6 +31,7 @@ export interface ClusterTrackerDeps {
   readonly changed: (description: ClusterDescription) => void;
 }
 
+/** Invariants: the revision only rises, the cluster id stays, and one query runs at a time. */
 export class ClusterTracker {
   readonly #deps: ClusterTrackerDeps;
   readonly #regular: TimerHandle;
@@ -48,7 +49,7 @@ export class ClusterTracker {
     this.#deps = deps;
     this.#newest = newest;
     deps.changed(newest);
-    // An idle client must not outlive all the nodes in its list.
+    // Otherwise all nodes in an idle client's list could be replaced without its noticing.
     this.#regular = deps.timers.every(limits.clientDescribeEveryMs, () => this.refresh());
   }
 
@@ -67,7 +68,7 @@ export class ClusterTracker {
     });
   }
 
-  /** Resolves when a node has described the cluster, or with the reason why none does. */
+  /** Refreshes now. Resolves with null, or with the error if no node has answered. */
   update(): Promise<ThemisError | null> {
     this.#asking ??= this.#ask().finally(() => {
       this.#asking = null;
@@ -85,6 +86,7 @@ export class ClusterTracker {
     try {
       const found = await this.#deps.describe();
       if (found.revision <= this.#newest.revision) return null;
+      assert(found.clusterId === this.#newest.clusterId, 'a client belongs to one cluster');
       this.#newest = found;
       this.#deps.changed(found);
       return null;

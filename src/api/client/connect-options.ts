@@ -56,7 +56,7 @@ const known = [
   'tracing',
 ];
 
-/** Returns the places of nodes (discovery/resolver-of.ts). Throws THEMIS_CONFIG_INVALID. */
+/** Returns the addresses, or one source such as `dns:`. Throws THEMIS_CONFIG_INVALID. */
 export function validateConnectOptions(
   endpoints: string | readonly string[],
   options: ConnectOptions,
@@ -93,7 +93,7 @@ function placesOf(endpoints: string | readonly string[]): string[] {
   throw invalid('The first argument names nodes: ["host:port", ...], none of them empty.');
 }
 
-/** Otherwise the text is a list of addresses. */
+/** Whether the string names a file, DNS name or etcd that lists nodes, and not addresses. */
 export function isSourceOfNodes(endpoints: string): boolean {
   return /^(file|dns|srv|etcds?):/.test(endpoints);
 }

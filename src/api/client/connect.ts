@@ -35,7 +35,7 @@ export function connect<K, V>(
   return connectWithin(endpoints, options, limits.clientOpenMs);
 }
 
-/** `waitMs`: how long nodes may be unreachable, because they start. */
+/** `waitMs`: how long to retry while no node is reachable; the nodes may still be starting. */
 export async function connectWithin<K, V>(
   endpoints: string | readonly string[],
   options: ConnectOptions,
@@ -48,7 +48,7 @@ export async function connectWithin<K, V>(
 const firstKey = new Uint8Array(0);
 const afterAllKeys = new Uint8Array(limits.keyBytesMax).fill(0xff);
 
-/** A class without members of its own: clients are used where stores of `open` are. */
+/** The subclass adds no members, so that a client has the same type as a store from `open`. */
 function clientOf<K, V>(
   endpoints: readonly string[],
   options: ConnectOptions,
@@ -60,7 +60,7 @@ function clientOf<K, V>(
       return endpoints.join(',');
     }
 
-    /** `diskBytes` is that of the entries at one replica each. */
+    /** `diskBytes` counts one replica of each shard. */
     override async contents(options?: SignalOptions): Promise<StoreContents> {
       const call = { ...options };
       const totals = await super.contents(call);
@@ -69,10 +69,10 @@ function clientOf<K, V>(
   }
   const { keyEncoding, valueEncoding, registry, tracing } = options;
   const own = { keyEncoding, valueEncoding, registry, tracing };
-  // Certificates and the files of a source of nodes are read again and again.
+  // Certificates and lists of nodes are reread later, when the working directory may differ.
   const folder = workingFolder();
   return new ClusterClient(endpoints.join(','), own, async () => {
-    // Loaded only now: embedded stores need none of it.
+    // Loaded lazily: embedded stores need no network code.
     const { openClientStore, thisMachine } = await import('./open-client-store.js');
     const machine = thisMachine();
     const files = readingFrom(folder, machine.files);

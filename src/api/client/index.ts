@@ -9,8 +9,8 @@
  *   observe-cluster  the same access for the command line and the console
  *
  * Invariants: a client holds no state but sessions; its view of the cluster is a hint, and the
- * nodes refuse outdated calls. Nothing is sent on a session before its node has named the client's
- * cluster. May import: earlier groups, level, database.
+ * nodes refuse outdated calls. No call is sent before the node's greeting has shown the client's
+ * cluster id. May import: earlier groups, level, database.
  */
 
 export type { ClusterAccess } from './cluster-access.js';

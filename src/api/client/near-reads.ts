@@ -12,7 +12,7 @@ import type { ClusterDescription } from './cluster-tracker.js';
 export interface NearReadsDeps extends Pick<Runtime, 'clock' | 'random'> {
   readonly maxStalenessMs: number;
   readonly balancer: BalancerName;
-  /** Replicas there come first; null for a client without a zone. */
+  /** Replicas in this zone are preferred; null for a client without a zone. */
   readonly zone: string | null;
   readonly calls: PeerCalls;
 }
@@ -23,7 +23,7 @@ export interface NearReplica {
 }
 
 export interface ReplicaSource {
-  /** Another object after each change of the cluster. */
+  /** Returns a new object after each change of the cluster, so identity detects changes. */
   readonly newest: () => ClusterDescription;
   readonly replicasOf: (group: number) => readonly NearReplica[];
 }
@@ -49,6 +49,7 @@ export class NearReads {
   }
 }
 
+/** Invariant: `#services` has every replica that the balancer can choose. */
 class NearShard {
   readonly #deps: NearReadsDeps;
   readonly #replicas: ReplicaSource;
@@ -70,7 +71,7 @@ class NearShard {
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
     const at = await this.#proofs.within(this.#deps.maxStalenessMs);
-    this.#look();
+    this.#followReplicas();
     const { calls, clock } = this.#deps;
     try {
       return await calls.run({
@@ -86,7 +87,7 @@ class NearShard {
     }
   }
 
-  #look(): void {
+  #followReplicas(): void {
     const newest = this.#replicas.newest();
     if (newest === this.#seen) return;
     this.#seen = newest;

@@ -1,6 +1,6 @@
 /**
  * The wall clock of a cluster's nodes, as a client estimates it: their time at the last sample,
- * plus the client's monotonic time since. Times to live count from it: nodes expire the values.
+ * plus the client's monotonic time since. TTLs count from it, because the nodes expire values.
  */
 import { limits } from '../../runtime/config/index.js';
 import { pause, type Timing } from '../../runtime/io/index.js';
@@ -11,19 +11,20 @@ export interface NodeClockDeps extends Timing {
   readonly ask: () => readonly Promise<number>[];
 }
 
-/** A clock that differs by no more than this is right. */
+/** The client's own clock is used if it is this close to the estimate. */
 const roundingMs = 2;
 
+/** Invariant: one sample runs at a time, and one is running whenever the estimate is invalid. */
 export class NodeClock implements RemoteClock {
   readonly #deps: NodeClockDeps;
   /** The nodes' wall time minus the monotonic time; null while no node has answered. */
   #offsetMs: number | null = null;
-  /** The same for the client's wall time, at the last sample. */
+  /** The client's wall time minus the monotonic time, at the last sample. */
   #ownOffsetMs = 0;
   #sampledMs = Number.NEGATIVE_INFINITY;
   #sampling: Promise<void> | null = null;
-  /** Calls wait for the sample under way. */
-  #isUnset = false;
+  /** The estimate cannot be trusted, so callers must wait for the running sample. */
+  #isInvalid = false;
 
   constructor(deps: NodeClockDeps) {
     this.#deps = deps;
@@ -37,18 +38,21 @@ export class NodeClock implements RemoteClock {
     return Math.abs(estimateMs - ownMs) <= roundingMs ? ownMs : estimateMs;
   }
 
-  /** Monotonic time stands still while a machine sleeps, which looks like a step of its clock. */
+  /**
+   * Null if the estimate is valid; otherwise resolves after a new sample. A step of the wall clock
+   * invalidates it, because monotonic time stops while a machine is suspended.
+   */
   whenSet(): Promise<void> | null {
     const { clock } = this.#deps;
     const nowMs = clock.monotonicMs();
     const ageMs = nowMs - this.#sampledMs;
     const hasStepped = Math.abs(clock.wallMs() - nowMs - this.#ownOffsetMs) > limits.clockErrorMs;
-    if (hasStepped || ageMs > limits.clockTrustMs) this.#isUnset = true;
-    if (this.#isUnset || ageMs > limits.clockSampleMs) this.#sampling ??= this.#sample();
-    return this.#isUnset ? this.#sampling : null;
+    if (hasStepped || ageMs > limits.clockTrustMs) this.#isInvalid = true;
+    if (this.#isInvalid || ageMs > limits.clockSampleMs) this.#sampling ??= this.#sample();
+    return this.#isInvalid ? this.#sampling : null;
   }
 
-  /** A round is repeated if it was slow, as one is that opens connections. */
+  /** A slow round is imprecise and is repeated once. The first round usually opens connections. */
   async #sample(): Promise<void> {
     const { clock } = this.#deps;
     for (let round = 0; round < 2; round++) {
@@ -59,17 +63,17 @@ export class NodeClock implements RemoteClock {
     this.#sampledMs = clock.monotonicMs();
     this.#ownOffsetMs = clock.wallMs() - this.#sampledMs;
     this.#sampling = null;
-    this.#isUnset = false;
+    this.#isInvalid = false;
   }
 
-  /** Resolves with the first answer. The median of all counts, so one wrong node does not. */
+  /** Resolves at the first answer. Later answers update the median, which ignores one bad clock. */
   #round(sentMs: number): Promise<boolean> {
     const { clock, timers, ask } = this.#deps;
     const offsets: number[] = [];
     const answers = ask().map(async (asked) => {
       const wallMs = await asked;
       const nowMs = clock.monotonicMs();
-      // The node read its clock during the call; the client's own counts if it agrees with that.
+      // The node read its clock during the call, so the client's offset is clamped to that range.
       offsets.push(Math.min(Math.max(clock.wallMs() - nowMs, wallMs - nowMs), wallMs + 1 - sentMs));
       offsets.sort((a, b) => a - b);
       this.#offsetMs = offsets[offsets.length >> 1] ?? null;

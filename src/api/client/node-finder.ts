@@ -28,9 +28,10 @@ export interface NodeFinderDeps extends ResolverDeps, Omit<Runtime, 'hold'> {
   readonly ask: (address: string, signal: AbortSignal) => Promise<ClusterDescription>;
 }
 
-/** The last failure of each address; null while it is silent. */
+/** The last error of each address that was asked; null if it has not answered. */
 type AskedAddresses = Map<string, unknown>;
 
+/** Invariants: after `update`, only answers of that cluster pass. Plaintext stays on loopback. */
 export class NodeFinder {
   readonly #deps: NodeFinderDeps;
   readonly #balancer: Balancer;
@@ -52,25 +53,25 @@ export class NodeFinder {
       random: random.stream('discovery'),
       found: (endpoints) => {
         this.#given = endpoints;
-        this.#choose();
+        this.#updateAddresses();
       },
     });
   }
 
-  /** The addresses that the places stand for now. */
+  /** The addresses that `places` currently resolves to. */
   get given(): string[] {
     return this.#given.map(({ address }) => address);
   }
 
-  /** Rejects with the reason why the places list no node. */
+  /** Rejects if `places` resolves to no address. */
   start(): Promise<void> {
     return this.#discovery.start();
   }
 
-  /** From now on the nodes of this cluster are asked, too, and answers of others are refused. */
+  /** Adds this cluster's nodes to the addresses, and from now on refuses other clusters. */
   update(cluster: ClusterDescription): void {
     this.#cluster = cluster;
-    this.#choose();
+    this.#updateAddresses();
   }
 
   /** Rejects as PeerCalls does. */
@@ -97,9 +98,9 @@ export class NodeFinder {
   }
 
   /**
-   * A new client has no record of the addresses that fail, and its retries reach only a few. When
-   * those fail or are late, all others are asked at once. So they are for any client when a node
-   * refuses its certificate, since each node judges by its own files.
+   * Falls back to asking all remaining addresses at once. A new client does so when `usual`
+   * fails or is slow: its balancer has no history yet, and retries reach only a few addresses. Any
+   * client does so when a node refuses its certificate, since each node has its own trust files.
    */
   async #orAnyOther(
     usual: Promise<ClusterDescription>,
@@ -164,8 +165,8 @@ export class NodeFinder {
     }
   }
 
-  /** Keeps the given nodes alongside those that the cluster listed, which may all be gone. */
-  #choose(): void {
+  /** The given addresses stay in use, because all listed nodes may have been replaced. */
+  #updateAddresses(): void {
     const listed = (this.#cluster?.nodes ?? []).filter(({ address }) => {
       return this.#deps.isEncrypted || isLocal(address);
     });
@@ -186,7 +187,7 @@ export function isSilence(error: unknown): boolean {
   return error.code === 'THEMIS_DEADLINE_EXCEEDED' || error.hints.wasSilent === true;
 }
 
-/** A refusal says more than other failures. It is not final while a silent node may accept. */
+/** A refused certificate is the most useful error. It is not final while a node is silent. */
 function refusalAmong(asked: AskedAddresses): ThemisError | undefined {
   const refusal = [...asked.values()].find(isRefusal);
   const silent = [...asked.keys()].filter((address) => asked.get(address) === null);

@@ -1,4 +1,4 @@
-/** A cluster for the command line and the console: its nodes without a store, so without leaders. */
+/** A cluster for the command line and the console: its nodes, without a store or leaders. */
 
 import type { KnownCluster, RpcClient } from '../../network/rpc/index.js';
 import { checkCluster } from '../../network/session/index.js';

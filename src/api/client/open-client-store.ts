@@ -47,8 +47,8 @@ export function thisMachine(): ClientMachine {
 }
 
 /**
- * While no node is reached it tries again, for `waitMs`: they may start when their client does.
- * Nodes that are founding their cluster get more time. One deadline bounds all of it.
+ * Retries for `waitMs` while no node is reachable, since nodes may start with their client.
+ * Nodes that are slow or still bootstrapping get at least `clientOpenMs`.
  */
 export async function openClientStore(
   places: readonly string[],
@@ -76,7 +76,7 @@ export async function openClientStore(
     stop.abort(
       new ThemisError(isRefused ? 'THEMIS_UNAUTHENTICATED' : 'THEMIS_UNAVAILABLE', message),
     );
-    // The caller has its error, and cannot close a store that opens late.
+    // The caller gets the error, so a store that still opens must be closed here.
     opening.then((store) => store.close()).catch(() => undefined);
     throw stop.signal.reason;
   }).finally(release);

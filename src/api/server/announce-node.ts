@@ -9,7 +9,7 @@ import type { Runtime } from '../../runtime/io/index.js';
 
 export interface AnnounceDeps extends EtcdDeps, Pick<Runtime, 'hold'> {}
 
-/** The node serves without etcd; only the end of its stop waits for it, within a timeout. */
+/** Invariant: serving never depends on etcd. Only the stop waits for etcd, with a timeout. */
 export class AnnouncedNode implements RunningNode {
   readonly #node: RunningNode;
   readonly #withdrawn: Promise<void>;

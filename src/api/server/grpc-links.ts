@@ -27,7 +27,7 @@ import {
 } from '../../network/rpc/index.js';
 import { type AuditEntry, AuditLog, CertificateFolder } from '../../network/security/index.js';
 import type { NodePlaces, NodeStart } from '../../protocols/metadata/index.js';
-import { hostPortOf, isThemisError, must } from '../../runtime/base/index.js';
+import { assert, hostPortOf, isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
 import type {
@@ -54,13 +54,14 @@ export interface GrpcLinksOptions extends Timing {
   readonly callFailed: (failure: CallFailure) => void;
   readonly files: BackgroundFiles;
   readonly events?: EventRecorder;
-  /** Default: those of a process with ample file descriptors. */
+  /** Limits on connections. The default assumes ample file descriptors. */
   readonly bounds?: ConnectionBounds;
   /** Default: sockets of this machine. */
   readonly dial?: Dial;
   readonly serve?: ServeBytes;
 }
 
+/** Invariant: it listens once, and all its connections use one folder of certificates. */
 export class GrpcLinks implements NodeLinks {
   readonly #options: GrpcLinksOptions;
   readonly #certificates: CertificateFolder | null;
@@ -126,6 +127,7 @@ export class GrpcLinks implements NodeLinks {
   async listen(address: string, handlers: NodeHandlers): Promise<string> {
     const { host, port } = must(hostPortOf(address), 'the address was checked');
     const { clock, timers, callFailed, serve, bounds } = this.#options;
+    assert(this.#server === null, 'a node listens once');
     this.#handlers = handlers;
     const methods = [
       ...metadataService(handlers),
@@ -225,7 +227,7 @@ export class GrpcLinks implements NodeLinks {
   }
 }
 
-/** Records each change of the folder that the node adopts. */
+/** Records an event whenever the node reloads its certificate or its trust files. */
 function recordCertificates(certificates: CertificateFolder, events: EventRecorder): void {
   let inUse = certificates.material;
   certificates.onChange(() => {

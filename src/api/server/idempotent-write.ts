@@ -1,7 +1,7 @@
 /**
- * Writes with an idempotency key. Each commits a record in its own transaction, on the condition
- * that the record is absent. The record is an expiring key, so replication, restarts and splits
- * need nothing of their own.
+ * Writes with an idempotency key. Each commits a record in the same transaction, on the condition
+ * that the record is absent. The record is an ordinary key with a TTL, so it survives failovers,
+ * restarts and splits without special code.
  *
  *   key    reserved prefix | "{" tag "}" | SHA-256 of the first key and the idempotency key
  *   value  SHA-256 of the request
@@ -24,7 +24,7 @@ export interface IdempotentRequest {
   readonly conditions: readonly VersionRead[];
 }
 
-/** Keeps the key of a record well below the limit of keys. */
+/** Keeps a record's key well below the maximum key length. */
 const tagBytesMax = 1024;
 
 /** Throws THEMIS_MESSAGE_INVALID for a key that another request has used, and as `writeUnder`. */
@@ -52,8 +52,8 @@ export async function writeOnce(
     const all = [...writes, { type: 'put', key, value, expiresMs } as const];
     await write([{ key, version: 0 }, ...conditions], all);
   } catch (error) {
-    // The first call may also have changed the versions that the caller's conditions name, and its
-    // lease may have ended since.
+    // A repeat can also fail on the caller's conditions, which the first call has changed, or on a
+    // lease that has ended since. The record decides whether the write has happened.
     const isConflict =
       isThemisError(error, 'THEMIS_VERSION_CONFLICT') || isThemisError(error, 'THEMIS_FENCED');
     const recorded = isConflict ? await store.get(key) : undefined;
@@ -63,14 +63,14 @@ export async function writeOnce(
   }
 }
 
-/** In the slot of the first key, so that a write within one shard stays within it. */
+/** The record is in the slot of the first key, so that a single-shard write stays single-shard. */
 export function recordKeyOf(first: Buffer, idempotencyKey: string): Buffer {
   const tag = tagOf(first);
   const hash = createHash('sha256').update(`${first.length}:`).update(first).update(idempotencyKey);
   return Buffer.concat([requestKeysStart, Buffer.from(`{${tag}}`, 'latin1'), hash.digest()]);
 }
 
-/** A text that leads to the slot of `key` when it stands in braces. */
+/** A hash tag: a string that, in braces, maps to the slot of `key`. */
 function tagOf(key: Buffer): string {
   const name = key.toString('latin1');
   const own = /^[^{]*\{([^}]+)\}/.exec(name)?.[1] ?? name;

@@ -32,7 +32,7 @@ export function nodeAdmin(deps: NodeAdminDeps, httpHost: string): HttpApi {
     isOwnName: (host) => {
       const given = [httpHost, hostPortOf(node.address)?.host];
       if (given.some((own) => own?.toLowerCase() === host)) return true;
-      // Throws for a name with a NUL, which no HTTP header has.
+      // checkHost throws for a name with a NUL, but no HTTP header can contain one.
       return certificates?.material.chain[0]?.checkHost(host, { subject: 'never' }) !== undefined;
     },
   });
@@ -54,12 +54,12 @@ function adminNodeOf({ node, store, events, clock }: NodeAdminDeps): AdminNode {
   };
 }
 
-/** A TLS server that never listens: it gets the connections that begin with a handshake. */
+/** A TLS server without a port: the HTTP server passes it connections that begin with TLS. */
 function tlsOf(certificates: CertificateFolder): NonNullable<HttpApi['secure']> {
   return (secured) => {
     const server = createServer(serverTls(certificates), secured);
     server.on('tlsClientError', (_, socket) => socket.destroy());
-    // Ends with the folder of certificates.
+    // Reloads changed certificates until their folder is closed.
     followCertificates(certificates, server);
     return (socket) => server.emit('connection', socket);
   };

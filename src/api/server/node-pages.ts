@@ -39,7 +39,7 @@ export function nodePages(node: () => Observed | null): HttpPages {
     '/livez': async () => ({ status: 200, body: 'ok\n' }),
     '/readyz': async (query) => {
       if (query.has('maintenance')) return maintenancePage(node());
-      // A misspelled question must not get the answer to another one.
+      // A misspelled ?maintenance must not get the plain readiness, which may be 200.
       const meant = [...query.keys()].find((name) => nearestWord(name, ['maintenance']) !== null);
       if (meant !== undefined) return { status: 400, body: 'Did you mean ?maintenance\n' };
       return readyPage(node()?.checks() ?? [opening], query.has('verbose'));

@@ -1,4 +1,4 @@
-/** From a node's options to the fence agent on this machine. */
+/** Builds the fence agent, which powers silent nodes off, from a node's options. */
 import { basename, resolve } from 'node:path';
 import { FenceAgent, type NodeOptions, type PowerPolicy } from '../../cluster/member/index.js';
 import { ThemisError } from '../../runtime/base/index.js';

@@ -64,7 +64,7 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
               value instanceof Uint8Array
                 ? value
                 : await cursor.use(() => valueOfKey(key, store().whole(value)));
-            // A long entry goes alone, so that it fits any message limit that `Get` fits.
+            // A large entry gets a message of its own: if `Get` can return it, a scan can, too.
             if (entries.length > 0 && bytes + key.length + whole.length > pageBytes) {
               yield { entries };
               [entries, bytes] = [[], 0];
@@ -81,7 +81,7 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
   };
 }
 
-/** An empty bound is none. */
+/** An empty bound means unbounded. */
 function rangeOf(range: { readonly start: Buffer; readonly end: Buffer } | undefined): KeyRange {
   return ownRange({
     ...(range?.start.length ? { gte: range.start } : {}),

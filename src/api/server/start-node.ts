@@ -23,7 +23,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   return running;
 }
 
-/** The caller may change its working directory and these objects. Faults are refused later. */
+/** Copies the options with absolute paths: the caller may change either. Validation comes later. */
 function withWholePaths(options: NodeOptions): NodeOptions {
   if (typeof options !== 'object' || options === null) return options;
   const { directory, peers, certificates, engine, fenceAgent, fenceOptions } = options;

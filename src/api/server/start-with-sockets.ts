@@ -31,12 +31,12 @@ import { GrpcLinks } from './grpc-links.js';
 import { nodeAdmin } from './node-admin.js';
 import { powerPolicyOf } from './power-policy.js';
 
-/** `folder`: where the relative paths inside `announce` begin. */
+/** `folder`: the base of relative paths in the option `announce`. */
 export async function startWithSockets(
   options: NodeOptions,
   folder: string | null,
 ): Promise<{ running: RunningNode; adminApi: (httpHost: string) => HttpApi }> {
-  // Loaded before the node serves: at the first scrape it would hold up calls.
+  // Loaded before the node serves: loading it at the first scrape would block the event loop.
   await import('prom-client');
   const clock = nodeClock();
   const timers = alignedTimers(nodeTimers(), clock);
@@ -48,7 +48,7 @@ export async function startWithSockets(
   const machine = nodeMachine(engine?.kernel);
   const files = readingFrom(folder, machine.files);
   const etcd = etcdAddressOf(options.announce ?? '');
-  // Files that cannot be used refuse the start; an etcd that does not answer never does.
+  // Unusable credential files fail the start. An unreachable etcd does not.
   if (etcd !== null) await readEtcdSecrets(etcd, files);
   const power = await powerPolicyOf(options, { files, timers });
   const host = hostPortOf(options.listen ?? '')?.host;
@@ -77,7 +77,7 @@ export async function startWithSockets(
     const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
     const own = { archiver, events, power, isObserved: true };
     const node = await startNodeOn({ ...options, directory }, { ...environment, ...own });
-    // Its sockets close before it has stopped, and its timers hold no process.
+    // Keeps the process alive until the stop has ended: the sockets close before that.
     void node.whenStopped().finally(holdProcess());
     const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
     const running = etcd === null ? node : new AnnouncedNode(node, options.zone, etcd, deps);

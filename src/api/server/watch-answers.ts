@@ -1,4 +1,4 @@
-/** The answers of gRPC's `Watch`: commits, and positions while other keys fill the log. */
+/** The messages of gRPC's `Watch`: commits, and progress marks while only other keys change. */
 
 import type { ShardingHandlers } from '../../network/rpc/index.js';
 import { bufferOf, ThemisError, Waiters } from '../../runtime/base/index.js';
@@ -14,7 +14,8 @@ export async function* watchAnswers(
 ): ReturnType<ShardingHandlers['watch']> {
   signal.addEventListener('abort', () => stream.close());
   const woken = new Waiters();
-  // Read by a timer, when no commit is on its way from `next`: it must not be passed over.
+  // The position is read in a timer, when no commit is between `next` and this loop. Otherwise a
+  // progress mark could overtake that commit.
   let quiet: string | undefined;
   const timer = timers.every(limits.watchProgressMs, () => {
     quiet = stream.position;

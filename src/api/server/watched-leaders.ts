@@ -1,7 +1,8 @@
 /**
- * Finds the gRPC watches whose shards this node cannot reach. Their callers could not tell that
- * from a quiet store. All watches of a shard share one question a round.
+ * Detects gRPC watches whose shards this node cannot reach; to the caller, such a watch looks like
+ * an idle store. Each round pings the leader of every watched shard once.
  */
+import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 
@@ -12,10 +13,11 @@ export interface FollowedShards {
   ask(shard: number): Promise<unknown>;
 }
 
+/** Invariant: the timer runs exactly while there is a watch. */
 export class WatchedLeaders {
   readonly #timers: Timers;
   readonly #watches = new Map<() => void, FollowedShards>();
-  /** By shard: questions since its last answer. */
+  /** By shard: the number of pings since its last answer. */
   #unanswered = new Map<number, number>();
   #rounds: TimerHandle | null = null;
 
@@ -23,8 +25,9 @@ export class WatchedLeaders {
     this.#timers = timers;
   }
 
-  /** Calls `lost` when one of the shards has long been silent, until the result is called. */
+  /** Calls `lost` when a shard has not answered for `leaderWaitMs`. Returns a function to stop. */
   follow(followed: FollowedShards, lost: () => void): () => void {
+    assert(this.#watches.size > 0 === (this.#rounds !== null), 'the timer runs for watches');
     this.#watches.set(lost, followed);
     this.#rounds ??= this.#timers.every(limits.watchProgressMs, () => this.#round());
     return () => this.#remove(lost);
@@ -55,7 +58,7 @@ export class WatchedLeaders {
         this.#unanswered.set(shard, (before.get(shard) ?? 0) + 1);
         followed.ask(shard).then(
           () => this.#unanswered.delete(shard),
-          () => undefined, // It counts as silence.
+          () => undefined, // An error counts as no answer.
         );
       }
     }

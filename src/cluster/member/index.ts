@@ -1,7 +1,13 @@
 /**
- * member: nodes as a cluster: handshake, gossip, directory and slot moves. Invariants: a node
- * participates only under a name that no other node uses, and only if it holds every promise that
- * it made under that name.
+ * member: nodes as a cluster: handshake, gossip, directory and slot moves. Invariants: a node votes
+ * only under a name that no other node uses, and only if it still has every promise that it made
+ * under that name.
+ *
+ *   name          a node's number and its incarnation, which rises whenever it loses its data
+ *   start         one run of a process: a name and a boot number
+ *   directory     the cluster's nodes, shards and slot map, stored in the metadata shard (group 0)
+ *   membership    a node's stored copy of the directory, its own start, and the others' newest
+ *   introduction  the gossip message: a node's membership and its current state
  *
  * The loose files are a node's types, options and links. Each folder imports only earlier ones:
  *

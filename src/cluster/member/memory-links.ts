@@ -11,6 +11,7 @@ import {
 } from '../../runtime/io/index.js';
 import type { NodeHandlers, NodeLinks } from './node-links.js';
 
+/** Invariant: at most one node listens at an address. */
 export class MemoryLinks {
   readonly #handlers = new Map<string, NodeHandlers>();
   readonly #network: Network;

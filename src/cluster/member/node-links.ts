@@ -20,14 +20,14 @@ import type { PowerPolicy } from './failover/power-switch.js';
 export interface NodeData extends RoutedStore {
   /** Sees every write that was acknowledged `maxStalenessMs` before the call. */
   getWithin(key: Uint8Array, maxStalenessMs: number): Promise<Buffer | undefined>;
-  /** Counts a call that ended without the answer of a replica. */
+  /** Counts a call as failed for the objectives: it ended without the answer of a replica. */
   gaveUp(kind: KindNumber): void;
 }
 
 /** A voting replica in the answer of `ShardingService.Status`. */
 export interface VoterStatus {
   readonly shard: number;
-  /** 0 while it is unknown. */
+  /** 0 while the leader is unknown. */
   readonly leader: number;
   readonly appliedIndex: number;
   readonly largeValues: Record<'degraded' | 'lost' | 'redundancyLeft', number> | undefined;
@@ -35,19 +35,19 @@ export interface VoterStatus {
 
 export type NodeHandlers = MetadataHandlers & {
   status(): { version: string; node: number; replicas: VoterStatus[] };
-  /** The whole cluster, for callers without a router. Throws THEMIS_UNAVAILABLE at the start. */
+  /** The whole cluster, for callers without a router. Throws until the node is ready. */
   store(): NodeData;
-  /** Sets the port's listener at once. Clients and earlier releases send no start. */
+  /** Sets the port's listener at once. `caller` is absent for clients and earlier releases. */
   session(port: FramePort, guard: SessionGuard, caller?: NodeStart | null): void;
 };
 
 export interface NodeLinks {
-  /** Serves at an address; returns it, with the port that the system chose for 0. */
+  /** Listens, and returns the address. A port of 0 is replaced by the one that was bound. */
   listen(address: string, handlers: NodeHandlers): Promise<string>;
   callsOf(address: string): MetadataCalls;
-  /** A connection for calls to the shards of the node there. */
+  /** Connects to the node at `address`. `self` names the caller, so a fenced one is refused. */
   openSession(address: string, self?: NodeStart): FramePort;
-  /** Carries packets between nodes. */
+  /** The transport for consensus messages and heartbeats. */
   network(places: NodePlaces): Network;
   /** The number that this node's certificate names, if it names one. */
   readonly numberNamed: number | null;
@@ -66,23 +66,23 @@ export interface NodeLinks {
   /** Sets the status that health checks report. */
   setServing(isServing: boolean): void;
   /**
-   * Refuses new calls of gRPC clients, and resolves when those in flight have ended: after `waitMs`
-   * with an unknown outcome. Sessions and the network go on.
+   * Refuses new gRPC calls, and resolves when the running ones have ended. After `waitMs` they are
+   * failed with an unknown outcome. Sessions and consensus traffic continue.
    */
   finishCalls(waitMs: number): Promise<void>;
   close(): Promise<void>;
 }
 
-/** The server holds the event loop, so calls need no hold of their own. */
+/** A `hold` that does nothing: a node's listening socket already keeps the process alive. */
 export const heldByServer = (): (() => void) => () => undefined;
 
 export interface NodeEnvironment extends Omit<Runtime, 'hold'> {
   readonly links: NodeLinks;
   readonly machine: NodeMachine;
   readonly events: EventLog;
-  /** Whether the node keeps its events in its folder, and collects the reports of the others. */
+  /** Whether the node stores its events in its folder, and polls the other nodes for reports. */
   readonly isObserved?: boolean;
-  /** See limits.nodeLostMs. */
+  /** A node that is silent for this long is declared lost, and its replicas are rebuilt. */
   readonly nodeLostMs: number;
   /** Absent without a fence agent. */
   readonly power?: PowerPolicy | null;
@@ -100,6 +100,6 @@ export interface NodeOwner {
   committed(group: number): number | null;
   /** Called when the node cannot use its data and requests a new incarnation. */
   rejoins(why: string): void;
-  /** Called when the node participates and every group has a journal there. */
+  /** Called when the node's replicas have started, and each has a journal. */
   started(): void;
 }

@@ -1,4 +1,4 @@
-/** Questions to every node of a cluster. They need no quorum, and a silent node fails none. */
+/** Queries to every node of a cluster. They need no quorum, and succeed without silent nodes. */
 
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -9,7 +9,7 @@ import type { RemoteNode } from './remote-node.js';
 
 export interface GatheredEvents {
   readonly events: ThemisEvent[];
-  /** Nodes that gave none, because they are silent or run version 0.1. */
+  /** Nodes whose events are missing: they did not answer, or their release has no such call. */
   readonly missing: readonly { readonly node: number; readonly why: string }[];
 }
 
@@ -36,8 +36,8 @@ export async function askReport(node: RemoteNode, patience?: Patience): Promise<
 }
 
 /**
- * The answers of a round, as of one moment. While one node keeps a round waiting, the others elect
- * leaders in its place, so those that answered are asked once more.
+ * Returns reports that were taken at about the same time. If a hung node has delayed the round, the
+ * other nodes may have elected new leaders since they answered, so they are asked again.
  */
 export async function simultaneous(
   round: Promise<NodeAnswer[]>,
@@ -68,15 +68,15 @@ export function askReports(
 }
 
 /**
- * `own`: the events of the asking node. Without them, throws the error of the first node if none
- * answers.
+ * Merges the events of all nodes that answer. A node that calls this passes its events as `own`.
+ * Without `own`, throws the first error if no node answers.
  */
 export async function askEvents(
   nodes: readonly RemoteNode[],
   { query, own, ...patience }: Patience & { query: EventQuery; own?: readonly ThemisEvent[] },
 ): Promise<GatheredEvents> {
   const failures: { node: number; error: ThemisError }[] = [];
-  // Only complete lists show which events of different nodes are the same.
+  // The query is applied after the merge: finding duplicates needs each node's complete list.
   const asked = nodes.map((node) => {
     return inTime(node.events({ level: query.level }), patience).catch((error: unknown) => {
       if (!isThemisError(error)) throw error;
@@ -92,7 +92,7 @@ export async function askEvents(
   };
 }
 
-/** Rejects with THEMIS_UNAVAILABLE when the patience ends. */
+/** Rejects with THEMIS_UNAVAILABLE after `reportWaitMs` plus the slack. */
 export function inTime<T>(answer: Promise<T>, { timers, slackMs }: Patience): Promise<T> {
   return new Promise((resolve, reject) => {
     let waitMs = limits.reportWaitMs;

@@ -1,51 +1,56 @@
 /**
- * Chooses the routes of a client or a node to one node. Its own address comes first. The others
- * are used when that has failed or been silent for `relayAfterMs`, or has never worked and there
- * are forwarded ones:
+ * Chooses the route for each new connection of one session. The node's listed ("own") address comes
+ * first. Detours are tried once that address has failed or been silent for `relayAfterMs`. They are
+ * tried at once if it has never worked and forwarded addresses exist. There are two kinds:
  *
- *   forwarded  an address given to `connect` that the cluster does not list, and that leads there
+ *   forwarded  an address given to `connect` that reaches the node, but is not listed
  *   relayed    through another node, reached by either kind of address
  *
- * A detour that works comes first until the own address answers a probe, which no call waits for.
+ * A working detour stays first until the own address answers a probe. No call waits for a probe.
  *
- * A route may connect and then lose long messages, as with a wrong MTU, which no probe shows. When
- * two of its connections in a row have fallen silent, it comes last for `avoidedRouteMs`.
+ * A route may connect and then lose long messages, as with a wrong MTU; a probe cannot detect that.
+ * After two of its connections in a row have timed out, the route comes last for `avoidedRouteMs`.
  */
-import { fellSilent } from '../../runtime/base/index.js';
+import { assert, fellSilent } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort, Timing } from '../../runtime/io/index.js';
 import { CheckedPort, type NodeRoute } from './checked-port.js';
 
 export interface NamedRoute extends NodeRoute {
   readonly kind: 'own' | 'forwarded' | 'relayed';
-  /** The address, or the node, that it goes through. */
+  /** The address or relay that the route uses. With `kind`, it identifies the route. */
   readonly through: string;
 }
 
 export interface NodeDialerDeps extends Timing {
   readonly own: NamedRoute;
-  /** Further time for a probe over a slow link. */
+  /** Extra time for a probe over a slow link. */
   readonly slackMs?: (() => number) | undefined;
   /** Routes through forwarded addresses. */
   readonly entrances: () => readonly NamedRoute[];
-  /** Routes through the other nodes that answer. */
+  /** Routes relayed by listed nodes. */
   readonly relays: () => readonly NamedRoute[];
 }
 
-/** The last connection that fell silent. */
+/** The latest connection that timed out. */
 interface Silence {
   readonly route: NamedRoute;
   readonly atMs: number;
   readonly isRepeated: boolean;
 }
 
+/**
+ * Invariants:
+ * - Every attempt includes the own address, so a node is never unreachable by choice of routes.
+ * - At most one probe is open, and none starts during an attempt.
+ */
 export class NodeDialer {
   readonly #deps: NodeDialerDeps;
   /** The route of the newest connection; null if that failed. */
   #used: NamedRoute | null = null;
   #attempt: CheckedPort<NamedRoute> | null = null;
   #hasOwnWorked = false;
-  /** When the first of the attempts began that failed since the node's own address worked. */
+  /** Since when the own address has failed without interruption; null while it works. */
   #failingSinceMs: number | null = null;
   #probe: CheckedPort<NamedRoute> | null = null;
   #probedMs = 0;
@@ -62,7 +67,7 @@ export class NodeDialer {
     return this.#used !== null && !this.isRelayed && !this.isDialling;
   }
 
-  /** Such a node must not be chosen as a relay: two attempts could wait for each other for good. */
+  /** A node being dialled must not relay: two attempts could wait for each other forever. */
   get isDialling(): boolean {
     return this.#attempt?.isSettled === false;
   }
@@ -71,7 +76,7 @@ export class NodeDialer {
     return this.#used?.kind === 'relayed';
   }
 
-  /** The route that comes last, because its connections fall silent. */
+  /** The route that comes last because its connections time out; null if there is none. */
   get avoided(): NamedRoute | null {
     if (this.#silence?.isRepeated !== true) return null;
     const { route, atMs } = this.#silence;
@@ -94,7 +99,7 @@ export class NodeDialer {
     const isFirstFinal = isAwaited && avoided === null;
     const settled = (route: NamedRoute | null): void => {
       this.#used = route;
-      // The node itself is silent or down, so the route is not to blame.
+      // All routes failed, so the earlier timeout was the node's fault and not the route's.
       if (route === null) this.#silence = null;
       if (route === own) this.#ownWorked();
       else this.#failingSinceMs ??= nowMs;
@@ -110,10 +115,10 @@ export class NodeDialer {
     return new CheckedPort({ timers, routes: [own, ...forwarded] });
   }
 
-  /** To be called when a connection has ended by a failure. */
+  /** Call it when a connection has failed. */
   lost(error: unknown): void {
     const route = this.#used;
-    // A relay is judged by the dialer of its own node.
+    // The dialer of the relaying node tracks the timeouts of a relay.
     if (route === null || route.kind === 'relayed' || !fellSilent(error)) return;
     const [last, atMs] = [this.#silence, this.#deps.clock.monotonicMs()];
     const isRecent = last !== null && atMs - last.atMs < 2 * limits.avoidedRouteMs;
@@ -121,9 +126,8 @@ export class NodeDialer {
   }
 
   /**
-   * Whether the connection is relayed and the node's own address answers again. To be called at
-   * intervals while there is a connection: a probe has the time from one call to the next, and
-   * `slackMs`.
+   * Probes the own address when due. Returns true if the session is relayed although that address
+   * works again. Call it periodically while connected: a probe may last one period plus `slackMs`.
    */
   checkDetour(): boolean {
     const { clock, timers, own, slackMs } = this.#deps;
@@ -139,6 +143,7 @@ export class NodeDialer {
     const settled = (route: NamedRoute | null): void => {
       if (route !== null) this.#ownWorked();
     };
+    assert(this.#probe === null, 'at most one probe is open');
     this.#probedMs = nowMs;
     this.#probe = new CheckedPort({ timers, routes: [own], settled });
     return false;
@@ -149,7 +154,7 @@ export class NodeDialer {
     this.#probe = null;
   }
 
-  /** The one that was used last comes first; the others rotate. */
+  /** The detour that was used last comes first; the others rotate between attempts. */
   #detours(all: readonly NamedRoute[]): NamedRoute[] {
     const others = all.filter((route) => !isSame(route, this.#used));
     const from = others.length > limits.detoursMax ? this.#attempts++ % others.length : 0;

@@ -4,7 +4,7 @@
  */
 import { assert, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, FramePort, Timers } from '../../runtime/io/index.js';
+import type { FramePort, Runtime } from '../../runtime/io/index.js';
 import { type NamedRoute, NodeDialer } from './node-dialer.js';
 import { checkIdentity, type NodeIdentity } from './node-identity.js';
 import { RelayedPort } from './relayed-port.js';
@@ -33,11 +33,7 @@ export interface NodeMesh {
   neighbours(node: number): readonly ListedNode[];
 }
 
-export interface NodeTableDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
+export interface NodeTableDeps extends Omit<Runtime, 'random'> {
   readonly clusterId: () => string;
   /** Connects to an address. The port ends with an error if no node listens there. */
   readonly openSession: (address: string) => FramePort;

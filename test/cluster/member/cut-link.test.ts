@@ -7,7 +7,7 @@ import { MiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { NodeWorld } from './node-world.js';
 
-/** Cuts the link between the leader of the only shard and a follower. Returns both, in that order. */
+/** Cuts the link between the leader of the only shard and a follower. Returns both. */
 async function cutAtLeader(world: NodeWorld, isOneWay: boolean) {
   const nodes = await world.startAll([1, 2, 3], { shards: 1 });
   const roleOf = (at: number) => nodes[at]?.status().groups.find(({ group }) => group === 1)?.role;

@@ -1,5 +1,5 @@
 /**
- * The admin API of a node. A call passes these steps, and the first that fails answers:
+ * The admin API of a node. A call passes these steps; the first failure is its reply:
  *
  *   route -> host and origin -> role -> query and body -> the call, within a deadline
  *
@@ -53,7 +53,7 @@ const httpStatuses: Readonly<Partial<Record<StatusName, number>>> = {
   DEADLINE_EXCEEDED: 503,
 };
 
-/** Escaped although JSON allows them, so that an answer stays text in a terminal and in a page. */
+/** Valid in JSON, but escaped so that a reply cannot control a terminal or inject HTML. */
 const unsafe = new RegExp(`[<>&]|${steeringCharacters}`, 'gu');
 
 export class AdminApi {
@@ -120,6 +120,7 @@ export class AdminApi {
     });
   }
 
+  /** Limits the audit entries of unidentified callers per minute, so they cannot fill the disk. */
   #hasRoomForStranger(): boolean {
     const nowMs = this.#deps.node.clock.monotonicMs();
     if (nowMs - this.#strangers.sinceMs >= 60_000) this.#strangers = { sinceMs: nowMs, count: 0 };

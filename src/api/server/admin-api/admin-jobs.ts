@@ -1,5 +1,5 @@
-/** The repairs that were requested through this node's admin API. They end with the node. */
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+/** The repairs that were requested through this node's admin API. Kept in memory only. */
+import { assert, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { RepairJob } from '../../../storage/blob/index.js';
 import type { AdminNode } from './admin-node.js';
@@ -24,6 +24,7 @@ export interface AdminJob
   readonly status: 'queued' | 'running' | 'completed' | 'failed';
 }
 
+/** Invariants: ids are unique, and the numbers of running and of kept jobs are bounded. */
 export class AdminJobs {
   readonly #node: AdminNode;
   /** Oldest first. */
@@ -41,6 +42,7 @@ export class AdminJobs {
     const submittedAt = Math.floor(clock.wallMs());
     this.#count += 1;
     const jobId = `repair-${submittedAt}-${this.#node.identity().node}-${this.#count}`;
+    assert(!this.#jobs.has(jobId), 'a job has an id of its own');
     const queued: AdminJob = {
       jobId,
       status: 'queued',

@@ -16,7 +16,7 @@ export interface AdminNode {
   /** The numbers of the shards that hold keys. */
   shards(): readonly number[];
   health(): Promise<Health>;
-  /** Of this node, since its start. */
+  /** The repairs that this node has done since its start. */
   repairCounts(): RepairCounts;
   repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob>;
   transactions(): Promise<TransactionListing>;

@@ -8,8 +8,8 @@ import { readJsonBody } from '../../../runtime/io/index.js';
 import type { AdminRoute } from './routes.js';
 
 /**
- * Refuses calls that a web page makes through an operator's browser: from its own origin, or under
- * a name that it resolves to this node (DNS rebinding). Throws THEMIS_PERMISSION_DENIED.
+ * Refuses calls that a web page makes through an operator's browser: cross-origin, or under a
+ * name that the page's owner points at this node (DNS rebinding). Throws THEMIS_PERMISSION_DENIED.
  */
 export function checkSite(
   { headers }: IncomingMessage,

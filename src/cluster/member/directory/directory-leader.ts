@@ -1,4 +1,4 @@
-/** The directory of the cluster, while this node leads the metadata shard. */
+/** Changes the cluster's directory, while this node leads the metadata shard. */
 
 import {
   beginMove,
@@ -25,7 +25,10 @@ import { withFences } from './handshake.js';
 import { atNewestAddresses, nodesAt, sharesShard } from './known-nodes.js';
 import { Duty, type NodeContext } from './node-context.js';
 
-type LeaderContext = Pick<NodeContext, 'environment' | 'record' | 'gossip' | 'engine' | 'introductions' | 'fail'>;
+type LeaderContext = Pick<
+  NodeContext,
+  'environment' | 'record' | 'gossip' | 'engine' | 'introductions' | 'fail'
+>;
 
 /**
  * Invariants:
@@ -68,19 +71,19 @@ export class DirectoryLeader {
       if (lacksOwn) return { shards: founding().shards.slice(0, 1) };
       return upkeepOf(known, { introductions, lost, reached: this.#node.gossip.reached });
     });
-    return this.#learn(directory);
+    return this.#storeCopy(directory);
   }
 
   /** Assigns the next incarnation, or a new number, to a node with an empty folder. */
   async join(request: JoinRequest): Promise<NodeMembership> {
-    const directory = await this.#leading();
+    const directory = await this.#requireLead();
     let name = { node: 0, incarnation: 0 };
     await directory.update((known) => {
       const record = this.#nextName(known, request);
       name = record;
       return { nodes: [record] };
     });
-    await this.#learn(directory);
+    await this.#storeCopy(directory);
     const { node, incarnation } = name;
     const self = { node, incarnation, boot: 0 };
     return { ...this.#node.record.membership, phase: 'joining', self };
@@ -95,17 +98,17 @@ export class DirectoryLeader {
 
   /** The newest directory. Throws THEMIS_NOT_LEADER, also when no majority confirms this leader. */
   async read(): Promise<Topology> {
-    return (await this.#leading()).read();
+    return (await this.#requireLead()).read();
   }
 
-  /** Commits an update that rests on the newest directory. Throws like `read`. */
+  /** Commits the update that `updateOf` computes from the newest directory. Throws like `read`. */
   async write(updateOf: (known: Topology) => TopologyUpdate): Promise<void> {
-    const directory = await this.#leading();
+    const directory = await this.#requireLead();
     await directory.update(updateOf);
-    await this.#learn(directory);
+    await this.#storeCopy(directory);
   }
 
-  /** A node of an earlier release would take writes of slots that its shard has given away. */
+  /** A release without splits would accept writes to slots that its shard no longer owns. */
   #checkReleases({ nodes }: Topology): void {
     const able = this.#node.introductions().flatMap(({ membership, splitsShards }) => {
       return membership !== null && splitsShards === true ? [membership.self.node] : [];
@@ -119,14 +122,14 @@ export class DirectoryLeader {
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 
-  async #leading(): Promise<ClusterDirectory> {
+  async #requireLead(): Promise<ClusterDirectory> {
     const directory = (await this.#node.engine?.directory()) ?? null;
     if (directory !== null && this.#node.record.membership.revision > 0) return directory;
     throw new ThemisError('THEMIS_NOT_LEADER', 'This node does not lead the metadata shard.');
   }
 
   /** Stores a copy of the directory in the node's folder. */
-  async #learn(directory: ClusterDirectory): Promise<boolean> {
+  async #storeCopy(directory: ClusterDirectory): Promise<boolean> {
     const { record } = this.#node;
     const before = record.membership.revision;
     const { powerOffs, ...newest } = await directory.read();
@@ -156,7 +159,7 @@ export class DirectoryLeader {
       const message = `Node ${known.node} still runs as incarnation ${known.incarnation}.`;
       throw new ThemisError('LEVEL_LOCKED', message);
     }
-    // A recovery may have lost the directory's newest records; stored starts outlast it.
+    // A recovery may have lost the directory's newest records, but not the stored starts.
     const start = this.#node.record.membership.starts.find(({ node }) => node === known.node);
     const used = [known, former, start].map((name) => name?.incarnation ?? 0);
     const incarnation = Math.max(...used) + 1;
@@ -164,7 +167,7 @@ export class DirectoryLeader {
     return { ...renamed(known, incarnation), address, zone, state };
   }
 
-  /** Throws THEMIS_CONFIG_INVALID rather than guess: the wrong node would lose its data, too. */
+  /** The node that an empty folder replaces. Throws if ambiguous: a wrong guess destroys data. */
   #ownerOf(address: string, nodes: readonly NodeRecord[]): NodeRecord | undefined {
     const newest = atNewestAddresses({ ...this.#node.record.membership, nodes });
     const owners = nodesAt(newest.nodes, address);
@@ -182,7 +185,7 @@ export class DirectoryLeader {
     const { engine, record } = this.#node;
     if (engine?.hears(node) === true) return true;
     const isNear = sharesShard({ self: record.membership.self, shards }, node);
-    // Heartbeats pass between nodes that have a shard in common; the others answer gossip.
+    // Only nodes that share a shard exchange heartbeats; for the others, gossip decides.
     return (
       !isNear &&
       this.#node.introductions().some((other) => {

@@ -17,7 +17,7 @@ import {
 import { spareForStuckReplica, withSpareFor } from '../failover/spares.js';
 
 export interface Observations {
-  /** Of every reachable node, this one included. */
+  /** The latest introduction of every reachable node, this one included. */
   readonly introductions: readonly Introduction[];
   /** Nodes that have been unreachable for longer than the grace period. */
   readonly lost: ReadonlySet<number>;
@@ -46,12 +46,12 @@ function nodeAsSeen(
   const newer = introductions.filter(isTakingPart).find(({ membership }) => {
     return membership?.self.node === node && membership.self.incarnation > incarnation;
   })?.membership?.self;
-  // A recovery may have lost the record that gave the node its name.
+  // The node runs as a newer incarnation: a recovery has lost the record that assigned it.
   if (newer !== undefined) return renamed(record, newer.incarnation);
   const named = introductions.filter(({ membership }) => {
     return membership?.self.node === node && membership.self.incarnation === incarnation;
   });
-  // A copy of its folder may run elsewhere, and wait for its name.
+  // A second process on a copy of the folder may have the same name; prefer the one that votes.
   const introduction = named.find(isTakingPart) ?? named[0];
   if (introduction === undefined && !lost.has(node) && !record.isFenced) return record;
   if (state === 'DRAINING') {
@@ -66,7 +66,7 @@ function nodeAsSeen(
     return isDone ? { ...record, state: 'LEFT' } : record;
   }
   if (introduction === undefined) return state === 'ACTIVE' ? { ...record, state: 'LOST' } : record;
-  // An active node counts for the majority of starts, also if its address is wrong.
+  // Active nodes count in the quorum for starts, so the leader first checks that the address works.
   const isUnproven = state === 'JOINING' && !reached.has(introduction.address);
   const next = isUnproven ? record : admitted(record, introduction, shards);
   const { address, zone } = introduction;
@@ -74,7 +74,7 @@ function nodeAsSeen(
   return isSame ? next : { ...next, address, zone };
 }
 
-/** A node that has started becomes active; or a spare, if it asks for that and holds no data. */
+/** A started node becomes active. It becomes a spare instead if it asks to and holds no data. */
 function admitted(
   record: NodeRecord,
   { membership, vitals, fragments }: Introduction,
@@ -105,7 +105,7 @@ export function movingShards(
   return new Set(moving.map(({ shard }) => shard));
 }
 
-/** The target members of a shard, according to the directory. A fenced node is none. */
+/** The target members of a shard, according to the directory. Fenced nodes are left out. */
 export function membersOf({ members }: ShardRecord, nodes: readonly NodeRecord[]): MemberName[] {
   return nodes
     .filter(({ node, isFenced }) => members.includes(node) && !isFenced)

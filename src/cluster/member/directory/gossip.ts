@@ -18,18 +18,23 @@ export interface GossipDeps {
   readonly learn: (other: Introduction) => Promise<void>;
 }
 
+/**
+ * Invariants:
+ * - At most one query per address is in flight.
+ * - An answer appears in `answers` only after `learn` has made its news durable.
+ */
 export class Gossip {
   /** Nodes whose disk was full when they last answered. */
   readonly fullNodes = new Set<number>();
-  /** Those of them whose log had room for elections only. */
+  /** Full nodes whose log had space left only for elections. */
   readonly exhaustedNodes = new Set<number>();
-  /** See NodeVitals; by node, as it last answered. */
+  /** By node: `NodeVitals.fragmentLosses` of its last answer. */
   readonly fragmentLosses = new Map<number, number>();
-  /** A sentence by address, where the last query failed because of a certificate. */
+  /** By address: why the last query failed, if a certificate was refused. */
   readonly refusals = new Map<string, string>();
-  /** Addresses at which the last query was answered. Unlike `answers`, only this node's queries. */
+  /** Addresses that answered this node's last query. `answers` also includes incoming calls. */
   readonly reached = new Set<string>();
-  /** Rises when a node misses a round, or answers with news. */
+  /** Rises when a node misses a round, or its introduction changes (see `newsOf`). */
   changes = 0;
   readonly #deps: GossipDeps;
   readonly #answers = new Map<string, Introduction>();
@@ -65,8 +70,8 @@ export class Gossip {
   }
 
   /**
-   * Queries `count` nodes in rotation, or all; none that has a query in flight. `isAwaited` selects
-   * further ones by their last answer.
+   * Queries the next `count` nodes in rotation; by default all. Also queries each node for whose
+   * last answer `isAwaited` returns true.
    */
   async round(
     count = Number.POSITIVE_INFINITY,
@@ -81,7 +86,7 @@ export class Gossip {
     await this.ask([...asked, ...awaited]);
   }
 
-  /** Queries these nodes, unless a query is in flight. */
+  /** Queries these nodes. A query that is in flight is awaited instead of repeated. */
   async ask(addresses: readonly string[]): Promise<void> {
     await Promise.all(addresses.map((address) => this.#ask(address)));
   }
@@ -90,7 +95,7 @@ export class Gossip {
     this.#isClosed = true;
   }
 
-  /** Each node begins after its own address, so that not all ask the same ones. */
+  /** Each node starts its rotation after its own address, which spreads the load. */
   #next(addresses: readonly string[], count: number): string[] {
     const last = this.#lastAsked ?? this.#deps.introduction().address;
     const sorted = addresses.toSorted();

@@ -64,10 +64,10 @@ export type HandshakeStep =
   | { readonly kind: 'join'; readonly why: string }
   | { readonly kind: 'refuse'; readonly error: ThemisError };
 
-/** A boot number that fences an incarnation: every real start compares as older. */
+/** A boot number that marks an incarnation as ended: every real start compares as older. */
 export const fenceBoot = Number.MAX_SAFE_INTEGER;
 
-/** The membership with the last start that the superblock shows, or why there is none. */
+/** Adds the boot number from the superblock. Returns a string, the reason, if that is unusable. */
 export function withLastBoot(
   membership: NodeMembership,
   lastBoot: () => number | string,
@@ -82,7 +82,7 @@ export function withLastBoot(
 export function nextStep(state: HandshakeState): HandshakeStep {
   const { own, damage } = state;
   if (own === null) return firstStep(state);
-  // A node that has just joined has the size of the metadata leader, and was compared before.
+  // A node that has just joined was checked before, and stores the leader's segment size.
   const isNew = own.phase === 'joining' || own.phase === 'entering';
   const misfit = isNew ? null : differentSegments(state, [own]);
   if (misfit !== null) return misfit;
@@ -99,8 +99,8 @@ export function nextStep(state: HandshakeState): HandshakeStep {
 }
 
 /**
- * A lone node needs no witness, so it would serve beside the cluster that it was meant to join.
- * Other nodes wait for a majority of their own, and no stranger may keep them from starting.
+ * Checks a cluster of one node. It starts without any peer, so it would otherwise serve beside the
+ * cluster that it was meant to join. Larger clusters skip this: a foreign node must not block them.
  */
 function loneRefusal(own: NodeMembership, state: HandshakeState): ThemisError | null {
   const { given, answers, damage } = state;
@@ -120,7 +120,7 @@ function loneRefusal(own: NodeMembership, state: HandshakeState): ThemisError | 
   );
 }
 
-/** Nodes that may vote already. */
+/** The memberships of the nodes that are past founding, and so may have voted. */
 function running(state: HandshakeState): NodeMembership[] {
   return [...state.answers.values()].flatMap(({ membership }) =>
     membership === null || membership.phase === 'founding' ? [] : [membership],
@@ -153,7 +153,7 @@ function firstStep(state: HandshakeState): HandshakeStep {
   return { kind: 'wait', why: `${plan.peers[0]} has not made the cluster yet` };
 }
 
-/** One of them may have founded a cluster by mistake, and could answer first. */
+/** Refuses peers of different clusters: one may have bootstrapped its own by mistake. */
 function mixedPeers({ given, answers }: HandshakeState): HandshakeStep | null {
   const members = given.flatMap((peer) => {
     const membership = answers.get(peer)?.membership;
@@ -209,7 +209,7 @@ function foundingStep(
   if (others.some(({ clusterId }) => clusterId !== own.clusterId)) {
     return { kind: 'refuse', error: severalClusters(state) };
   }
-  // This node may have another address by now.
+  // This node is matched by number, because its address may have changed.
   const without = own.nodes.flatMap(({ node, address }) => {
     return node === own.self.node || state.answers.get(address)?.membership ? [] : address;
   });
@@ -279,7 +279,7 @@ function twinOf(
   const [witness] = witnesses;
   if (witness === undefined) return null;
   const why = `${witness.address} hears another process that is node ${self.node}.`;
-  // That may be an earlier process on this folder, which has just exited.
+  // The witness may still be reporting this folder's previous process, which has just exited.
   return { kind: 'taken', why, isCopy: false };
 }
 
@@ -306,7 +306,7 @@ function differentPlan(
   return null;
 }
 
-/** A leader accepts every command that fits its own log, so all logs need the same limit. */
+/** All nodes need the same segment size: a leader accepts every command that fits its own log. */
 function differentSegments(
   { segmentBytes: given }: HandshakeState,
   members: readonly NodeMembership[],
@@ -377,23 +377,23 @@ function replaces(start: NodeStart, own: NodeStart): boolean {
 export function merged(own: NodeMembership, other: NodeMembership): NodeMembership {
   if (own.clusterId !== other.clusterId) return own;
   const starts = newestStarts(own.starts, [...other.starts, other.self]);
-  // A node that a recovery gave up may have a higher revision of a directory that no longer exists.
+  // Ignores a node that a recovery excluded: its higher revision is of the abandoned directory.
   const isGivenUp = own.starts.some(({ node, incarnation, boot }) => {
     return boot === fenceBoot && node === other.self.node && incarnation >= other.self.incarnation;
   });
   if (isGivenUp) return own;
   if (other.revision <= own.revision) return starts === own.starts ? own : { ...own, starts };
   const { revision, nodes, shards, slots } = other;
-  // A lone node stores its first peer before that one has a name, so this folder is an older copy.
-  // No witness could tell: the copy needs none to start.
+  // A lone node stores its first peer before that peer learns of the cluster. So if the news
+  // comes from a peer, this folder is an older copy. A lone node's handshake cannot detect that.
   const isCopy = own.nodes.length === 1 && nodes.length > 1;
   const fences = isCopy ? [{ ...own.self, boot: fenceBoot }] : [];
-  // Gossip does not carry the move of slots, so this node's is out of date.
+  // Gossip does not carry the state of a slot move, so the stored one is dropped as outdated.
   const { move: _, ...kept } = own;
   return { ...kept, starts: newestStarts(starts, fences), revision, nodes, shards, slots };
 }
 
-/** Stores the directory's fences as starts, which every release keeps and passes on. */
+/** Records each fence as a start with `fenceBoot`: every release stores and gossips starts. */
 export function withFences(own: NodeMembership): NodeMembership {
   const fences = own.nodes
     .filter((record) => record.isFenced)
@@ -401,7 +401,7 @@ export function withFences(own: NodeMembership): NodeMembership {
   return { ...own, starts: newestStarts(own.starts, fences) };
 }
 
-/** Whether another process has started this node, or that of `process`, since. */
+/** Whether a newer start or incarnation has replaced `process`; by default this node's own. */
 export function isReplaced(
   { self, starts, nodes }: NodeMembership,
   process: NodeStart = self,

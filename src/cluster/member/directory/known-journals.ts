@@ -6,6 +6,7 @@
 import type { MemberName } from '../../../protocols/consensus/index.js';
 import { isOlderStart, type NodeJournals } from '../../../protocols/metadata/index.js';
 
+/** Invariant: only a newer start, or a higher count in the same start, replaces an entry. */
 export class KnownJournals {
   readonly #own: () => NodeJournals | null;
   readonly #newest = new Map<number, NodeJournals>();
@@ -24,7 +25,7 @@ export class KnownJournals {
   learn(reported: readonly NodeJournals[]): void {
     for (const journals of reported) {
       const known = this.#newest.get(journals.node);
-      // A start with damaged journals may have fewer than the one before.
+      // A newer start always wins: after damage it may have fewer records than the one before.
       const isNewer =
         known === undefined ||
         isOlderStart(known, journals) ||

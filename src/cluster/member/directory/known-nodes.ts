@@ -17,7 +17,7 @@ export function otherNodes(known: NodeMembership | null): readonly NodeRecord[] 
   return known?.nodes.filter(({ node }) => node !== known.self.node) ?? [];
 }
 
-/** Of all nodes that have not left. */
+/** The addresses of all nodes that have not left. */
 export function addressesOf(known: NodeMembership | null): string[] {
   return known?.nodes.filter(({ state }) => state !== 'LEFT').map(({ address }) => address) ?? [];
 }
@@ -47,18 +47,18 @@ export function sharesShard(
   return shards.some(({ members }) => members.includes(node) && members.includes(self.node));
 }
 
-/** Null until the node has read the directory. */
+/** The members that the directory wants for a group; null until the node has read it. */
 export function wantedMembers(known: NodeMembership, group: number): readonly MemberName[] | null {
   const record = recordOf(known, group);
   return known.revision === 0 || record === undefined ? null : membersOf(record, known.nodes);
 }
 
-/** Records are at the index of their number, unless that of the metadata shard is missing. */
+/** A shard's number is its index, except in old directories that lack the metadata shard. */
 function recordOf({ shards }: NodeMembership, group: number): ShardRecord | undefined {
   return shards[group]?.shard === group ? shards[group] : shards.find((one) => one.shard === group);
 }
 
-/** A removed replica gets no message about its removal; the directory shows it. */
+/** Gives the role `none` to replicas that the directory has removed; consensus never tells them. */
 export function placedGroups(
   known: NodeMembership | null,
   groups: ReplicaSummary[],
@@ -71,8 +71,8 @@ export function placedGroups(
 }
 
 /**
- * The nodes that an address most likely belongs to. Those that left or were lost keep their last
- * address, which another node may have taken; so does a stopped one in the middle of a swap.
+ * The nodes that an address most likely belongs to. Several records can have one address: a node
+ * that has left, is lost or is stopped keeps its last address, which another node may have taken.
  */
 export function nodesAt(nodes: readonly NodeRecord[], address: string): NodeRecord[] {
   const rankOf = ({ state, isFenced }: NodeRecord): number => {
@@ -87,7 +87,7 @@ export function identityOf(membership: NodeMembership | null): NodeIdentity | nu
   return membership && { clusterId: membership.clusterId, node: membership.self.node };
 }
 
-/** Without journals and vitals. */
+/** This node's introduction; the caller adds `journals` and `vitals`. */
 export function introductionOf(
   { options, zone }: { readonly options: NodeOptions; readonly zone: string },
   address: string,
@@ -108,7 +108,7 @@ export function introductionOf(
   };
 }
 
-/** Null for a node that joins. */
+/** How this node would bootstrap a cluster; null if its options make it join one. */
 export function foundingPlanOf(options: NodeOptions, address: string): FoundingPlan | null {
   const { peers = [], shards = null } = options;
   if (peers.length === 0) return { peers: [address], shards };

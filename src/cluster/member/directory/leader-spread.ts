@@ -2,8 +2,8 @@
  * Balances shard leaders over the nodes, since a leader does most of the work. A pure function of
  * the groups that each node last reported leading.
  *
- * A node transfers only if it leads most among the voters of its groups, and only to one that leads
- * at least two fewer. So the transfers converge, and those of distant nodes run side by side.
+ * A node transfers only if no voter of its groups leads more shards, and only to a voter that leads
+ * at least two fewer. So transfers converge, and nodes without a common group can act in parallel.
  */
 import type { GroupMembers, Introduction } from '../../../protocols/metadata/index.js';
 
@@ -19,12 +19,12 @@ export interface HandOver {
   readonly to: readonly number[];
 }
 
-/** Whether the node would hold up the groups that it leads: it starts, stops, or has a bad disk. */
+/** Whether the node would be a bad leader: it is starting or stopping, or has a bad disk. */
 export function isImpaired({ vitals }: Introduction): boolean {
   return vitals !== undefined && (!vitals.isServing || vitals.isSlow || vitals.isStalled);
 }
 
-/** Transfers of all groups that an impaired node leads, each to the sound voter that leads least. */
+/** Plans a transfer of each group that `self` leads, to the healthy voter that leads fewest. */
 export function reliefOf(
   self: number,
   introductions: readonly Introduction[],

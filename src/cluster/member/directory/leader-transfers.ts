@@ -1,6 +1,6 @@
 /**
  * The reasons for which this node's process hands a leadership to another voter: load, a drain, a
- * slow disk, its own fence. `src/cluster/README.md` lists all other ways in which a leadership ends.
+ * slow disk, its own fence. `src/cluster/README.md` lists all causes of a step-down.
  * leader-spread.ts chooses the groups and their receivers.
  */
 

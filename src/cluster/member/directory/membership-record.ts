@@ -1,10 +1,10 @@
 /**
- * The node's stored membership. Updates run in order and take effect when durable. Those that wait
- * share a write: when a cluster starts, every node learns the start of every other one.
+ * The node's stored membership. Queued updates share one write, because at the start of a cluster
+ * every node stores the start of every other node.
  */
 
 import type { NodeMembership } from '../../../protocols/metadata/index.js';
-import { must, SerialQueue, Waiters } from '../../../runtime/base/index.js';
+import { assert, must, SerialQueue, Waiters } from '../../../runtime/base/index.js';
 import { atNewestAddresses } from './known-nodes.js';
 
 interface Update {
@@ -13,6 +13,7 @@ interface Update {
   readonly reject: (error: unknown) => void;
 }
 
+/** Invariants: `current` is durable, updates apply in order, and one write runs at a time. */
 export class MembershipRecord {
   readonly #write: (membership: NodeMembership) => Promise<void>;
   #current: NodeMembership | null;
@@ -85,7 +86,9 @@ export class MembershipRecord {
     }
     try {
       if (membership !== null && changing.length > 0) {
+        const before = this.#current;
         await this.#write(membership);
+        assert(this.#current === before, 'one write runs at a time');
         this.#current = membership;
         this.changed();
         this.#watchers.wake();
@@ -93,7 +96,7 @@ export class MembershipRecord {
       for (const { resolve } of updates) resolve();
     } catch (error) {
       for (const { reject } of changing) reject(error);
-      // They may have found their change made by one that failed.
+      // Retries the no-op updates: they may have relied on the write that failed.
       await this.#apply(others);
     }
   }

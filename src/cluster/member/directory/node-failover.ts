@@ -1,4 +1,4 @@
-/** A node's part in failover: its vitals, its disk, fences, and the power switch. */
+/** A node's part in failover: it reports its vitals, watches its disk, and fences other nodes. */
 
 import type {
   FenceRequest,
@@ -29,6 +29,7 @@ const diskEvents = {
   hung: ['error', 'disk hung', 'does not complete a write; other nodes take the lead'],
 } as const;
 
+/** Invariant: the need for a node is checked again within the update that commits its fence. */
 export class Failover {
   readonly #node: NodeContext;
   readonly #directory: DirectoryLeader;
@@ -50,7 +51,12 @@ export class Failover {
   readonly #rebuilding = new Set<number>();
   #disk: Exclude<LogState, 'full'> = 'ok';
 
-  constructor(node: NodeContext, directory: DirectoryLeader, transfers: LeaderTransfers, observer: { catchingUp(): string }) {
+  constructor(
+    node: NodeContext,
+    directory: DirectoryLeader,
+    transfers: LeaderTransfers,
+    observer: { catchingUp(): string },
+  ) {
     const { power: policy, clock, events } = node.environment;
     const counters = definePowerCounters(this.#arena);
     this.#node = node;
@@ -59,7 +65,11 @@ export class Failover {
     this.#observer = observer;
     this.#power = policy
       ? new PowerSwitch({
-          policy, clock, events, directory, counters,
+          policy,
+          clock,
+          events,
+          directory,
+          counters,
           wasServing: this.#wasServing,
           answers: () => node.introductions(),
           audit: (what, outcome) => this.#audit(what, outcome),
@@ -85,7 +95,7 @@ export class Failover {
     };
   }
 
-  /** Call it with every introduction before it is stored: a hung disk must not hide a fence. */
+  /** Stops this node if it is fenced. Runs before the introduction is stored: the disk may hang. */
   received({ membership, vitals }: Introduction): void {
     const { record, startedEngine } = this.#node;
     const own = record.current;
@@ -96,7 +106,7 @@ export class Failover {
     if (isFenced(known, own.self)) this.#node.fail(replaced(known));
   }
 
-  /** Throws for the calls of a fenced node, which may not have received its fence yet. */
+  /** Refuses the calls of a fenced node, which may still run because it has missed its fence. */
   admit(caller: NodeStart): void {
     const { current } = this.#node.record;
     if (current === null || !isFenced(current, caller)) return;
@@ -104,7 +114,7 @@ export class Failover {
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 
-  /** Call it once a round of gossip. */
+  /** Call it once per gossip round. */
   poll(): void {
     const engine = this.#node.startedEngine;
     if (engine === null) return;
@@ -131,7 +141,9 @@ export class Failover {
     const others = otherNodes(record.current).filter((one) => !isTarget(one));
     // Gossip keeps the answer of a node that has just failed, so a majority needs fresh ones.
     const fresh = await this.#ask(others);
-    const older = this.#node.introductions().filter(({ membership }) => membership?.self.node === node);
+    const older = this.#node
+      .introductions()
+      .filter(({ membership }) => membership?.self.node === node);
     const answers = [this.#own, ...fresh, ...older];
     requireNoNeed(node, needOf(node, before, answers));
     if (isDryRun) return;
@@ -190,7 +202,7 @@ export class Failover {
     return [...answers];
   }
 
-  /** The replicas handle a hung or full disk themselves (fitness.ts). */
+  /** Reports the disk's state, and reacts to a slow one. fitness.ts handles hung and full disks. */
   #watchDisk(engine: NodeEngine): void {
     const { environment } = this.#node;
     const [before, now, { node }] = [this.#disk, engine.logState, engine.node.self];
@@ -200,12 +212,12 @@ export class Failover {
       const [level, event, text] = diskEvents[now];
       environment.events.record(level, event, `The disk of node ${node} ${text}.`, { peer: node });
     } else if (now === 'slow') {
-      // One round later than the finding, when gossip shows whether the others are slow, too.
+      // Waits one round, so that gossip shows whether the other disks are slow, too.
       this.#transfers.offSlowDisk(engine);
     }
   }
 
-  /** Reports at the metadata leader when no group has a member at a lost node any more. */
+  /** At the metadata leader, records an event once all replicas of a lost node are replaced. */
   #watchRebuilds(engine: NodeEngine): void {
     const { record, environment } = this.#node;
     const { nodes, shards } = record.membership;
@@ -213,7 +225,8 @@ export class Failover {
       if (state !== 'LOST') this.#rebuilding.delete(peer);
       else if (shards.some(({ members }) => members.includes(peer))) this.#rebuilding.add(peer);
       else if (this.#rebuilding.has(peer)) {
-        if (movingShards(record.membership, { introductions: this.#node.introductions() }).size > 0) continue;
+        if (movingShards(record.membership, { introductions: this.#node.introductions() }).size > 0)
+          continue;
         this.#rebuilding.delete(peer);
         if (engine.metadataBallot === null) continue;
         const message = `The replicas of node ${peer} are rebuilt on other nodes.`;

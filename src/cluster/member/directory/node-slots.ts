@@ -12,7 +12,7 @@ import { SlotMover } from './slot-mover.js';
 
 type SlotsContext = Pick<NodeContext, 'record' | 'readyEngine' | 'store' | 'fail'>;
 
-/** Consecutive failures before a move is reported; any change of leader can cause fewer. */
+/** Consecutive failures before a move is reported as stuck. A failover alone causes fewer. */
 const failuresMin = 3;
 
 /** Invariant: this node adds one group at a time, in order, and runs at most one `SlotMover`. */

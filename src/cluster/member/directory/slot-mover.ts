@@ -4,8 +4,8 @@
  *
  *   copying    the mover copies the entries, then replays their changes from the log, in order,
  *              until few remain
- *   closing    the former owner refuses all calls; the rest of its log is copied, and the new one
- *              refuses writes of earlier movers. Then the slot map gets its next version
+ *   closing    the former owner refuses all calls, and the rest of its log is copied. The new owner
+ *              then refuses writes of earlier movers, and the slot map gets its next version
  *   clearing   the former owner deletes its copies
  */
 
@@ -35,7 +35,7 @@ export interface SlotMoverDeps {
   readonly kernel: Kernel;
   /** The directory at the current metadata leader. */
   readonly directory: () => Promise<ClusterDirectory>;
-  /** Whether or not the slot map names the shard. */
+  /** Also works for the new shard, which the slot map does not name yet. */
   readonly leaderOf: (shard: number) => ShardLeader;
   /** Called with the number of keys of each copied page. */
   readonly copied?: (keys: number) => void;
@@ -56,7 +56,7 @@ interface Target {
 interface Taken {
   readonly move: SlotMove;
   readonly map: SlotMap;
-  /** Number of the former owner. */
+  /** The shard number of the former owner, including its generation. */
   readonly source: number;
   readonly slots: readonly number[];
 }
@@ -134,7 +134,7 @@ export class SlotMover {
     });
   }
 
-  /** Every shard has the version floor of its cluster. */
+  /** Copies the version floor (the minimum for new versions), which every shard stores. */
   async #copyFloor(from: number, to: Target): Promise<void> {
     const [value] = await this.#deps.leaderOf(from).call((service) => {
       return service.getMany([versionFloorKey], { kind: 'newest' });
@@ -199,7 +199,7 @@ export class SlotMover {
     }
   }
 
-  /** Copies a page of the log after a version. */
+  /** Replays at the new owner one page of the former owner's log, starting after a version. */
   async #follow(from: ShardLeader, to: Target, slots: readonly number[], after: number) {
     const page = await movesOf(from, (moves) => moves.changes(after));
     const moved = new Set(slots);
@@ -212,7 +212,7 @@ export class SlotMover {
         // A command may hold the shard's internal records as well as user entries.
         if (staysWithShard(key) || !moved.has(slotOf(key, this.#deps.kernel))) continue;
         if (type !== 'del' || expiresMs === undefined) operations.push(operation);
-        // Otherwise the new owner would expire the value again, and watches would get that twice.
+        // An expired value is deleted, or the new owner would expire it again and notify watches.
         else if (at > 0 && at <= lapsed) operations.push({ type, key });
       }
       start = end;

@@ -15,14 +15,14 @@ import {
 } from './fence-options.js';
 
 export interface FenceAgentDeps {
-  /** For messages. */
+  /** The program's name, for messages. */
   readonly name: string;
   readonly run: RunProgram;
   /** Absolute; null for the default options. */
   readonly optionsPath: string | null;
   readonly files: BackgroundFiles;
   readonly timers: Timers;
-  /** Of each action. */
+  /** The time limit of each action. */
   readonly timeoutMs: number;
 }
 
@@ -84,7 +84,7 @@ export class FenceAgent {
   }
 }
 
-/** Agents quote options that they reject, and the commands that they run. */
+/** Masks secrets: agents print the options that they reject and the commands that they run. */
 function outputOf(end: ProgramEnd, input: string): string {
   let { output = '' } = end;
   for (const [, secret = ''] of input.matchAll(

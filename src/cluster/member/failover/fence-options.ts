@@ -20,11 +20,11 @@ interface FenceOption {
 
 export type FenceOptions = readonly FenceOption[];
 
-/** Without a file, the agent's device knows each machine by its host name. */
+/** Without a file, the power device must identify each machine by its host name. */
 export const defaultFenceOptions: FenceOptions = [{ section: null, name: 'plug', value: '{host}' }];
 
 const placeholder = /\{(node|host|port|zone)\}/g;
-/** Agents read the action from either name. */
+/** Agents take their action from either of these options, so the file must not set them. */
 const reserved: ReadonlySet<string> = new Set(['action', 'option']);
 
 /** Throws THEMIS_CONFIG_INVALID. */
@@ -81,7 +81,7 @@ function inputOf(options: FenceOptions, { node, address, zone }: NodeRecord) {
   // Shared lines come first in the file, so a section overrides them.
   const kept = [...new Map(used.map((option) => [option.name, option])).values()];
   const lines = kept.map(({ name, value }) => {
-    // Other nodes have sent these facts; a line break in one must not add an option.
+    // These values come from other nodes; a line break in one must not inject an option.
     const filled = value.replace(placeholder, (_, fact: string) => String(facts[fact]));
     return `${name}=${filled.replace(/\p{Cc}/gu, '')}\n`;
   });

@@ -91,7 +91,7 @@ export function hasEnded({ node, incarnation }: MemberName, { nodes }: Topology)
   return incarnation < record.incarnation || record.isFenced === true;
 }
 
-/** Raises the incarnation, which is the sign of an ended process for every release. */
+/** Raises the node's incarnation: every release takes that as the end of the old process. */
 export function fenceUpdate(
   record: NodeRecord,
   topology: Topology,

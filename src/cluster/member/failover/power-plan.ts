@@ -8,7 +8,7 @@
  *   useful   it has replicas, and every shard and large value can do without it
  *   rate     the directory shows no attempt that is too recent
  *
- * The state is that of one leadership. All that must outlast it is in the directory.
+ * `PowerState` lasts for one leadership. Attempts are stored in the directory, and survive it.
  */
 
 import type { Introduction, PowerOffRecord, Topology } from '../../../protocols/metadata/index.js';
@@ -20,7 +20,7 @@ export interface PowerView {
   readonly nowMs: number;
   readonly wallMs: number;
   readonly topology: Topology;
-  /** Of all nodes that answer, this one included. */
+  /** The latest introduction of every reachable node, this one included. */
   readonly answers: readonly Introduction[];
   /** Whether each node served at its last introduction; absent if this process received none. */
   readonly wasServing: ReadonlyMap<number, boolean>;
@@ -94,7 +94,7 @@ export function whyNotPowerOff(node: number, view: PowerView): string | null {
   const { topology, answers, wasServing, wallMs } = view;
   const recent = recentPowerOffs(topology, wallMs);
   const own = recent.filter((attempt) => attempt.node === node);
-  // A leader that crashed has left its attempt open, and had checked how the node went silent.
+  // An open attempt means that the previous leader checked this condition and then crashed.
   if (!(wasServing.get(node) ?? own.at(-1)?.outcome === 'started')) {
     return 'it was not serving when it last answered here, so it may have been stopped on purpose';
   }

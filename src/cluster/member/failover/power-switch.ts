@@ -16,7 +16,7 @@ import {
   type Topology,
   type TopologyUpdate,
 } from '../../../protocols/metadata/index.js';
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
@@ -50,12 +50,12 @@ export interface PowerSwitchDeps {
     write(updateOf: (known: Topology) => TopologyUpdate): Promise<void>;
   };
   readonly answers: () => readonly Introduction[];
-  /** See PowerView. */
+  /** By node: whether it was serving at its last introduction. */
   readonly wasServing: ReadonlyMap<number, boolean>;
   readonly events: EventRecorder;
   readonly audit: (what: string, outcome: string) => void;
   readonly counters: PowerCounters;
-  /** Called with errors that no change of leader explains. */
+  /** Stops the node. Called for every error that is not a ThemisError. */
   readonly failed: (error: unknown) => void;
 }
 
@@ -80,6 +80,7 @@ export function definePowerCounters(arena: MetricsArena): PowerCounters {
   );
 }
 
+/** Invariants: one attempt runs at a time, and `off` is sent only after `started` has committed. */
 export class PowerSwitch {
   readonly #deps: PowerSwitchDeps;
   /** The last refusal or dry run of each silent node, which is reported once. */
@@ -92,7 +93,7 @@ export class PowerSwitch {
     this.#deps = deps;
   }
 
-  /** Call it once a round of gossip, on every node. */
+  /** Call it once per gossip round, on every node. */
   poll(): void {
     if (this.#isPolling) return;
     this.#isPolling = true;
@@ -125,7 +126,10 @@ export class PowerSwitch {
     }
     for (const effect of effects) {
       if (effect.kind === 'refused') this.#refuse(effect.node, effect.why);
-      else void this.#run(effect, view.topology);
+      else {
+        assert(this.#attempt === null, 'one attempt runs at a time');
+        void this.#run(effect, view.topology);
+      }
     }
   }
 

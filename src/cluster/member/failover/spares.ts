@@ -10,7 +10,7 @@ import {
   type Topology,
 } from '../../../protocols/metadata/index.js';
 
-/** The changed records, and one activated spare for each that becomes LOST while it has replicas. */
+/** Returns `changed`, plus an activated spare for each node that becomes LOST and has replicas. */
 export function withSpareFor(
   changed: readonly NodeRecord[],
   topology: Topology,
@@ -29,8 +29,8 @@ export function withSpareFor(
 }
 
 /**
- * A spare for a replica that has to move while no active node can take it, or for that of a leaving
- * node while active nodes could take it only in a zone with more of the shard; or none.
+ * Activates at most one spare, for a replica that must move and that no active node can take. For
+ * a leaving node, it also does so if the spare gives a better spread over zones.
  */
 export function spareForStuckReplica(
   { nodes, shards }: Topology,

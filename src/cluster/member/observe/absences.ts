@@ -1,7 +1,8 @@
 /**
- * Finds the time in which every node was away, stopped or standing still: nobody saw that outage.
- * The probe of each node tells when it was away, by its own clock, which may be wrong. So a node
- * counts as running when its record changes, and that change gives the difference of the clocks.
+ * Finds outages that no node measured, because all nodes were stopped or paused at the same time.
+ * Each node's probe stores when that node was last absent, by its own wall clock. The outage is the
+ * overlap of these absences. Clocks may differ, so a node counts as running only if its record
+ * changes; the time in the changed record then gives the clock skew.
  */
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
@@ -20,38 +21,39 @@ type Records = ReadonlyMap<number, ProbeRecord | null>;
 export interface AbsencesDeps {
   readonly clock: Clock;
   readonly node: () => number;
-  /** Between two probes. */
+  /** The time between two probes. */
   readonly intervalMs: number;
-  /** Monotonic time from which this node has judged by itself. */
+  /** When this node began to probe (monotonic). */
   readonly startedMs: number;
-  /** The last one of this process. */
+  /** The latest pause of this process, such as by SIGSTOP. */
   readonly standstill: () => Standstill | null;
-  /** Times are monotonic. */
+  /** Called with an outage, in monotonic time. */
   readonly found: (fromMs: number, toMs: number) => void;
 }
 
-/** A node that runs has probed after so many intervals. */
+/** A running node updates its record within this many intervals. */
 const silentIntervals = 2;
 
+/** Invariant: `found` is called at most once for the start, and once for each pause. */
 export class Absences {
   readonly #deps: AbsencesDeps;
   #first: { readonly atMs: number; readonly records: Records } | null = null;
-  #isSettled = false;
-  /** The absence that is looked at; null for the one before the start. */
+  #isDecided = false;
+  /** The pause that is being examined; null while it is the downtime before this start. */
   #standstill: Standstill | null = null;
 
   constructor(deps: AbsencesDeps) {
     this.#deps = deps;
   }
 
-  /** The record for this node's next probe. `read` returns those of all nodes. */
+  /** The record for this node's next probe. `read` returns the records of all nodes. */
   async next(read: () => Promise<Records>): Promise<ProbeRecord> {
     this.#followStandstill();
-    if (!this.#isSettled) {
+    if (!this.#isDecided) {
       const records = await read();
       this.#followStandstill();
       this.#first ??= { atMs: this.#deps.clock.monotonicMs(), records };
-      this.#isSettled = this.#settles(this.#first.records, records, this.#first.atMs);
+      this.#isDecided = this.#decide(this.#first.records, records, this.#first.atMs);
     }
     return this.#own();
   }
@@ -59,7 +61,7 @@ export class Absences {
   #followStandstill(): void {
     const standstill = this.#deps.standstill();
     if (standstill === this.#standstill) return;
-    [this.#standstill, this.#first, this.#isSettled] = [standstill, null, false];
+    [this.#standstill, this.#first, this.#isDecided] = [standstill, null, false];
   }
 
   get #backMs(): number {
@@ -71,15 +73,15 @@ export class Absences {
     const lastMs = Math.round(clock.wallMs());
     const backMs = Math.round(lastMs - clock.monotonicMs() + this.#backMs);
     if (this.#standstill !== null) {
-      // From its last round on, even if that probe failed: the node has judged until then.
+      // The absence begins at the last round, even if that probe failed: it was still measured.
       const { fromMs, toMs } = this.#standstill;
       return { awayMs: Math.round(backMs - (toMs - fromMs) - intervalMs), backMs, lastMs };
     }
     return { awayMs: this.#first?.records.get(node())?.lastMs ?? backMs, backMs, lastMs };
   }
 
-  /** False while a node may yet show that it runs. */
-  #settles(first: Records, latest: Records, sinceMs: number): boolean {
+  /** Reports the outage, if any. Returns false while it is too early to tell which nodes run. */
+  #decide(first: Records, latest: Records, sinceMs: number): boolean {
     const { clock, node, intervalMs, found } = this.#deps;
     const own = this.#own();
     const silentMs = silentIntervals * intervalMs;

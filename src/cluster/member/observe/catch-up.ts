@@ -4,6 +4,7 @@
  */
 import { limits } from '../../../runtime/config/index.js';
 
+/** Invariant: `#ahead` holds no sample older than `behindMs` after a call, so it is bounded. */
 export class CatchUp {
   /** Commit indexes of the leader that the replica has not reached, oldest first. */
   #ahead: { readonly index: number; readonly atMs: number }[] = [];
@@ -16,7 +17,7 @@ export class CatchUp {
     this.isCaughtUp(ownIndex, nowMs);
   }
 
-  /** The bound to fall behind is above the one to catch up, so that the answer does not flap. */
+  /** Has hysteresis: a replica falls behind at a larger lag than it needs to catch up. */
   isCaughtUp(ownIndex: number, nowMs: number): boolean {
     const reached = this.#ahead.findLast(({ index }) => index <= ownIndex);
     this.#reachedAtMs = reached?.atMs ?? this.#reachedAtMs;

@@ -1,7 +1,8 @@
-/** The verdict as one node sees it: it collects the reports of the others, and judges them. */
+/** The cluster's health as one node sees it: it collects all nodes' reports, and judges them. */
 
 import { askReports, type RemoteNode } from '../../../network/session/index.js';
 import { groupOf, type NodeMembership } from '../../../protocols/metadata/index.js';
+import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import { type TimerHandle, type Timers, within } from '../../../runtime/io/index.js';
@@ -25,17 +26,19 @@ export interface HealthWatchDeps {
 
 const levels = { healthy: 'info', degraded: 'warn', failed: 'error' } as const;
 
-/** A caller waits this long for the running round before its own begins. */
+/** A caller waits at most this long for the running round, and then starts a new one. */
 const overtakeMs = 200;
 
+/** Invariant: rounds may overlap, but `latest` never goes back to an earlier round. */
 export class HealthWatch {
   readonly #deps: HealthWatchDeps;
   /** Null before the first collection. */
   latest: Health | null = null;
   #running: Promise<Health | null> | null = null;
   #next: Promise<Health | null> | null = null;
-  /** The last round that was begun, and the one that `latest` is of. */
+  /** The number of the newest round. */
   #begun = 0;
+  /** The number of the round that produced `latest`. */
   #judged = 0;
   #timer: TimerHandle | null = null;
   #resume: (() => void) | null = null;
@@ -72,7 +75,7 @@ export class HealthWatch {
   collect(): Promise<Health | null> {
     const slow = this.#running;
     if (slow === null) return this.#begin();
-    // A round can take 4 s while nodes hang, and two in a row outlast the deadlines of callers.
+    // A round can take 4 s while nodes hang. Two in a row would exceed callers' deadlines.
     this.#next ??= within(this.#deps.timers, overtakeMs, slow).then(() => {
       this.#next = null;
       return this.#running === null || this.#running === slow ? this.#begin() : this.#running;
@@ -110,6 +113,7 @@ export class HealthWatch {
     const answers = await askReports(others, { timers }, received);
     if (this.#isClosed) return null;
     if (round < this.#judged) return this.latest;
+    assert(round > this.#judged && round <= this.#begun, 'each round is judged once');
     this.#judged = round;
     const nodes = records.map((record) => {
       return {
@@ -124,7 +128,7 @@ export class HealthWatch {
 
   #record({ verdict, mayFail, sentence, nodes }: Health, self: number): void {
     const phase = nodes.find(({ node }) => node === self)?.condition;
-    // A node that starts has not reached the others yet.
+    // A starting node has not reached the others yet, so its verdict is not worth an event.
     if (phase === 'starting' || this.#recorded === `${verdict} ${mayFail}`) return;
     this.#recorded = `${verdict} ${mayFail}`;
     this.#deps.events.record(levels[verdict], 'health changed', sentence, { verdict, mayFail });

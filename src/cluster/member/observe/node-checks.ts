@@ -22,7 +22,7 @@ export interface CheckedNode {
   readonly isExpired: boolean;
   /** Why the node has not caught up since its start; empty once it has. */
   readonly catchingUp: string;
-  /** Why it falls behind for lack of a disk; empty otherwise. */
+  /** Why it falls behind because its disk is full or hung; empty otherwise. */
   readonly notStoring: string;
 }
 
@@ -96,7 +96,7 @@ export function readinessOf(checks: readonly NodeCheck[]): Readiness {
   };
 }
 
-/** Why a node does not hold all that it should, by a verdict; empty when it does. */
+/** Why the node's replicas have not caught up, according to `health`; empty if they have. */
 export function whyCatchingUp(self: number, health: Health | null): string {
   if (health === null) return 'it has not compared its log with the leaders yet';
   const silent = health.nodes.filter(({ condition }) => condition === 'silent');
@@ -112,8 +112,9 @@ export function whyCatchingUp(self: number, health: Health | null): string {
 }
 
 /**
- * A replica learns of commits that it can neither log nor apply, so its problem need not be
- * `behind`. If no node stores, none falls behind, and all stay in service for reads and deletes.
+ * Why a node that cannot write to its disk should leave service; empty unless it lags.
+ * Its commit index still advances, so the problem `behind` alone would miss that. If no node can
+ * write, none lags, and all stay in service for reads and deletes.
  */
 export function whyNotStoring(self: number, health: Health | null): string {
   const own = health?.nodes.find(({ node }) => node === self);

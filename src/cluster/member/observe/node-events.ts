@@ -13,6 +13,7 @@ const stateTexts: Readonly<Record<NodeState, string>> = {
   LEFT: 'has left the cluster',
 };
 
+/** Invariant: each change is recorded once; the fields hold the state that was last recorded. */
 export class NodeEvents {
   readonly #events: EventRecorder;
   readonly #zone: string;
@@ -23,13 +24,14 @@ export class NodeEvents {
   /** The id of the last other cluster that claimed this node's address. */
   #claimant: string | null = null;
 
-  /** `directory`: as the node's folder has it. `zone`: this node's. */
+  /** `directory` is the copy in the node's folder, and `zone` is this node's zone. */
   constructor(events: EventRecorder, directory: NodeMembership | null, zone: string) {
     this.#events = events;
     this.#zone = zone;
     this.#directory = directory;
   }
 
+  /** Records that a leader changed. For the causes, see `src/cluster/README.md`. */
   leaders(groups: readonly ReplicaSummary[]): void {
     for (const { group: shard, role, leader } of groups) {
       const before = this.#leaders.get(shard) ?? null;
@@ -54,7 +56,7 @@ export class NodeEvents {
     const isFirst = before === null || before.revision === 0;
     for (const record of next.nodes) {
       const known = isFirst ? undefined : before.nodes.find(({ node }) => node === record.node);
-      // The directory learns the zones of its founders later.
+      // The zones of the first nodes enter the directory late; that is no change of zone.
       if (record.node === next.self.node) {
         const zone = this.#zone;
         this.#node(known && { ...known, zone }, { ...record, zone });
@@ -88,7 +90,7 @@ export class NodeEvents {
     }
   }
 
-  /** A node of another cluster has called. `address`: this node's. */
+  /** Records that another cluster lists this node's `address` as one of its own nodes. */
   stranger({ clusterId, nodes }: NodeMembership, address: string): void {
     const listed = nodes.find((one) => one.address === address && one.state !== 'LEFT');
     if (listed === undefined || this.#directory === null || clusterId === this.#claimant) return;

@@ -9,9 +9,20 @@ import { packageVersion, whyNoThreads } from '../../../runtime/io/index.js';
 import { DiskGauge, diskFamilies } from '../../../runtime/slo/index.js';
 import { MetricsArena } from '../../../runtime/telemetry/index.js';
 import { type RepairCounts, repairCountsOf } from '../../../storage/blob/index.js';
-import { decodeRestore, type Health, type NodeReport, restoreKey } from '../../../store/contract/index.js';
-import { arenaText, defineHealthGauges, scrapeOf, scrapeText, unjudgedNode } from '../../../store/core/index.js';
-import type { NodeEngine, ReplicaSummary } from '../../replica/index.js';
+import {
+  decodeRestore,
+  type Health,
+  type NodeReport,
+  restoreKey,
+} from '../../../store/contract/index.js';
+import {
+  arenaText,
+  defineHealthGauges,
+  scrapeOf,
+  scrapeText,
+  unjudgedNode,
+} from '../../../store/core/index.js';
+import type { ReplicaSummary } from '../../replica/index.js';
 import { addressesOf, placedGroups } from '../directory/known-nodes.js';
 import type { NodeContext } from '../directory/node-context.js';
 import type { NodeSlots } from '../directory/node-slots.js';
@@ -30,15 +41,16 @@ import {
 } from './node-checks.js';
 import { NodeEvents } from './node-events.js';
 
+/** Invariant: a node that has caught up once counts as caught up until it stops. */
 export class NodeObserver {
   readonly #node: NodeContext;
   readonly #slots: NodeSlots;
   /** The path of the node's folder. */
   readonly #folder: string;
   readonly #events: NodeEvents;
-  readonly #watch: HealthWatch;
+  readonly #health: HealthWatch;
   readonly #catchUps = new Map<number, CatchUp>();
-  /** By group: its leader, and the monotonic time at which the one before it ended. */
+  /** By group: its leader, and when the previous leader was lost (monotonic). */
   readonly #leaders = new Map<number, { leader: number | null; leftMs: number }>();
   readonly #arena = new MetricsArena();
   readonly #ready = this.#arena.gauge('themis_node_ready', '1 while /readyz answers 200.');
@@ -48,11 +60,11 @@ export class NodeObserver {
   );
   #waiting: ReturnType<typeof waitingMetrics> | null = null;
   #isRestoring = false;
-  /** Stays true: under overload, lag must not take every node out of service. */
+  /** Never reset: under overload, lag must not take every node out of service. */
   #hasCaughtUp: boolean;
-  /** Rounds without a collection. Lag is measured by collections, so their time does not count. */
+  /** All rounds in which no reports were collected. Their time does not count as replica lag. */
   #skippedRounds = 0;
-  /** Those since the last collection. */
+  /** Skipped rounds since the last collection. */
   #pausedRounds = 0;
   /** Consecutive rounds in which the node was not ready. */
   #unreadyRounds = 0;
@@ -66,7 +78,7 @@ export class NodeObserver {
     this.#events = new NodeEvents(environment.events, record.current, node.zone);
     environment.events.node = record.current?.self.node ?? null;
     this.#hasCaughtUp = environment.isObserved !== true;
-    this.#watch = new HealthWatch({
+    this.#health = new HealthWatch({
       timers: environment.timers,
       events: environment.events,
       peers,
@@ -80,9 +92,9 @@ export class NodeObserver {
     });
   }
 
-  /** The verdict of the last collection, a second old unless the node is calm; null at first. */
+  /** The last judged health; null at first. About a second old, or more while the node is idle. */
   get latest(): Health | null {
-    return this.#watch.latest;
+    return this.#health.latest;
   }
 
   /** Healthy, and nothing is being moved, copied or repaired. */
@@ -100,7 +112,7 @@ export class NodeObserver {
     return this.#node.engine?.node.replicaNode?.syncs ?? 0;
   }
 
-  /** See NodeRounds. */
+  /** A cheap fingerprint of the node's state; NodeRounds compares it between rounds. */
   signs(): string {
     const { gossip, engine } = this.#node;
     const { count, losses } = engine?.largeValues.fragments ?? {};
@@ -111,7 +123,7 @@ export class NodeObserver {
 
   start(): void {
     if (this.#node.environment.isObserved !== true) return;
-    this.#watch.start(() => {
+    this.#health.start(() => {
       if (this.#node.isCalm) return null;
       const isCatchingUp = this.#node.phase === 'ready' && this.catchingUp() !== '';
       const isSpaced = this.#node.phase === 'ready' && this.#roundsOfCollection > 1;
@@ -122,17 +134,17 @@ export class NodeObserver {
   }
 
   async health(): Promise<Health> {
-    const health = await this.#watch.collect();
+    const health = await this.#health.collect();
     if (health !== null) return health;
     const { phase, waitsFor } = this.#node;
     const why = phase === 'starting' ? waitsFor : 'it is stopping';
     throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
   }
 
-  /** Of all nodes that answer in time. */
+  /** The events of all nodes that answer in time. */
   events(query: EventQuery): Promise<GatheredEvents> {
     const { events, timers } = this.#node.environment;
-    return askEvents(this.#watch.others(), { query, timers, own: events.all });
+    return askEvents(this.#health.others(), { query, timers, own: events.all });
   }
 
   metStranger(other: NodeMembership): void {
@@ -187,7 +199,7 @@ export class NodeObserver {
 
   checks(): readonly NodeCheck[] {
     const { environment, record, phase, waitsFor, engine } = this.#node;
-    // No call waits for the first election of a split's new shard.
+    // A split's new shard has no slots yet, so its lack of a leader affects no call.
     const isUnused = (group: number) => record.current?.slots?.rangesOf(group).length === 0;
     return nodeChecks({
       ...this.#peers(),
@@ -208,9 +220,9 @@ export class NodeObserver {
     const { environment, record, phase, waitsFor, engine } = this.#node;
     const { links, clock, owner, archiver } = environment;
     const archive = archiver?.status();
-    if (owner !== undefined) this.#compare((group) => owner.committed(group));
+    if (owner !== undefined) this.#sampleLags((group) => owner.committed(group));
     const subject = `Node ${this.#self}`;
-    // The nodes of an embedded store serve it before they have read the directory.
+    // The nodes of an embedded store serve already before they have read the directory.
     const isStarting = phase === 'starting' && owner === undefined;
     const numbers = record.current?.nodes.map(({ node }) => node) ?? [];
     const groups = this.#openGroups();
@@ -258,7 +270,7 @@ export class NodeObserver {
     };
   }
 
-  /** Call it when the node serves. It writes the archive while it leads the metadata shard. */
+  /** Call it when the node is ready. The leader of the metadata shard writes the archive. */
   startArchive(): void {
     const store = () => this.#node.store();
     const { archiver, events } = this.#node.environment;
@@ -281,7 +293,7 @@ export class NodeObserver {
     environment.links.setServing(phase === 'ready' && !isOut && !isUnready);
   }
 
-  /** A node that catches up after its start counts as serving: it asks the leaders. */
+  /** For gRPC, a node that is still catching up counts as serving: it forwards calls to leaders. */
   #followReadiness(): void {
     const { reasons } = readinessOf(this.checks().filter(({ name }) => name !== 'caught-up'));
     const isUnready = this.#node.phase === 'ready' && reasons.length > 0;
@@ -296,16 +308,16 @@ export class NodeObserver {
     const groups = this.#openGroups(only);
     this.#noteLeaders(groups);
     this.#events.leaders(groups);
-    if (owner !== undefined) this.#compare((group) => owner.committed(group));
+    if (owner !== undefined) this.#sampleLags((group) => owner.committed(group));
   }
 
-  /** Call it once a round of gossip. */
+  /** Call it once per gossip round. */
   poll(): void {
     const peers = this.#peers();
     if (this.#pausedRounds + 1 < this.#roundsOfCollection) this.skip();
     else {
       this.#pausedRounds = 0;
-      this.#watch.resume();
+      this.#health.resume();
     }
     this.groupsChanged();
     this.#followReadiness();
@@ -314,16 +326,16 @@ export class NodeObserver {
     this.#events.security(this.#security());
   }
 
-  /** Call it in place of `poll`. */
+  /** Call it instead of `poll` in a round that an idle node skips. */
   skip(): void {
-    if (!this.#watch.isPaused) return;
+    if (!this.#health.isPaused) return;
     this.#skippedRounds++;
     this.#pausedRounds++;
   }
 
   /** `why`: null when the node was asked to stop. */
   close(why: NodeFailure | null): void {
-    this.#watch.close();
+    this.#health.close();
     void this.#node.environment.archiver?.abort();
     if (why === null) return;
     const { code, message } = why;
@@ -344,7 +356,8 @@ export class NodeObserver {
     const group = engine && slots && groupOf(slots.ownerOf(slotOf(restoreKey, engine.kernel)));
     const host = group === null ? undefined : engine?.node.hosts[group];
     try {
-      const value = host?.isServing === true ? await host.replica?.store.get(restoreKey) : undefined;
+      const value =
+        host?.isServing === true ? await host.replica?.store.get(restoreKey) : undefined;
       this.#isRestoring = decodeRestore(value) !== null;
     } catch (error) {
       // An unreadable state has a finding of its own.
@@ -372,8 +385,8 @@ export class NodeObserver {
     return why;
   }
 
-  /** `leaderIndex`: the commit index that a group's leader has now, or null if unknown. */
-  #compare(leaderIndex: (group: number) => number | null): void {
+  /** Samples the lag of each replica. `leaderIndex` returns the leader's commit index, if known. */
+  #sampleLags(leaderIndex: (group: number) => number | null): void {
     for (const { group } of this.#node.engine?.node.hosts ?? []) {
       const index = leaderIndex(group);
       if (index !== null) this.#sample(group, index);

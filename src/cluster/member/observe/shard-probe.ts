@@ -1,9 +1,8 @@
 /**
  * The probe of a node: it writes and reads one reserved key in each shard, through the router that
  * serves clients, so that an idle cluster that is down burns its error budget.
- * With many shards it probes the first, a few in rotation, and those in doubt. A calm node leaves
- * out the rotation in most rounds.
- * The values in the first shard tell when each node was away: see Absences.
+ * Each round probes shard 1, the shards that seem to be down, and a few others in rotation. An idle
+ * node skips the rotation in most rounds. The values in shard 1 record downtimes: see Absences.
  */
 
 import {
@@ -12,7 +11,7 @@ import {
   type SlotMap,
   slotOf,
 } from '../../../protocols/metadata/index.js';
-import { must } from '../../../runtime/base/index.js';
+import { assert, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { RunDeadline, type Timing } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
@@ -30,7 +29,7 @@ export interface ShardProbeDeps extends Timing {
   readonly monitor: Pick<SloMonitor, 'addOutage' | 'objectives' | 'standstill'>;
   readonly membership: () => NodeMembership;
   readonly phase: () => NodePhase;
-  /** See NodeRounds. */
+  /** Whether the node is idle: see NodeRounds. */
   readonly isCalm: () => boolean;
   /** The last verdict; null before the first. */
   readonly health: () => {
@@ -45,7 +44,11 @@ export function startProbe(node: NodeContext, { kernel, monitor, health }: NodeE
   // An embedded cluster measures its nodes together, and writes nothing while it is idle.
   if (owner !== undefined) return;
   const probe = new ShardProbe({
-    kernel, clock, timers, monitor, health,
+    kernel,
+    clock,
+    timers,
+    monitor,
+    health,
     membership: () => node.record.membership,
     phase: () => node.phase,
     isCalm: () => node.isCalm,
@@ -54,13 +57,14 @@ export function startProbe(node: NodeContext, { kernel, monitor, health }: NodeE
   monitor.start(probe.run);
 }
 
+/** Invariant: a shard has at most one probe in flight. */
 export class ShardProbe {
   readonly #deps: ShardProbeDeps;
-  /** Monotonic time at which the monitor began to judge. */
+  /** When the probes began (monotonic). */
   readonly #startedMs: number;
-  /** This process founds or joins the cluster. */
+  /** This start bootstraps or joins the cluster; it is no restart. */
   readonly #isNew: boolean;
-  /** Groups whose probe has not ended; they get no second one. */
+  /** Groups with a probe in flight. */
   readonly #pending = new Set<number>();
   /** Groups whose last probe failed. */
   #failed: ReadonlySet<number> = new Set();
@@ -87,13 +91,13 @@ export class ShardProbe {
     });
   }
 
-  /** See ProbeShards. */
+  /** One round: whether each shard works. Empty if nothing counts yet; null if it cannot probe. */
   readonly run = async (): Promise<ProbedStates | null> => {
     const { membership, phase, clock, timers, monitor } = this.#deps;
     const { slots, self, phase: stage } = membership();
-    // A cluster that is being founded, and a node that joins, promise nothing yet.
+    // Objectives do not apply yet while the cluster bootstraps or this node joins.
     if (stage !== 'member' || (this.#isNew && phase() === 'starting')) return new Map();
-    // A node that has just started has no leaders, although the cluster may have.
+    // A node that has just started knows no leaders, although the cluster may have some.
     const isLate = clock.monotonicMs() - this.#startedMs > limits.leaderWaitMs;
     if (phase() === 'starting' || slots === null) return isLate ? null : new Map();
     if (phase() === 'stopped') return new Map();
@@ -121,14 +125,14 @@ export class ShardProbe {
         resolve();
       });
     });
-    // Its own stop has ended the calls.
+    // Probes that this node's own stop has aborted say nothing about the shards.
     if (phase() === 'stopped') return new Map();
     this.#failed = new Set([...chosen].filter((group) => states.get(group) !== true));
     if (chosen.size === keys.size) return new Map(states);
     return Object.assign(new Map(states), { probed: chosen });
   };
 
-  /** `writable`: by the verdict, which stands for the shards that are left out. */
+  /** The shards to probe. `writable` comes from the last health, and covers the other shards. */
   #choose(groups: readonly number[], writable: ShardStates, node: number): Set<number> {
     const doubted = new Set([...this.#failed, ...groups.filter((one) => !writable.get(one))]);
     const chosen = new Set([1, ...[...doubted].slice(0, limits.sloDoubtedShardsMax)]);
@@ -145,9 +149,10 @@ export class ShardProbe {
 
   async #probe(group: number, key: Buffer, slots: SlotMap): Promise<boolean> {
     const { store, clock } = this.#deps;
+    assert(!this.#pending.has(group), 'a shard has one probe in flight');
     this.#pending.add(group);
     try {
-      // The other shards do not wait for the first one.
+      // Only shard 1 holds absences, so that the other probes do not depend on it.
       const record =
         group === 1
           ? await this.#absences.next(() => this.#records(slots))
@@ -171,7 +176,7 @@ export class ShardProbe {
     return new Map(await Promise.all(records));
   }
 
-  /** A key of this node in each group. Keys hash evenly, so some tries a shard find them all. */
+  /** Finds a probe key of `node` in each group by trial. Keys hash evenly, so that ends soon. */
   #keysOf(node: number, slots: SlotMap): Map<number, Buffer> {
     const keys = new Map<number, Buffer>();
     for (let n = 0; keys.size < slots.shards.length; n++) {

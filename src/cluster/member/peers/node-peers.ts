@@ -19,6 +19,7 @@ import { heldByServer } from '../node-links.js';
 
 type PeersContext = Pick<NodeContext, 'environment' | 'record' | 'gossip' | 'engine'>;
 
+/** Invariant: no session for reports outlives the incarnation under which it was opened. */
 export class NodePeers {
   readonly #node: PeersContext;
   readonly #policy: CallPolicy;

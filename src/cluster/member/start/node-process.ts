@@ -16,7 +16,13 @@
 import { CallPolicy } from '../../../network/resilience/index.js';
 import { ServedNode } from '../../../network/session/index.js';
 import type { Introduction, NodeMembership } from '../../../protocols/metadata/index.js';
-import { assert, Deferred, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import {
+  assert,
+  Deferred,
+  isThemisError,
+  messageOf,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventFile } from '../../../runtime/events/index.js';
 import type { Network } from '../../../runtime/io/index.js';
@@ -42,7 +48,14 @@ import { MembershipRecord } from '../directory/membership-record.js';
 import type { NodeContext } from '../directory/node-context.js';
 import { Failover } from '../directory/node-failover.js';
 import { NodeSlots } from '../directory/node-slots.js';
-import type { NodeCheck, NodeFailure, NodeOptions, NodePhase, NodeStatus, RunningNode } from '../node.js';
+import type {
+  NodeCheck,
+  NodeFailure,
+  NodeOptions,
+  NodePhase,
+  NodeStatus,
+  RunningNode,
+} from '../node.js';
 import { heldByServer, type NodeEnvironment, type NodeHandlers } from '../node-links.js';
 import { NodeObserver } from '../observe/node-observer.js';
 import { startProbe } from '../observe/shard-probe.js';
@@ -360,7 +373,8 @@ export class NodeProcess implements RunningNode, NodeContext {
     if (membership.revision === 0) return;
     const isPlacedHere = (group: number): boolean =>
       placedGroups(membership, engine.openGroups(group)).some(({ role }) => role !== 'none');
-    if (engine.node.hosts.some(({ group, leader }) => leader === null && isPlacedHere(group))) return;
+    if (engine.node.hosts.some(({ group, leader }) => leader === null && isPlacedHere(group)))
+      return;
     engine.node.giveUpMissing();
     this.#setPhase('ready');
     engine.keepFragments((values) => this.store().unnamed(values));

@@ -1,7 +1,8 @@
 /**
- * The periodic work of a node: gossip, and the duties that rest on it. Most of it finds nothing to
- * do in a healthy cluster without load, so a *calm* node skips rounds. Any change ends the calm.
+ * The periodic work of a node: gossip, and the duties that use its results. A healthy cluster
+ * without load needs little of it, so an idle (*calm*) node skips rounds. Any change ends the calm.
  */
+import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventLog } from '../../../runtime/events/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
@@ -15,42 +16,43 @@ export interface NodeRoundsDeps {
     /** Whether the last verdict leaves nothing to do or to watch. */
     readonly isSettled: boolean;
     readonly leadsDirectory: boolean;
-    /** Rises when the node's journals grow. */
+    /** The number of log syncs so far; it rises while the node writes. */
     readonly syncs: number;
-    /** A summary of the node's state that is cheap to make; a different one ends the calm. */
+    /** A cheap fingerprint of the node's state; a change ends the calm. */
     signs(): string;
     /** Called for each round without duties. */
     skip(): void;
   };
 }
 
+/** Invariant: a calm node gossips every `calmGossipRounds`, and works every `calmDutyRounds`. */
 export class NodeRounds {
   readonly #deps: NodeRoundsDeps;
   #timer: TimerHandle | null = null;
   #unsubscribe: (() => void) | null = null;
   #signs = '';
   #syncs = 0;
-  /** Consecutive rounds: with writes, without a change, and without gossip. */
-  #writing = 0;
-  #quiet = 0;
-  #silent = 0;
+  #roundsWithWrites = 0;
+  #roundsWithoutChange = 0;
+  #roundsWithoutGossip = 0;
 
   constructor(deps: NodeRoundsDeps) {
     this.#deps = deps;
   }
 
   get isCalm(): boolean {
-    return this.#quiet > limits.calmAfterRounds;
+    return this.#roundsWithoutChange > limits.calmAfterRounds;
   }
 
   start(duties: () => void): void {
+    assert(this.#timer === null, 'the rounds start once');
     this.#unsubscribe = this.#deps.events.subscribe(() => this.stir());
     this.#timer = this.#deps.timers.every(limits.gossipMs, () => this.#round(duties));
   }
 
   /** Ends the calm. */
   stir(): void {
-    this.#quiet = 0;
+    this.#roundsWithoutChange = 0;
   }
 
   close(): void {
@@ -61,16 +63,21 @@ export class NodeRounds {
   #round(duties: () => void): void {
     const { gossip, observer } = this.#deps;
     const [signs, { syncs, isSettled }] = [observer.signs(), observer];
-    this.#writing = syncs === this.#syncs ? 0 : this.#writing + 1;
-    const isQuiet = signs === this.#signs && this.#writing < limits.loadRounds && isSettled;
-    this.#quiet = isQuiet ? this.#quiet + 1 : 0;
+    this.#roundsWithWrites = syncs === this.#syncs ? 0 : this.#roundsWithWrites + 1;
+    const isQuiet =
+      signs === this.#signs && this.#roundsWithWrites < limits.loadRounds && isSettled;
+    this.#roundsWithoutChange = isQuiet ? this.#roundsWithoutChange + 1 : 0;
     [this.#signs, this.#syncs] = [signs, syncs];
-    // Others detect a copy of this folder by the length of its journals (known-journals.ts).
-    if (!this.isCalm || this.#writing > 0 || ++this.#silent >= limits.calmGossipRounds) {
-      this.#silent = 0;
+    // Writes are gossiped at once: peers detect a stale copy of this folder by its record count.
+    if (
+      !this.isCalm ||
+      this.#roundsWithWrites > 0 ||
+      ++this.#roundsWithoutGossip >= limits.calmGossipRounds
+    ) {
+      this.#roundsWithoutGossip = 0;
       void gossip.round(observer.leadsDirectory ? undefined : limits.peersOfRoundMax);
     }
-    if (!this.isCalm || this.#quiet % limits.calmDutyRounds === 0) duties();
+    if (!this.isCalm || this.#roundsWithoutChange % limits.calmDutyRounds === 0) duties();
     else observer.skip();
   }
 }

@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DirectoryLeader } from '../../../../src/cluster/member/directory/directory-leader.js';
-import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.js';
 import type { Gossip } from '../../../../src/cluster/member/directory/gossip.js';
+import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.js';
 import type { NodeEnvironment } from '../../../../src/cluster/member/node-links.js';
 import type { NodeEngine } from '../../../../src/cluster/replica/index.js';
 import { metadataStoreOn } from '../../../../src/cluster/replica/metadata-port.js';
