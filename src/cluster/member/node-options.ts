@@ -3,8 +3,7 @@
 import { etcdAddressOf } from '../../network/discovery/index.js';
 import { hostPortOf, isLoopback, isWildcard, ThemisError } from '../../runtime/base/index.js';
 import { limits, refuseInlineCommit, validateOptions } from '../../runtime/config/index.js';
-import { checkFailoverOptions, failoverOptionNames } from './failover/failover-options.js';
-import type { NodeOptions, NodeStoreOptions } from './node.js';
+import type { FailoverOptions, NodeOptions, NodeStoreOptions } from './node.js';
 
 /** Throws THEMIS_CONFIG_INVALID, which names the option and what it must be. */
 export function validateNodeOptions(options: NodeOptions): NodeOptions {
@@ -57,6 +56,42 @@ function checkAdvertise({ advertise, listen, peers = [], certificates }: NodeOpt
   }
   if (peers.includes(listen) && !peers.includes(advertise)) {
     throw invalid(`peers names this node as ${listen}; name it as it is advertised, ${advertise}.`);
+  }
+}
+
+type OptionRule = 'boolean' | 'string' | readonly [min: number, max: number];
+
+const silence = [limits.silenceSecondsMin, limits.silenceSecondsMax] as const;
+const failoverRules: Readonly<Record<keyof FailoverOptions, OptionRule>> = {
+  spare: 'boolean',
+  lostAfterSeconds: silence,
+  fenceAgent: 'string',
+  fenceOptions: 'string',
+  fenceAfterSeconds: silence,
+  fenceTimeoutSeconds: [1, limits.fenceTimeoutSecondsMax],
+  fenceDryRun: 'boolean',
+};
+
+const failoverOptionNames = Object.keys(failoverRules) as readonly (keyof FailoverOptions)[];
+
+function checkFailoverOptions(options: FailoverOptions): void {
+  for (const name of failoverOptionNames) {
+    const [value, rule] = [options[name], failoverRules[name]];
+    if (value === undefined) continue;
+    if (typeof rule === 'string') {
+      if (typeof value !== rule || value === '') throw invalid(`${name} must be a ${rule}.`);
+    } else if (typeof value !== 'number' || !(value >= rule[0] && value <= rule[1])) {
+      throw invalid(`${name} must be a number from ${rule[0]} to ${rule[1]}.`);
+    }
+    if (name.startsWith('fence') && value !== false && options.fenceAgent === undefined) {
+      throw invalid(`${name} needs fenceAgent (--fence-agent).`);
+    }
+  }
+  const { fenceAfterSeconds: after = limits.fenceAfterSeconds, lostAfterSeconds } = options;
+  const lost = lostAfterSeconds ?? limits.nodeLostMs / 1000;
+  if (options.fenceAgent !== undefined && after >= lost) {
+    const why = 'a lost node is not powered off';
+    throw invalid(`fenceAfterSeconds (${after}) must be below lostAfterSeconds (${lost}): ${why}.`);
   }
 }
 

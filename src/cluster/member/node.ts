@@ -7,7 +7,6 @@ import type { ThemisEvent } from '../../runtime/events/index.js';
 import type { SloOptions, SloReport } from '../../runtime/slo/index.js';
 import type { Health } from '../../store/contract/index.js';
 import type { ReplicaSummary } from '../replica/index.js';
-import type { FailoverOptions } from './failover/failover-options.js';
 
 /** Engine options that a node accepts; the cluster decides the others. */
 export type NodeStoreOptions = Pick<
@@ -27,6 +26,23 @@ export type NodeStoreOptions = Pick<
   | 'archiveRetentionSeconds'
   | 'slo'
 >;
+
+export interface FailoverOptions {
+  /** The node joins without replicas, and takes those of the first node that is lost. */
+  readonly spare?: boolean | undefined;
+  /** The replicas of a node that is silent for this long are rebuilt elsewhere. Default 900. */
+  readonly lostAfterSeconds?: number | undefined;
+  /** A ClusterLabs fence agent that powers silent nodes off: its path, or its name on the PATH. */
+  readonly fenceAgent?: string | undefined;
+  /** File with the agent's options (docs/FAILOVER.md). Default: `plug={host}`. */
+  readonly fenceOptions?: string | undefined;
+  /** Silence after which the agent is called. Default 30. */
+  readonly fenceAfterSeconds?: number | undefined;
+  /** An agent that takes longer is killed, and has failed. Default 60. */
+  readonly fenceTimeoutSeconds?: number | undefined;
+  /** The agent is only asked for the status, and an event says what would be done. */
+  readonly fenceDryRun?: boolean | undefined;
+}
 
 export interface NodeOptions extends FailoverOptions {
   /** The node's folder, empty at its first start. It keeps the node's cluster, address and zone. */
