@@ -6,6 +6,7 @@ import {
   type EtcdDeps,
 } from '../../network/discovery/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
+import type { SloOptions } from '../../runtime/slo/index.js';
 
 export interface AnnounceDeps extends EtcdDeps, Pick<Runtime, 'hold'> {}
 
@@ -55,8 +56,8 @@ export class AnnouncedNode implements RunningNode {
     return this.#node.metrics();
   }
 
-  slo(): ReturnType<RunningNode['slo']> {
-    return this.#node.slo();
+  slo(options?: SloOptions): ReturnType<RunningNode['slo']> {
+    return this.#node.slo(options);
   }
 
   drain(): Promise<void> {

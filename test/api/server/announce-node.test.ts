@@ -57,4 +57,11 @@ test('a node serves without etcd, reports that, and lists itself when etcd is ba
   assert.equal([why(), etcd.paths], ['', listed]);
 });
 
+test('the options of a report on objectives reach the node', async () => {
+  const { played, node } = announced();
+  const options = {};
+  Object.assign(played, { slo: async (given: unknown) => given });
+  assert.is(await node.slo(options), options);
+});
+
 test.run();
