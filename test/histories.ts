@@ -1,6 +1,6 @@
 /**
- * `npm run test:histories -- <folder>`: the linearizability checker must give each published
- * history its published verdict. The repository does not contain the histories. The folder has
+ * `npm run test:all -- histories --histories <folder>`: the linearizability checker must give each
+ * published history its published verdict. The repository does not contain them. The folder has
  * them, and `verdicts.csv`: a header, then lines such as `etcd/etcd_000.log,false`.
  */
 import { existsSync, readFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { checkPublished } from './tools/checker/linearizability/published-histor
 
 const folder = process.argv[2];
 if (folder === undefined || !existsSync(join(folder, 'verdicts.csv'))) {
-  console.error('Name a folder with verdicts.csv: npm run test:histories -- <folder>');
+  console.error('Name a folder with verdicts.csv.');
   process.exit(2);
 }
 const [, ...rows] = readFileSync(join(folder, 'verdicts.csv'), 'utf8').trim().split('\n');

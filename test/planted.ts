@@ -1,45 +1,32 @@
 /**
  * Planted bugs, behind `npm run test:planted`:
  *
- *   node dist/test/planted.js [part of a name ...]
+ *   node dist/test/planted.js [part of a name ...] [--jobs n]
  *
  * Most are to be caught by a test; those of consensus and of the engine around it by the simulator:
  * the table of docs/SIMULATION.md comes last.
  * Exit code 0: each was caught. 1: one survived. 2: no such bug.
  */
 import { availableParallelism } from 'node:os';
-import { plantedBugs } from './planted/bugs.js';
+import { parseArgs } from 'node:util';
+import { simulatedBugs, testedBugs } from './planted/catalog.js';
 import { chaosBugs, findByChaos } from './planted/chaos-bugs.js';
-import { consensusBugs } from './planted/consensus-bugs.js';
-import { engineBugs } from './planted/engine-bugs.js';
 import { findAll, tableOf } from './planted/find-by-seeds.js';
-import { leaseBugs } from './planted/lease-bugs.js';
-import { momentBugs } from './planted/moment-bugs.js';
-import { nodeBugs } from './planted/node-bugs.js';
-import { percolatorBugs } from './planted/percolator-bugs.js';
 import { Plantation } from './planted/run-planted.js';
-import { sagaBugs } from './planted/saga-bugs.js';
-import { valueBugs } from './planted/value-bugs.js';
-import { votingBugs } from './planted/voting-bugs.js';
+import { totalLine } from './runner/report.js';
 
-const wanted = process.argv.slice(2);
+const { values, positionals: wanted } = parseArgs({
+  allowPositionals: true,
+  options: { jobs: { type: 'string', default: String(Math.min(2, availableParallelism())) } },
+});
 const isWanted = ({ name }: { readonly name: string }): boolean =>
   wanted.length === 0 || wanted.some((part) => name.includes(part));
-const allTested = [
-  ...plantedBugs,
-  ...percolatorBugs,
-  ...sagaBugs,
-  ...leaseBugs,
-  ...momentBugs,
-  ...votingBugs,
-];
-const chosen = allTested.filter(isWanted);
-const allSimulated = [...consensusBugs, ...engineBugs, ...nodeBugs, ...valueBugs];
-const simulated = allSimulated.filter(isWanted);
+const chosen = testedBugs.filter(isWanted);
+const simulated = simulatedBugs.filter(isWanted);
 const byChaos = chaosBugs.filter(isWanted);
 const all = [...chosen, ...byChaos, ...simulated];
 if (all.length === 0) {
-  const names = [...allTested, ...chaosBugs, ...allSimulated].map(({ name }) => name);
+  const names = [...testedBugs, ...chaosBugs, ...simulatedBugs].map(({ name }) => name);
   console.error(`No planted bug is named so; there are ${names.join(', ')}`);
   process.exit(2);
 }
@@ -61,7 +48,7 @@ try {
     say(bug.name, (performance.now() - began) / 1000, isCaught ? text : `SURVIVED: ${text}`);
     if (!isCaught) survived++;
   }
-  const lanes = Math.min(2, availableParallelism());
+  const lanes = Math.max(1, Number(values.jobs) || 1);
   const findings = await findAll(simulated, lanes, ({ bug, seeds, oracle, seconds }) => {
     say(bug.name, seconds, seeds === null ? `SURVIVED: ${oracle}` : `seed ${seeds}: ${oracle}`);
     if (seeds === null) survived++;
@@ -71,6 +58,7 @@ try {
   plantation.remove();
 }
 console.log(`${all.length - survived} of ${all.length} planted bugs were caught.`);
+console.log(totalLine({ passed: all.length - survived, failed: survived, skipped: 0 }));
 process.exitCode = survived === 0 ? 0 : 1;
 
 function say(name: string, seconds: number, verdict: string): void {

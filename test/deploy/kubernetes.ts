@@ -1,5 +1,5 @@
 /**
- * `npm run test:kubernetes`: the Helm chart on a real control plane, with its pods as processes.
+ * `npm run test:all -- kubernetes`: the Helm chart on a real control plane; pods are processes.
  * Needs root, iproute2, bubblewrap, openssl, etcd, helm, kubectl and the Kubernetes servers.
  */
 import { fileURLToPath } from 'node:url';

@@ -1,7 +1,7 @@
 /**
- * `npm run test:operations [part of a name]`: on the cluster of `themis demo`, under a real
+ * `npm run test:all -- operations`: on the cluster of `themis demo`, under a real
  * Prometheus, the dashboard has data, the tutorial works, and each alert is caused and its runbook
- * followed to a healthy end.
+ * followed to a healthy end. An argument selects tests by a pattern of their names.
  */
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -3,17 +3,9 @@ import { transform } from 'esbuild';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { plantedBugs } from './bugs.js';
+import { simulatedBugs, testedBugs } from './catalog.js';
 import { chaosBugs } from './chaos-bugs.js';
-import { consensusBugs } from './consensus-bugs.js';
-import { engineBugs } from './engine-bugs.js';
-import { leaseBugs } from './lease-bugs.js';
-import { momentBugs } from './moment-bugs.js';
-import { nodeBugs } from './node-bugs.js';
-import { percolatorBugs } from './percolator-bugs.js';
 import { Plantation, type PlantedBug } from './run-planted.js';
-import { sagaBugs } from './saga-bugs.js';
-import { valueBugs } from './value-bugs.js';
-import { votingBugs } from './voting-bugs.js';
 
 const plantation = new Plantation();
 const quick = [
@@ -34,18 +26,8 @@ test('names are unique, and there are enough bugs', () => {
 });
 
 test('every bug has its place in the code of today, which still parses', async () => {
-  const simulated = [...consensusBugs, ...engineBugs, ...nodeBugs, ...valueBugs].map(
-    (bug) => bug.edits,
-  );
-  const tested = [
-    ...plantedBugs,
-    ...percolatorBugs,
-    ...sagaBugs,
-    ...leaseBugs,
-    ...chaosBugs,
-    ...momentBugs,
-    ...votingBugs,
-  ].map((bug) => [bug]);
+  const simulated = simulatedBugs.map((bug) => bug.edits);
+  const tested = [...testedBugs, ...chaosBugs].map((bug) => [bug]);
   const all = [...tested, ...simulated];
   const edited = all.map((edits) => plantation.edited(edits));
   const sources = edited.flatMap((one) => (typeof one === 'string' ? [] : [...one.values()]));

@@ -1,5 +1,5 @@
 /**
- * Reads the counts of one test file's output: uvu's summary, or TAP.
+ * Reads the counts of one part's output: uvu's summary, TAP, or the last line of a script.
  *
  * uvu:  "  Total:     3\n  Passed:    2\n  Skipped:   0\n"
  * TAP:  "ok 1 name", "not ok 2 name", and the plan "1..2"
@@ -17,12 +17,21 @@ export interface Counts {
   readonly defect: string | null;
 }
 
+export const noCounts: Counts = { passed: 0, failed: 0, skipped: 0, skips: [], defect: null };
+
 const escapes = new RegExp(`${String.fromCharCode(27)}\\[[0-9;]*m`, 'g');
 
 export function readCounts(output: string): Counts {
   const text = output.replace(escapes, '').replace(/\r/g, '');
   const skips = [...text.matchAll(/^(?:[•✘] )*(skip: .+)$/gm)].map((match) => match[1] as string);
   return readUvu(text, skips) ?? readTap(text, skips) ?? nothing(skips);
+}
+
+/** A script that does not end with `N passed, N failed` is one test. */
+export function readScriptCounts(output: string, hasSucceeded: boolean): Counts {
+  const verdict = /(?:^|\n)(\d+) passed, (\d+) failed\s*$/.exec(output);
+  if (verdict === null) return { ...noCounts, passed: hasSucceeded ? 1 : 0 };
+  return { ...noCounts, passed: Number(verdict[1]), failed: Number(verdict[2]) };
 }
 
 function readUvu(text: string, skips: readonly string[]): Counts | null {

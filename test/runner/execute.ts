@@ -1,152 +1,174 @@
 /**
- * Runs one test file in a process group of its own and reads what it printed.
+ * Runs one part with a process group and a temporary folder of its own, and reads what it printed.
  *
  * Output goes to a file, not a pipe: nothing is lost when the process exits or is killed, and a
  * grandchild that keeps the descriptor open cannot hold up the runner.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
+  chmodSync,
   closeSync,
   mkdtempSync,
   openSync,
   readFileSync,
-  rmSync,
+  realpathSync,
   statSync,
-  writeFileSync,
 } from 'node:fs';
-import { constants, setPriority, tmpdir } from 'node:os';
+import { rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { codeOf } from '../../src/runtime/base/index.js';
-import { type Counts, readCounts } from './counts.js';
-import type { TestFile } from './discover.js';
+import { fileURLToPath } from 'node:url';
+import { messageOf, must } from '../../src/runtime/base/index.js';
+import { type Counts, noCounts, readCounts, readScriptCounts } from './counts.js';
+import { reduceCoverage } from './coverage.js';
+import type { Part, PartResult } from './part.js';
+import { endTree, lowerPriority, signalGroup, statOf, unmountBelow } from './processes.js';
 
-export interface FileResult {
-  readonly file: TestFile;
-  readonly counts: Counts;
-  readonly durationMs: number;
-  readonly output: string;
-  /** Why the file failed as a whole, or null. It is counted as one failed test. */
-  readonly fault: string | null;
-}
-
-export interface RunLimits {
-  readonly timeoutMs: number;
+export interface RunSettings {
+  /** Null: five times the expected duration of the part, and at least six minutes. */
+  readonly timeoutSeconds: number | null;
   /** How long a process may live on after its last test passed. */
-  readonly teardownMs: number;
+  readonly teardownSeconds: number;
+  /** The folder that receives the lines that each part runs, or null. */
+  readonly coverage: string | null;
+  /** Cuts off the parts that are running. */
+  readonly stop: AbortSignal;
 }
+
+export const repository = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** What a test may see of the environment; everything else would make it depend on the caller. */
 const inherited =
   /^(PATH|HOME|TMPDIR|TEMP|TMP|SystemRoot|LANG|LC_\w+|TZ|CI|(HTTPS?|NO)_PROXY|NODE_EXTRA_CA_CERTS|npm_config_(registry|cache|userconfig|globalconfig))$/i;
-
-const running = new Set<ChildProcess>();
-
-/** A file in the background gets the processor only while others wait, so it may take longer. */
-const backgroundSlowdown = 3;
-
-export async function runTestFile(
-  file: TestFile,
-  limits: RunLimits,
-  isBackground: boolean,
-): Promise<FileResult> {
-  const folder = mkdtempSync(join(tmpdir(), 'themis-run-'));
-  const outputPath = join(folder, 'output');
-  const descriptor = openSync(outputPath, 'w');
-  const startedAt = process.hrtime.bigint();
-  const child = spawn(process.execPath, [file.path], {
-    stdio: ['ignore', descriptor, descriptor],
-    detached: true,
-    env: childEnvironment(process.env),
-  });
-  closeSync(descriptor);
-  running.add(child);
-  if (isBackground && child.pid !== undefined) lowerPriority(child.pid);
-  let fault: string | null = null;
-  const kill = (why: string): void => {
-    fault ??= `${why}, killed`;
-    killGroup(child);
-  };
-  const { teardownMs } = limits;
-  const timeoutMs = limits.timeoutMs * (isBackground ? backgroundSlowdown : 1);
-  const timer = setTimeout(() => kill(`no end after ${timeoutMs / 1000} s`), timeoutMs);
-  const watch = watchTeardown(outputPath, teardownMs, () => {
-    kill(`no end ${teardownMs / 1000} s after its last test`);
-  });
-  const ending = await ended(child);
-  clearTimeout(timer);
-  clearInterval(watch);
-  running.delete(child);
-  killGroup(child);
-  const durationMs = Number(process.hrtime.bigint() - startedAt) / 1e6;
-  const output = readFileSync(outputPath, 'utf8');
-  rmSync(folder, { recursive: true, force: true });
-  const counts = readCounts(output);
-  fault ??= faultOf(ending, counts);
-  const failed = counts.failed + (fault === null ? 0 : 1);
-  return { file, counts: { ...counts, failed }, durationMs, output, fault };
-}
-
-/** Linux may share the processor by sessions first (autogroup), and the child leads its own. */
-function lowerPriority(pid: number): void {
-  const lowest = constants.priority.PRIORITY_LOW;
-  try {
-    setPriority(pid, lowest);
-    writeFileSync(`/proc/${pid}/autogroup`, String(lowest), { flag: 'r+' });
-  } catch (error) {
-    // No autogroups here, or the child has exited. Only the speed of other tests depends on it.
-    if (codeOf(error) === undefined) throw error;
-  }
-}
-
-/** Calls `stuck` when the output says that all passed, and has not changed for so long. */
-function watchTeardown(path: string, teardownMs: number, stuck: () => void): NodeJS.Timeout {
-  let bytes = 0;
-  let since = performance.now();
-  return setInterval(() => {
-    const now = statSync(path).size;
-    if (now !== bytes) [bytes, since] = [now, performance.now()];
-    if (performance.now() - since < teardownMs) return;
-    const { defect, failed, passed } = readCounts(readFileSync(path, 'utf8'));
-    if (defect === null && failed === 0 && passed > 0) stuck();
-  }, teardownMs / 10);
-}
-
-/** Kills every test process that is still running; for an interrupted runner. */
-export function killRunning(): void {
-  for (const child of running) killGroup(child);
-}
 
 export function childEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const kept = Object.entries(env).filter(([name]) => inherited.test(name));
   return { ...Object.fromEntries(kept), NO_COLOR: '1' };
 }
 
-interface Ending {
-  readonly code: number | null;
-  readonly signal: NodeJS.Signals | null;
+/** With `othersDone`, the part has the lowest priority, and its time limit counts from then. */
+export async function runPart(
+  part: Part,
+  settings: RunSettings,
+  othersDone: Promise<unknown> | null,
+): Promise<PartResult> {
+  // The name is short because the paths of sockets below it are limited to about 100 bytes.
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'th-')));
+  // Some tests run programs as another user.
+  chmodSync(folder, 0o1777);
+  try {
+    const result = await runIn(folder, part, settings, othersDone);
+    if (settings.coverage !== null && result.verdict === 'passed') {
+      reduceCoverage(join(folder, 'coverage'), settings.coverage, part.name);
+    }
+    return result;
+  } finally {
+    unmountBelow(folder);
+    // An error here must not end the runner while other parts run.
+    await rm(folder, { recursive: true, force: true, maxRetries: 5 }).catch((error) => {
+      console.log(`${part.name} leaves ${folder} behind: ${messageOf(error)}`);
+    });
+  }
 }
 
-function ended(child: ChildProcess): Promise<Ending> {
-  return new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('exit', (code, signal) => resolve({ code, signal }));
+async function runIn(
+  folder: string,
+  part: Part,
+  settings: RunSettings,
+  othersDone: Promise<unknown> | null,
+): Promise<PartResult> {
+  const outputPath = join(folder, 'output');
+  const descriptor = openSync(outputPath, 'w');
+  const [program = '', ...words] = part.command;
+  const env: NodeJS.ProcessEnv = { ...childEnvironment(process.env), ...part.env, TMPDIR: folder };
+  if (settings.coverage !== null) env['NODE_V8_COVERAGE'] = join(folder, 'coverage');
+  const child = spawn(program, words, {
+    stdio: ['ignore', descriptor, descriptor],
+    detached: true,
+    cwd: repository,
+    env,
   });
+  closeSync(descriptor);
+  await once(child, 'spawn');
+  const pid = must(child.pid, 'it has started');
+  if (othersDone !== null) lowerPriority(pid);
+  const watch = new Watch(pid, part, outputPath, settings, othersDone);
+  const [code, signal] = await once(child, 'exit');
+  const { killed, seconds } = await watch.end();
+  signalGroup(pid, 'SIGKILL');
+  const output = readFileSync(outputPath, 'utf8');
+  if (killed === 'cut') {
+    return { part, verdict: 'cut', counts: noCounts, seconds, output, fault: null };
+  }
+  const isClean = killed === null && code === 0;
+  const counts = part.kind === 'tests' ? readCounts(output) : readScriptCounts(output, isClean);
+  const fault = killed === null ? faultOf(code, signal, counts) : `${killed}, killed`;
+  const failed = counts.failed + (fault === null ? 0 : 1);
+  const verdict = failed > 0 ? 'failed' : 'passed';
+  return { part, verdict, counts: { ...counts, failed }, seconds, output, fault };
 }
 
-function faultOf(ending: Ending, counts: Counts): string | null {
+function faultOf(code: number | null, signal: string | null, counts: Counts): string | null {
   if (counts.failed > 0) return null;
-  if (ending.signal !== null) return `ended by ${ending.signal}`;
-  if (ending.code !== 0) return `exit code ${ending.code}`;
+  if (signal !== null) return `ended by ${signal}`;
+  if (code !== 0) return `exit code ${code}`;
   return counts.defect;
 }
 
-/** The child leads a process group, so this reaches what it started and nothing else. */
-function killGroup(child: ChildProcess): void {
-  if (child.pid === undefined) return;
-  try {
-    process.kill(-child.pid, 'SIGKILL');
-  } catch (error) {
-    const gone = error instanceof Error && 'code' in error && error.code === 'ESRCH';
-    if (!gone) throw error;
+/** Times a running part, and kills it when it hangs or the run stops. */
+class Watch {
+  readonly #startedMs = performance.now();
+  readonly #interval: NodeJS.Timeout;
+  /** Null until the other lanes are empty. */
+  #limitedFromMs: number | null = null;
+  #processorSeconds: number | null = null;
+  #output = { bytes: 0, sinceMs: this.#startedMs };
+  #killing: { readonly why: string; readonly done: Promise<void> } | null = null;
+
+  constructor(
+    pid: number,
+    part: Part,
+    outputPath: string,
+    settings: RunSettings,
+    othersDone: Promise<unknown> | null,
+  ) {
+    void Promise.allSettled([othersDone]).then(() => {
+      this.#limitedFromMs = performance.now();
+    });
+    this.#interval = setInterval(() => {
+      if (othersDone !== null) {
+        this.#processorSeconds = statOf(pid)?.processorSeconds ?? this.#processorSeconds;
+      }
+      const why = this.#killing === null ? this.#whyKill(part, outputPath, settings) : null;
+      if (why !== null) this.#killing = { why, done: endTree(pid) };
+    }, 200);
   }
+
+  /** `killed` is `cut`, the limit that the part exceeded, or null. */
+  async end(): Promise<{ readonly killed: string | null; readonly seconds: number }> {
+    clearInterval(this.#interval);
+    const seconds = this.#processorSeconds ?? secondsSince(this.#startedMs);
+    await this.#killing?.done;
+    return { killed: this.#killing?.why ?? null, seconds };
+  }
+
+  #whyKill(part: Part, outputPath: string, settings: RunSettings): string | null {
+    if (settings.stop.aborted) return 'cut';
+    const limit = settings.timeoutSeconds ?? Math.max(360, 5 * part.seconds);
+    const fromMs = this.#limitedFromMs;
+    if (fromMs !== null && secondsSince(fromMs) > limit) return `no end after ${limit} s`;
+    const bytes = statSync(outputPath).size;
+    if (bytes !== this.#output.bytes) this.#output = { bytes, sinceMs: performance.now() };
+    if (fromMs === null || part.kind !== 'tests') return null;
+    const { teardownSeconds } = settings;
+    if (secondsSince(Math.max(fromMs, this.#output.sinceMs)) < teardownSeconds) return null;
+    const { defect, failed, passed } = readCounts(readFileSync(outputPath, 'utf8'));
+    const isDone = defect === null && failed === 0 && passed > 0;
+    return isDone ? `no end ${teardownSeconds} s after its last test` : null;
+  }
+}
+
+function secondsSince(ms: number): number {
+  return (performance.now() - ms) / 1000;
 }

@@ -1,5 +1,5 @@
 /** The lines that the runner prints. */
-import type { FileResult } from './execute.js';
+import type { PartResult } from './part.js';
 
 export interface Totals {
   readonly passed: number;
@@ -7,22 +7,44 @@ export interface Totals {
   readonly skipped: number;
 }
 
-export function isFailing(result: FileResult): boolean {
-  return result.counts.failed > 0;
+export function totalsOf(results: readonly PartResult[]): Totals {
+  const sum = (key: keyof Totals): number =>
+    results.reduce((total, { counts }) => total + counts[key], 0);
+  return { passed: sum('passed'), failed: sum('failed'), skipped: sum('skipped') };
 }
 
-/** `ok    12 passed           1.2 s  runtime/base/errors.test.js` */
-export function summaryOf(result: FileResult): string {
-  const { counts, durationMs, fault, file } = result;
-  const seconds = `${(durationMs / 1000).toFixed(1)} s`;
-  const verdict = isFailing(result) ? 'FAIL' : 'ok  ';
+/** `ok      1.2 s  runtime/base/errors.test.js (12 passed, 0 failed)` */
+export function summaryOf({ part, verdict, counts, seconds, fault }: PartResult): string {
+  const word = { passed: 'ok  ', failed: 'FAIL', cut: 'cut ' }[verdict];
+  const detail = verdict === 'cut' ? 'not run' : totalLine(counts);
   const why = fault === null ? '' : `: ${fault}`;
-  return `${verdict} ${seconds.padStart(8)}  ${file.name} (${totalLine(counts)})${why}`;
+  return `${word} ${seconds.toFixed(1).padStart(6)} s  ${part.name} (${detail})${why}`;
 }
 
-export function outputOf(result: FileResult): string {
+export function outputOf(result: PartResult): string {
   const bar = '-'.repeat(20);
-  return `${bar} ${result.file.name}\n${result.output.trimEnd()}\n${bar}`;
+  return `${bar} ${result.part.name}\n${result.output.trimEnd()}\n${bar}`;
+}
+
+/** Names every skipped test, and every part that was cut off or has failed. */
+export function exceptionsOf(results: readonly PartResult[]): string[] {
+  const named = (wanted: PartResult['verdict'], label: string): string[] =>
+    results.filter(({ verdict }) => verdict === wanted).map(({ part }) => `${label}: ${part.name}`);
+  const skips = results.flatMap(({ counts }) => counts.skips);
+  return [...skips, ...named('cut', 'not run, cut off'), ...named('failed', 'failed')];
+}
+
+/** The first and the last column are aligned to the left, the others to the right. */
+export function tableOf(rows: readonly (readonly (string | number)[])[]): string {
+  const width = (at: number): number => Math.max(...rows.map((row) => `${row[at]}`.length));
+  const lines = rows.map((row) =>
+    row.map((cell, at) =>
+      at === 0 || at === row.length - 1
+        ? `${cell}`.padEnd(width(at))
+        : `${cell}`.padStart(width(at)),
+    ),
+  );
+  return lines.map((cells) => cells.join('  ').trimEnd()).join('\n');
 }
 
 /** The verdict: always the last line, always alone. */

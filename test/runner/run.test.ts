@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { loadTimes, longestFirst, saveTimes } from './times.js';
+import { readCoverage } from './coverage.js';
 
 const runner = fileURLToPath(new URL('../run.js', import.meta.url));
 const uvu = import.meta.resolve('uvu');
@@ -228,23 +228,44 @@ test('gives a test file neither the environment of the caller nor exposed intern
   assert.is((await run(folder)).lines.at(-1), '1 passed, 0 failed');
 });
 
-test('starts the longest file first, and survives a bad cache', () => {
-  const file = (name: string, bytes: number) => ({
-    path: name,
-    name,
-    bytes,
-    realTime: null,
-    isLong: false,
+test('the deadline cuts a part off without a verdict, and leaves nothing of it', async () => {
+  const traces = join(root, 'traces');
+  const folder = write('deadline', {
+    'package.json': '{"type":"module"}',
+    'a.test.js': uvuFile("test('in time', () => {});"),
+    'b.test.js': `
+      import { spawn } from 'node:child_process';
+      import { writeFileSync } from 'node:fs';
+      const { pid } = spawn(process.execPath, ['-e', '${hang}'], { detached: true });
+      writeFileSync('${traces}', JSON.stringify([pid, process.env.TMPDIR]));`,
+    'c.test.js': uvuFile("test('too late', () => {});"),
   });
-  const files = [file('a', 10), file('big', 9000), file('crash', 10), file('known', 10)];
-  const order = longestFirst(files, new Map([['known', 70_000]])).map(({ name }) => name);
-  assert.equal(order, ['known', 'crash', 'big', 'a']);
-  const cache = join(root, 'times.json');
-  assert.equal(loadTimes(cache), new Map());
-  writeFileSync(cache, '{"a": 1');
-  assert.equal(loadTimes(cache), new Map());
-  saveTimes(new Map([['a', 5]]), cache);
-  assert.equal(loadTimes(cache), new Map([['a', 5]]));
+  const { code, lines } = await run(folder, '--minutes', '0.12', '--jobs', '1');
+  assert.equal(lines.slice(-2), ['not run, cut off: b.test.js', '1 passed, 0 failed']);
+  assert.is(code, 0);
+  const [pid, temporary] = JSON.parse(readFileSync(traces, 'utf8'));
+  assert.not.ok(isRunning(pid));
+  assert.not.ok(existsSync(temporary));
+});
+
+test('coverage has the lines of the source that a file ran as a whole', async () => {
+  const asserts = new URL('../../src/runtime/base/assert.js', import.meta.url);
+  const calling = (call: string) =>
+    uvuFile(`import { must } from '${asserts}'; test('must', () => { ${call} });`);
+  const folder = write('covered', {
+    'package.json': '{"type":"module"}',
+    'passes.test.js': calling("must(1, 'is there');"),
+    'throws.test.js': calling("try { must(undefined, 'is there'); } catch (error) { void error; }"),
+  });
+  await run(folder, '--coverage', join(folder, 'lines'));
+  const coverage = new Map(readCoverage(join(folder, 'lines')));
+  const file = 'runtime/base/assert.ts';
+  const source = readFileSync(new URL(`../../../src/${file}`, import.meta.url), 'utf8').split('\n');
+  const textOf = (part: string): string =>
+    [...(coverage.get(part)?.get(file) ?? [])].map((line) => source[line - 1]).join('\n');
+  assert.match(textOf('passes.test.js'), 'return value;');
+  assert.not.match(textOf('passes.test.js'), 'throw ');
+  assert.match(textOf('throws.test.js'), 'throw ');
 });
 
 test('refuses an option that it does not know with exit code 2', async () => {

@@ -110,6 +110,8 @@ export function checkDeadFiles(tree: Tree): string[] {
     'bench/manual/write.ts',
     'test/manual/write-api.ts',
     'test/run.ts',
+    'test/all.ts',
+    'test/coverage.ts',
     'test/bench/long-suites.ts',
     'test/promises/replicas-changing.ts',
     'test/promises/connect-changing.ts',

@@ -1,4 +1,4 @@
-/** The readers of published histories; `npm run test:histories` checks the histories themselves. */
+/** The readers of published histories; the suite `histories` checks the histories themselves. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';

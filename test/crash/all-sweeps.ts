@@ -1,0 +1,73 @@
+/** The sweeps at full size, by name. */
+import { sweepClusterLives } from './cluster-sweeps.js';
+import {
+  sweepBitFlips,
+  sweepDamagedSnapshots,
+  sweepLogCuts,
+  sweepLostState,
+  sweepMissingFiles,
+  sweepStateDamage,
+} from './damage-sweeps.js';
+import { sweepDeviceCrashes, sweepDeviceFaults, sweepDeviceFlips } from './device-sweeps.js';
+import { sweepDrives } from './drive-cuts.js';
+import { sweepEmptiedDisks } from './emptied-disk.js';
+import { type SweepResult, sweepFaults, sweepPowerCuts } from './engine-sweeps.js';
+import { sweepFullDisks } from './full-disk.js';
+import { onDevices } from './memory-machine.js';
+import { sweepRepairCrashes } from './repair-sweeps.js';
+import * as wal from './wal-sweeps.js';
+
+interface Size {
+  readonly seed: number;
+  readonly operations: number;
+  readonly progress: (states: number) => void;
+}
+
+type Sweep = (size: Size) => SweepResult | Promise<SweepResult>;
+
+const devices = { store: onDevices, atOnce: 1 } as const;
+const fdatasync = { store: { syncMode: 'fdatasync' } } as const;
+/** Every nth call of a long run; with every one, each case is a whole run of its own. */
+const faultStep = 3;
+
+/** Each case is a whole run of its own. */
+const deviceFaults = (size: Size): Size & { step: number } => {
+  return { ...size, operations: size.operations / 10, step: faultStep };
+};
+
+export const sweeps: Readonly<Record<string, Sweep>> = {
+  'power-cuts': (size) =>
+    sweepDrives({ ...size, lives: Math.ceil(size.operations / 250), cuts: 5 }),
+  'power-cuts-memory': (size) => sweepPowerCuts({ ...size, randomStates: 3 }),
+  'power-cuts-fdatasync': (size) => sweepPowerCuts({ ...size, ...fdatasync, randomStates: 3 }),
+  'power-cuts-devices': (size) => sweepPowerCuts({ ...size, ...devices, randomStates: 1, step: 3 }),
+  'eio-devices': (size) => sweepFaults({ ...size, ...devices, error: 'EIO', step: faultStep }),
+  'enospc-devices': (size) =>
+    sweepFaults({ ...size, ...devices, error: 'ENOSPC', step: faultStep }),
+  eio: (size) => sweepFaults({ ...size, error: 'EIO', step: faultStep }),
+  enospc: (size) => sweepFaults({ ...size, error: 'ENOSPC', step: faultStep }),
+  'short-writes': (size) => sweepFaults({ ...size, ...fdatasync, error: 'short-write' }),
+  'emptied-disks': (size) =>
+    sweepEmptiedDisks({ ...size, rounds: Math.ceil(size.operations / 100) }),
+  'full-disk': (size) => sweepFullDisks({ ...size, operations: 64 }),
+  cuts: (size) => sweepLogCuts(size),
+  flips: (size) => sweepBitFlips(size),
+  missing: (size) => sweepMissingFiles(size),
+  snapshots: (size) => sweepDamagedSnapshots(size),
+  state: (size) => sweepStateDamage(size),
+  'state-lost': (size) => sweepLostState(size),
+  'device-power-cuts': (size) => sweepDeviceCrashes({ ...size, operations: size.operations / 5 }),
+  'device-eio': (size) => sweepDeviceFaults({ ...deviceFaults(size), error: 'EIO' }),
+  'device-enospc': (size) => sweepDeviceFaults({ ...deviceFaults(size), error: 'ENOSPC' }),
+  'device-enoent': (size) => sweepDeviceFaults({ ...deviceFaults(size), error: 'ENOENT' }),
+  'device-flips': (size) => sweepDeviceFlips({ ...size, operations: size.operations / 5 }),
+  'repair-replaced': (size) => sweepRepairCrashes({ ...size, kind: 'replaced' }),
+  'repair-rotten': (size) => sweepRepairCrashes({ ...size, kind: 'rotten' }),
+  'repair-while-open': (size) => sweepRepairCrashes({ ...size, kind: 'replaced-while-open' }),
+  'repair-spare': (size) => sweepRepairCrashes({ ...size, kind: 'spare' }),
+  'cluster-lives': (size) => sweepClusterLives(size),
+  'wal-torn': () => wal.sweepTornTails(12, 'text'),
+  'wal-torn-zeros': () => wal.sweepTornTails(12, 'zeros'),
+  'wal-cuts': ({ seed }) => wal.sweepCuts(1, seed),
+  'wal-flips': ({ seed }) => wal.sweepBitFlips(1, seed),
+};

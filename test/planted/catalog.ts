@@ -1,0 +1,22 @@
+/** The planted bugs that a test or the simulator must catch; chaos-bugs.ts has the others. */
+import { plantedBugs } from './bugs.js';
+import { consensusBugs } from './consensus-bugs.js';
+import { engineBugs } from './engine-bugs.js';
+import { leaseBugs } from './lease-bugs.js';
+import { momentBugs } from './moment-bugs.js';
+import { nodeBugs } from './node-bugs.js';
+import { percolatorBugs } from './percolator-bugs.js';
+import { sagaBugs } from './saga-bugs.js';
+import { valueBugs } from './value-bugs.js';
+import { votingBugs } from './voting-bugs.js';
+
+export const testedBugs = [
+  ...plantedBugs,
+  ...percolatorBugs,
+  ...sagaBugs,
+  ...leaseBugs,
+  ...momentBugs,
+  ...votingBugs,
+];
+
+export const simulatedBugs = [...consensusBugs, ...engineBugs, ...nodeBugs, ...valueBugs];

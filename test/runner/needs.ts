@@ -1,0 +1,107 @@
+/** The programs and rights that suites need, and how each is found and installed. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { repository } from './execute.js';
+
+export type Need =
+  /** Packages, which are there if the shell command `probe` succeeds. */
+  | { readonly from: 'debian' | 'conda-forge'; readonly packages: string; readonly probe: string }
+  /** Something that cannot be installed. */
+  | { readonly from: 'machine'; readonly what: string; readonly probe: string };
+
+const onPath = (programs: string): string =>
+  programs
+    .split(' ')
+    .map((program) => `command -v ${program}`)
+    .join(' && ');
+
+function debian(packages: string, programs = packages): Need {
+  return { from: 'debian', packages, probe: onPath(programs) };
+}
+
+function conda(packages: string, programs: string): Need {
+  return { from: 'conda-forge', packages, probe: onPath(programs) };
+}
+
+export const needs = {
+  prometheus: debian('prometheus', 'prometheus promtool'),
+  strace: debian('strace'),
+  fileSystems: debian('e2fsprogs xfsprogs btrfs-progs', 'mkfs.ext4 mkfs.xfs mkfs.btrfs'),
+  h2load: debian('nghttp2-client', 'h2load'),
+  etcd: debian('etcd-server', 'etcd'),
+  fenceAgents: debian('fence-agents', 'fence_dummy'),
+  openssl: debian('openssl'),
+  compiler: debian('cmake g++ make'),
+  pythonGrpc: {
+    from: 'debian',
+    packages: 'python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc',
+    probe: `${onPath('grpc_python_plugin')} && /usr/bin/python3 -c 'import grpc, google.protobuf'`,
+  },
+  chromium: debian('chromium'),
+  sandboxes: debian('iproute2 bubblewrap', 'ip bwrap'),
+  seaweed: conda('seaweedfs', 'weed'),
+  kubernetes: conda(
+    'kubernetes-server kubernetes-client kubernetes-helm',
+    'kube-apiserver kubectl helm',
+  ),
+  mounts: {
+    from: 'machine',
+    what: 'root with loop devices and the right to mount',
+    probe: 'test -w /dev/loop-control && unshare --mount true',
+  },
+  namespaces: {
+    from: 'machine',
+    what: 'root with network namespaces',
+    probe: 'unshare --net true',
+  },
+  history: {
+    from: 'machine',
+    what: 'the whole git history (git fetch --unshallow)',
+    probe: 'test "$(git rev-parse --is-shallow-repository)" = false',
+  },
+} as const satisfies Record<string, Need>;
+
+const condaPrefix = join(repository, 'build', 'conda');
+
+/** Parts inherit the PATH. Debian keeps mkfs and the fence agents outside that of a user. */
+export function extendPath(): void {
+  const folders = [process.env['PATH'], '/usr/sbin', join(condaPrefix, 'bin')];
+  process.env['PATH'] = folders.join(delimiter);
+}
+
+export function isMet({ probe }: Need): boolean {
+  return spawnSync('sh', ['-c', probe], { cwd: repository, stdio: 'ignore' }).status === 0;
+}
+
+export function describeNeed(need: Need): string {
+  return need.from === 'machine' ? need.what : `${need.packages} (${need.from})`;
+}
+
+/**
+ * Installs Debian's packages as root or by a `sudo` that asks for no password, and those of
+ * conda-forge by `micromamba` into `build/conda`. A failure leaves the need unmet.
+ */
+export function install(wanted: readonly Need[]): void {
+  const missing = [...new Set(wanted)].filter((need) => !isMet(need));
+  const packagesFrom = (from: 'debian' | 'conda-forge'): string[] =>
+    missing.flatMap((need) => (need.from === from ? need.packages.split(' ') : []));
+  const [apt, forge] = [packagesFrom('debian'), packagesFrom('conda-forge')];
+  // RUNLEVEL=1: the tests need the programs of prometheus and etcd, not their services.
+  const aptGet = ['env', 'RUNLEVEL=1', 'DEBIAN_FRONTEND=noninteractive', 'apt-get', '-qq'];
+  if (process.getuid?.() !== 0) aptGet.unshift('sudo', '-n');
+  if (apt.length > 0 && succeeds([...aptGet, 'update'])) {
+    succeeds([...aptGet, 'install', '-y', '--no-install-recommends', ...apt]);
+  }
+  if (forge.length > 0) {
+    const verb = existsSync(join(condaPrefix, 'conda-meta')) ? 'install' : 'create';
+    succeeds(['micromamba', verb, '-y', '-q', '-p', condaPrefix, '-c', 'conda-forge', ...forge]);
+  }
+}
+
+function succeeds([program = '', ...words]: readonly string[]): boolean {
+  console.log(`$ ${program} ${words.join(' ')}`);
+  const { status, error } = spawnSync(program, words, { stdio: ['ignore', 'inherit', 'inherit'] });
+  if (error !== undefined) console.log(error.message);
+  return status === 0;
+}

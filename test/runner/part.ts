@@ -1,0 +1,33 @@
+/** The unit that the runner schedules: one process with one verdict. */
+import type { Counts } from './counts.js';
+
+export interface Part {
+  /** The path of a test file below the root, or `<suite>/<name>`. */
+  readonly name: string;
+  /** The program and its arguments. It runs in the root of the repository. */
+  readonly command: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** `tests`: prints uvu's summary or TAP. `script`: passes by its exit code. */
+  readonly kind: 'tests' | 'script';
+  /**
+   * `virtual`: only computes, on clocks of its own, so it may wait for the processor.
+   * `alone`: keeps the machine busy by itself and has deadlines, so nothing runs beside it.
+   */
+  readonly lane: 'shared' | 'virtual' | 'alone';
+  /** Why a busy machine can fail it; null if it cannot. */
+  readonly realTime: string | null;
+  /** Expected duration on two slow cores. */
+  readonly seconds: number;
+}
+
+export interface PartResult {
+  readonly part: Part;
+  /** `cut`: the run ended before the part did, so the part has no verdict and counts nothing. */
+  readonly verdict: 'passed' | 'failed' | 'cut';
+  readonly counts: Counts;
+  /** Elapsed time; in the background lane, processor time. */
+  readonly seconds: number;
+  readonly output: string;
+  /** Why the part failed as a whole, or null. It is counted as one failed test. */
+  readonly fault: string | null;
+}

@@ -1,0 +1,185 @@
+/** The table of all suites: what each needs, and its parts with their estimated seconds. */
+import { join } from 'node:path';
+import { chaosScenarios } from '../../src/tools/chaos/index.js';
+import { sweeps } from '../crash/all-sweeps.js';
+import { alertNames } from '../deploy/files.js';
+import { simulatedBugs, testedBugs } from '../planted/catalog.js';
+import { chaosBugs } from '../planted/chaos-bugs.js';
+import type { Profile } from '../simulation/swarm.js';
+import { findTestFiles, type TestFile, testRoot } from './discover.js';
+import { type Need, needs } from './needs.js';
+import type { Part } from './part.js';
+
+export interface Suite {
+  readonly name: string;
+  readonly parts: readonly Part[];
+  /** Without one of these the suite does not run, and the table says so. */
+  readonly needs?: readonly Need[];
+  /** Without one of these some tests are skipped, and each is named. */
+  readonly uses?: readonly Need[];
+}
+
+/** The needs that `.ci/run` installs, or that its machine may have. */
+export const needsOfCi: readonly Need[] = [
+  ...[needs.prometheus, needs.strace, needs.fileSystems, needs.h2load, needs.etcd],
+  ...[needs.pythonGrpc, needs.fenceAgents, needs.openssl, needs.compiler, needs.mounts],
+];
+
+/** CI runs `quick` as `npm test`, and parts of these suites after it. */
+export function takesTurnsInCi(suite: Suite): boolean {
+  return suite.name !== 'quick' && (suite.needs ?? []).every((need) => needsOfCi.includes(need));
+}
+
+const onClock = { realTime: 'it has deadlines on the real clock' } as const;
+const alone = { ...onClock, lane: 'alone' } as const;
+const virtual = { lane: 'virtual' } as const;
+const uvu = { kind: 'tests' } as const;
+
+/** A part that runs a compiled script, which is given by its path below `dist/test`. */
+function script(
+  name: string,
+  seconds: number,
+  [path = '', ...words]: readonly string[],
+  traits: Partial<Part> = {},
+): Part {
+  const command = [process.execPath, join(testRoot, path), ...words];
+  return { name, seconds, command, kind: 'script', lane: 'shared', realTime: null, ...traits };
+}
+
+/** Seeds of one part, which takes about a minute, and the number of parts. */
+const seedsOf: Readonly<Record<Profile, readonly [seeds: number, parts: number]>> = {
+  swarm: [1_000, 2],
+  power: [500, 1],
+  calm: [500, 1],
+  network: [500, 1],
+  disk: [500, 1],
+  crash: [500, 1],
+  engine: [50, 4],
+  percolator: [50, 1],
+  values: [200, 1],
+  sagas: [40, 1],
+  transactions: [40, 1],
+  nodes: [15, 6],
+};
+
+function seedParts(): Part[] {
+  return Object.entries(seedsOf).flatMap(([profile, [seeds, parts]]) =>
+    Array.from({ length: parts }, (_, at) => {
+      // The test files have the seeds below.
+      const from = 2_001 + at * seeds;
+      const words = ['--profile', profile, '--from', `${from}`, '--seeds', `${seeds}`];
+      const command = ['simulation/main.js', ...words, '--no-shrink'];
+      return script(`seeds/${profile}-${from}`, 60, command, virtual);
+    }),
+  );
+}
+
+const sweepsOnDisks = ['power-cuts', 'emptied-disks'];
+
+function sweepParts(): Part[] {
+  const inMemory = Object.keys(sweeps).filter((name) => !sweepsOnDisks.includes(name));
+  return inMemory.map((name) =>
+    script(`sweeps/${name}`, 120, ['sweep.js', name], name === 'cluster-lives' ? alone : virtual),
+  );
+}
+
+function diskParts(): Part[] {
+  return [
+    ...sweepsOnDisks.map((name) => script(`disks/${name}`, 180, ['sweep.js', name], onClock)),
+    script('disks/full-cluster', 120, ['crash/full-cluster.js'], { ...uvu, ...onClock }),
+  ];
+}
+
+function plantedParts(): Part[] {
+  const kinds = [
+    { kind: 'tests', bugs: testedBugs, size: 5, traits: onClock },
+    { kind: 'seeds', bugs: simulatedBugs, size: 3, traits: {} },
+    { kind: 'chaos', bugs: chaosBugs, size: 2, traits: alone },
+  ];
+  return kinds.flatMap(({ kind, bugs, size, traits }) =>
+    Array.from({ length: Math.ceil(bugs.length / size) }, (_, at) => {
+      const names = bugs.slice(at * size, (at + 1) * size).map(({ name }) => name);
+      const command = ['planted.js', '--jobs', '1', ...names];
+      return script(`planted/${kind}-${at + 1}`, 90, command, traits);
+    }),
+  );
+}
+
+/** The suite `release` has the upgrade. A seed chooses the protocol, so each scenario has its own. */
+function chaosParts(): Part[] {
+  const scenarios = chaosScenarios.filter(({ isUpgrade }) => isUpgrade !== true);
+  return scenarios.map(({ name }, at) => {
+    const words = ['chaos', 'run', name, '--seed', `${at}`, '--page', `dist/chaos-${name}.html`];
+    return script(`chaos/${name}`, 40, ['../bundle/admin/cli/main.js', ...words], alone);
+  });
+}
+
+function operationParts(): Part[] {
+  const part = (name: string, pattern: string): Part =>
+    script(`operations/${name}`, 90, ['deploy/operations.js', pattern], { ...uvu, ...alone });
+  return [
+    part('manual', 'dashboard|tutorial|every alert'),
+    ...alertNames.map((name) => part(name, `^${name} `)),
+  ];
+}
+
+function changingParts(): Part[] {
+  return ['replicas', 'connect'].map((form) =>
+    script(`changing/${form}`, 180, [`promises/${form}-changing.js`], { ...uvu, ...onClock }),
+  );
+}
+
+const nativeTests = [
+  'cmake -S native -B build/native-test -DTHEMIS_SANITIZE=ON',
+  'cmake --build build/native-test',
+  'ctest --test-dir build/native-test --output-on-failure',
+].join(' && ');
+
+/** A suite of one part. */
+function single(
+  name: string,
+  seconds: number,
+  command: readonly string[],
+  traits: Partial<Part>,
+  wanted: Pick<Suite, 'needs' | 'uses'> = {},
+): Suite {
+  return { name, parts: [script(name, seconds, command, traits)], ...wanted };
+}
+
+/** `histories` is the folder of published histories, which the repository does not contain. */
+export function allSuites(histories: string | undefined): Suite[] {
+  const files = findTestFiles(testRoot);
+  const filesOf = (name: TestFile['suite']): TestFile[] =>
+    files.filter(({ suite }) => suite === name);
+  const probe = histories === undefined ? 'false' : 'true';
+  const published: Need = { from: 'machine', what: '--histories <folder>', probe };
+  const fuzz = { ...uvu, env: { THEMIS_FUZZ_RUNS: '100000' } };
+  const weed = { ...uvu, ...onClock, env: { THEMIS_TEST_S3: 'weed' } };
+  const scale = { ...uvu, ...virtual, env: { NODE_OPTIONS: '--max-old-space-size=8192' } };
+  const uvuAlone = { ...uvu, ...alone };
+  const { compiler, etcd, fileSystems, h2load, mounts, openssl } = needs;
+  return [
+    { name: 'quick', parts: filesOf('quick') },
+    { name: 'files', parts: filesOf('files'), uses: needsOfCi },
+    { name: 'long', parts: filesOf('long'), uses: [fileSystems, mounts] },
+    { name: 'changing', parts: changingParts() },
+    { name: 'seeds', parts: seedParts() },
+    { name: 'sweeps', parts: sweepParts() },
+    { name: 'disks', parts: diskParts(), needs: [fileSystems, mounts] },
+    { name: 'planted', parts: plantedParts() },
+    { name: 'chaos', parts: chaosParts() },
+    { name: 'operations', parts: operationParts(), needs: [needs.prometheus] },
+    single('archive', 120, ['store/backup/archive/on-nodes.js'], uvuAlone),
+    single('bench', 180, ['bench/long-suites.js'], uvuAlone, { uses: [etcd, h2load] }),
+    single('fuzz', 120, ['network/rpc/bare-server.test.js'], fuzz),
+    single('scale', 240, ['simulation/nodes/scale.js'], scale),
+    single('native', 90, [], { command: ['sh', '-c', nativeTests] }, { needs: [compiler] }),
+    single('release', 600, ['release/main.js'], alone, { needs: [needs.history] }),
+    single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
+    single('console', 240, ['tools/console/browser.js'], alone, { needs: [needs.chromium] }),
+    single('s3', 60, ['store/backup/archive/bucket.test.js'], weed, { needs: [needs.seaweed] }),
+    single('kubernetes', 240, ['deploy/kubernetes.js'], uvuAlone, {
+      needs: [needs.kubernetes, needs.sandboxes, needs.namespaces, etcd, openssl],
+    }),
+  ];
+}
