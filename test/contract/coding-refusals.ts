@@ -50,11 +50,36 @@ const refusedCalls: readonly (readonly [string, (coder: Coder, slab: Slab) => un
   ],
 ];
 
-function refuses(call: () => unknown, what: string): void {
+/** Data, parity, matrix, and the words of the refusal. */
+const refusedShapes: readonly (readonly [number, number, string, string])[] = [
+  [0, 2, 'cauchy', 'data 0 is not a count of shards, from 1.'],
+  [1.5, 2, 'cauchy', 'data 1.5'],
+  [4, 0, 'cauchy', 'parity 0 is not a count of shards, from 1.'],
+  [4, Number.NaN, 'cauchy', 'parity NaN'],
+  [255, 2, 'cauchy', '255 data and 2 parity shards are more than 256'],
+  [4, 2, 'jerasure', 'matrix jerasure is neither vandermonde nor cauchy.'],
+];
+
+/** The words of a refusal name the values, and what to do. The slab has 1,000 bytes. */
+const messages: Readonly<Record<string, (coder: Coder, slab: Slab) => unknown>> = {
+  '6 shards of 200 bytes every 200 from 5 on leave the 1000 bytes of the slab.': (coder, slab) =>
+    coder.encode(slab, 5, 200, 200),
+  'Shards of 100 bytes every 99 overlap. Pass a stride >= length.': (coder, slab) =>
+    coder.encode(slab, 0, 99, 100),
+  'results has 23 elements; 24 are needed, one for each block.': (coder, slab) =>
+    coder.encodeWithChecksums(slab, 0, 100, 100, 30, new Uint32Array(23)),
+  'A shard that is wanted is also present.': (coder, slab) =>
+    coder.reconstruct(slab, 0, 100, 100, 3n, 6n),
+  'present 64 is not a mask of 6 shards, a bigint.': (coder, slab) =>
+    coder.reconstruct(slab, 0, 100, 100, 64n, 0n),
+};
+
+function refuses(call: () => unknown, what: string, words = ''): void {
   try {
     call();
   } catch (error) {
     assert.ok(isThemisError(error, 'THEMIS_KERNEL_ARGUMENT'), `${what}: ${String(error)}`);
+    assert.ok(String(error).includes(words), `${what}: ${String(error)}`);
     return;
   }
   assert.unreachable(`${what}: was not refused`);
@@ -90,16 +115,55 @@ export function testRefusals(test: Register, kernel: CodingKernel): void {
     refuses(() => coder.encode(slab, 0, 0, 0), 'closed');
   });
 
+  test(`${name}: shapes from 1+1 to 256 shards exist, and others prepare nothing`, () => {
+    for (const [data, parity] of [
+      [1, 1],
+      [255, 1],
+      [1, 255],
+      [128, 128],
+    ] as const) {
+      opening(new Coder({ data, parity, matrix: 'cauchy' }, kernel));
+    }
+    assert.is(opening(new Coder({ data: 3, parity: 2 }, kernel)).matrix, 'vandermonde');
+    const untouched = { name, prepare: () => assert.unreachable('was asked to prepare') };
+    for (const [data, parity, matrix, words] of refusedShapes) {
+      refuses(() => Reflect.construct(Coder, [{ data, parity, matrix }, untouched]), words, words);
+    }
+  });
+
+  test(`${name}: a stripe fits exactly when its last shard ends in the slab`, () => {
+    const coder = opening(new Coder({ data: 2, parity: 1 }, kernel));
+    const slab = opening(Slab.allocate(30));
+    for (let offset = 0; offset <= 12; offset++) {
+      for (let stride = 0; stride <= 12; stride++) {
+        for (let length = 0; length <= 12; length++) {
+          const encode = () => coder.encode(slab, offset, stride, length);
+          if (stride >= length && offset + 2 * stride + length <= 30) encode();
+          else refuses(encode, `${offset} ${stride} ${length}`, `${length} bytes every`);
+        }
+      }
+    }
+  });
+
+  test(`${name}: refusals name the values and what to do`, () => {
+    const coder = opening(new Coder({ data: 4, parity: 2 }, kernel));
+    const slab = opening(Slab.allocate(1_000));
+    for (const [words, call] of Object.entries(messages)) {
+      refuses(() => call(coder, slab), words, words);
+    }
+  });
+
   test(`${name}: names the missing shards when too few are left`, () => {
     const coder = opening(new Coder({ data: 4, parity: 2 }, kernel));
     const slab = opening(Slab.allocate(1_024));
     slab.bytes.fill(guard);
-    try {
-      coder.reconstruct(slab, 0, 100, 100, maskOf([0, 3, 5]), maskOf([1]));
-      assert.unreachable('was not refused');
-    } catch (error) {
-      assert.ok(isThemisError(error, 'THEMIS_SHARDS_MISSING'), String(error));
-      assert.match(String(error), 'Of the 6 shards of a stripe 1, 2, 4 are missing');
+    for (const wanted of [[1], [4], [1, 2, 4]]) {
+      assert.throws(
+        () => coder.reconstruct(slab, 0, 100, 100, maskOf([0, 3, 5]), maskOf(wanted)),
+        (error: unknown) =>
+          isThemisError(error, 'THEMIS_SHARDS_MISSING') &&
+          error.message.startsWith('Of the 6 shards of a stripe 1, 2, 4 are missing; only 3'),
+      );
     }
     assert.ok(slab.bytes.every((byte) => byte === guard));
   });

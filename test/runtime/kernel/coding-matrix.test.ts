@@ -8,7 +8,8 @@ import * as assert from 'uvu/assert';
 import { type CodingMatrix, parityRows } from '../../../src/runtime/kernel/coding-matrix.js';
 import { product } from '../../../src/runtime/kernel/galois-field.js';
 import { inverseOf } from '../../../src/runtime/kernel/matrix-inverse.js';
-import { lossesUpTo } from '../../contract/coding-sample.js';
+import { reconstruction } from '../../../src/runtime/kernel/reconstruction.js';
+import { lossesUpTo, maskOf } from '../../contract/coding-sample.js';
 import { hasCode } from '../../fixtures/failures.js';
 
 /** The Vandermonde matrix by its definition: powers, times the inverse of its top. */
@@ -83,6 +84,16 @@ test('the check above finds a matrix that is not fit: powers below an identity',
   // Rows 1, 2, 4, 8, ... and 1, 4, 16, ...: ISA-L's gf_gen_rs_matrix, singular for some losses.
   const square = Uint8Array.of(0, 1, 1, 0, 1, 1, 1, 1, 1);
   assert.throws(() => inverseOf(square, 3), hasCode('THEMIS_ASSERTION'));
+});
+
+test('data is read before parity, and no more parity than data is lost', () => {
+  const code = { data: 5, parity: 4, rows: parityRows('vandermonde', 5, 4) };
+  const plan = reconstruction(code, maskOf([0, 2, 3, 5, 6, 7, 8]), maskOf([1]));
+  assert.equal([...plan.sources], [0, 2, 3, 5, 6]);
+  assert.equal([...plan.targets], [1]);
+  const parity = reconstruction(code, maskOf([0, 1, 2, 3, 4, 5]), maskOf([8]));
+  assert.equal([...parity.sources], [0, 1, 2, 3, 4]);
+  assert.equal(parity.coefficients, code.rows.subarray(15, 20));
 });
 
 test.run();

@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { spareLabel, spareLabels } from '../../../src/storage/blob/repair-metrics.js';
 import {
   healthReport,
   type ShardFacts,
@@ -37,6 +38,20 @@ test('a lost value outranks a repair, and a repair outranks anything that is mis
 
 test('the gauge has the numbers that dashboards know', () => {
   assert.equal(statusCodes, { HEALTHY: 0, DEGRADED: 1, FAILED: 2, REBUILDING: 3 });
+});
+
+test('every spare has one of a few labels', () => {
+  assert.equal([-7, -1, 0, 1, 2, 3, 4, 200].map(spareLabel), [
+    'lost',
+    'lost',
+    '0',
+    '1',
+    '2',
+    '3',
+    'more',
+    'more',
+  ]);
+  for (let spare = -3; spare < 300; spare++) assert.ok(spareLabels.includes(spareLabel(spare)));
 });
 
 test.run();

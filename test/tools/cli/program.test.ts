@@ -1,8 +1,9 @@
 /** The command line from end to end, with commands made for the test. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/runtime/base/index.js';
+import { type ErrorCode, ThemisError } from '../../../src/runtime/base/index.js';
 import type { Command, RunCommand } from '../../../src/tools/cli/common/command.js';
+import { exitCodeMeanings, exitCodes } from '../../../src/tools/cli/common/exit-codes.js';
 import { PipeClosed } from '../../../src/tools/cli/text/terminal.js';
 import { Machine, type RunOptions } from './in-process.js';
 
@@ -66,27 +67,58 @@ test('flags are understood before and after the command', async () => {
   assert.is((await run(commands, ['c', '--output=json'])).out, 'true');
 });
 
-test('every way to fail is one line and an exit code, never a stack', async () => {
-  const fails = (error: unknown): Command[] => [
-    command(['c'], async () => {
-      throw error;
-    }),
+function failWith(error: unknown, ...flags: string[]) {
+  return run([command(['c'], () => Promise.reject<void>(error))], ['c', ...flags]);
+}
+
+test('an error ends with the exit code that is documented for it', async () => {
+  const cases: [ErrorCode, number][] = [
+    ['THEMIS_USAGE', 2],
+    ['THEMIS_CONFIG_INVALID', 2],
+    ['THEMIS_KEY_TOO_LARGE', 2],
+    ['THEMIS_VALUE_TOO_LARGE', 2],
+    ['THEMIS_LOG_CORRUPT', 3],
+    ['THEMIS_LOG_UNKNOWN', 3],
+    ['THEMIS_SNAPSHOT_CORRUPT', 3],
+    ['THEMIS_STATE_CORRUPT', 3],
+    ['THEMIS_BLOB_LOST', 3],
+    ['THEMIS_DEVICES_TOO_FEW', 1],
+    ['THEMIS_KEY_NOT_FOUND', 4],
+    ['THEMIS_ABORTED', 130],
+    ['LEVEL_LOCKED', 1],
+    ['THEMIS_FOLDER_INVALID', 1],
+    ['THEMIS_DISK_FULL', 1],
+    ['THEMIS_ASSERTION', 1],
   ];
-  const cases: [unknown, number, string][] = [
-    [new ThemisError('THEMIS_IO', 'broken'), 1, 'themis: THEMIS_IO: broken\n'],
-    [new ThemisError('THEMIS_LOG_CORRUPT', 'bits'), 3, 'themis: THEMIS_LOG_CORRUPT: bits\n'],
+  for (const [code, expected] of cases) {
+    const { exit, out, err } = await failWith(new ThemisError(code, 'why'));
+    assert.equal([exit, out, err], [expected, '', `themis: ${code}: why\n`]);
+  }
+  const codes = Object.values(exitCodes);
+  assert.is(new Set(codes.map((code) => exitCodeMeanings[code])).size, codes.length);
+});
+
+test('every other way to fail is one line or one JSON object, never a stack', async () => {
+  const wrapper = new ThemisError('THEMIS_IO', 'two\n  lines', new RangeError('the disk said no'));
+  const ofSystem = Object.assign(new Error('EACCES: denied'), { code: 'EACCES' });
+  // The error, its line, and its code and message in JSON.
+  const cases: [unknown, string, string | null, string][] = [
     [
-      new ThemisError('THEMIS_ABORTED', 'interrupted'),
-      130,
-      'themis: THEMIS_ABORTED: interrupted\n',
+      wrapper,
+      'THEMIS_IO: two lines: the disk said no',
+      'THEMIS_IO',
+      'two\n  lines: the disk said no',
     ],
-    [new RangeError('odd'), 1, 'themis: odd\n'],
+    [ofSystem, 'EACCES: denied', 'EACCES', 'EACCES: denied'],
+    [new RangeError('odd'), 'odd', null, 'odd'],
+    ['thrown text', 'thrown text', null, 'thrown text'],
+    [undefined, 'undefined', null, 'undefined'],
   ];
-  for (const [error, exit, line] of cases) {
-    const found = await run(fails(error), ['c']);
-    assert.is(found.exit, exit);
-    assert.is(found.err, line);
-    assert.is(found.out, '');
+  for (const [error, line, code, message] of cases) {
+    const { exit, out, err } = await failWith(error);
+    assert.equal([exit, out, err], [1, '', `themis: ${line}\n`]);
+    const json = JSON.parse((await failWith(error, '--json')).err);
+    assert.equal(json, { error: { code, message, exitCode: 1 } });
   }
 });
 
@@ -118,7 +150,8 @@ test('--debug adds the stack', async () => {
     }),
   ];
   assert.not.match((await run(commands, ['c'])).err, /\n\s+at /);
-  assert.match((await run(commands, ['c', '--debug'])).err, /\n\s+at [\s\S]*caused by RangeError/);
+  const { err } = await run(commands, ['c', '--debug']);
+  assert.match(err, /ThemisError: broken\n\s+at [\s\S]*caused by RangeError: cause/);
   assert.match((await run(commands, ['c'], { env: { THEMIS_DEBUG: '1' } })).err, /\n\s+at /);
 });
 

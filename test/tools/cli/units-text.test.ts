@@ -1,6 +1,9 @@
 /** Numbers for people. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { transferText } from '../../../src/tools/cli/common/transfer.js';
+import { LatencyRecorder } from '../../../src/tools/cli/text/latency.js';
 import {
   bytesText,
   countText,
@@ -48,6 +51,22 @@ test('counts, rates and plurals', () => {
   assert.is(plural(1, 'file'), '1 file');
   assert.is(plural(0, 'file'), '0 files');
   assert.is(plural(2, 'entry', 'entries'), '2 entries');
+});
+
+test('how far, how fast, and how long it will take', () => {
+  const MiB = 2 ** 20;
+  assert.is(transferText(MiB, 4 * MiB, 500), '1 MiB of 4 MiB  2 MiB/s  1.5 s left');
+  assert.is(transferText(MiB, null, 500), '1 MiB  2 MiB/s');
+  assert.is(transferText(0, 4 * MiB, 500), '0 B of 4 MiB  0 B/s');
+});
+
+test('percentiles are those of what was recorded, to three digits', () => {
+  const recorder = new LatencyRecorder();
+  assert.equal(recorder.summary(), { count: 0, p50Ms: 0, p99Ms: 0 });
+  for (let ms = 1; ms <= 100; ms++) recorder.record(ms);
+  const { count, p50Ms, p99Ms } = recorder.summary();
+  assert.is(count, 100);
+  assert.ok(Math.abs(p50Ms - 50) < 0.1 && Math.abs(p99Ms - 99) < 0.2, `${p50Ms} ${p99Ms}`);
 });
 
 test.run();

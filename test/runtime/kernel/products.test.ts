@@ -1,17 +1,19 @@
-/** Coding in WebAssembly over any product, in one small memory. The contract is in coder.test.ts. */
+/** Portable and WebAssembly coding over any product. The contract is in coder.test.ts. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Slab } from '../../../src/runtime/kernel/index.js';
+import { portableCoding, Slab } from '../../../src/runtime/kernel/index.js';
 import { wasmCoding } from '../../../src/runtime/kernel/wasm-coding.js';
 import { assertProducts } from '../../contract/shard-products.js';
 
 const kernel = wasmCoding();
 
-test('equals the oracle for any matrix and any choice of shards', () => {
-  assertProducts(kernel);
-});
+for (const coding of [portableCoding, kernel]) {
+  test(`${coding.name}: equals the oracle for any matrix and any choice of shards`, () => {
+    assertProducts(coding);
+  });
+}
 
-test('a product in one slab leaves what another slab holds', () => {
+test('in WebAssembly, a product in one slab leaves what another slab holds', () => {
   const product = {
     coefficients: Uint8Array.of(3),
     sources: Uint16Array.of(0),

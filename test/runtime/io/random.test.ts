@@ -1,9 +1,20 @@
-/** The seeded streams: the contract, published values, pinned values. */
+/** The contract of random streams, for self-seeded and for seeded ones. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../../src/runtime/io/index.js';
+import { seededRandom, systemRandom } from '../../../src/runtime/io/index.js';
 import { splitMix64 } from '../../../src/runtime/io/random-seeded.js';
 import { randomContract } from '../../contract/random.js';
+
+randomContract(test, 'system', () => systemRandom());
+
+test('two self-seeded streams share no numbers', () => {
+  const draw = (): string => {
+    const stream = systemRandom().stream('same name');
+    return `${stream.u32()} ${stream.u32()} ${stream.u32()}`;
+  };
+  assert.is(new Set(Array.from({ length: 50 }, draw)).size, 50);
+});
 
 randomContract(test, 'seeded', () => seededRandom(0x7e3157n));
 
