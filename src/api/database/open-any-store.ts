@@ -1,16 +1,8 @@
 /** Opens what the options ask for, or what the folder holds: one log, or a cluster in this process. */
 import type { Socket } from 'node:net';
-import { dirname } from 'node:path';
-import {
-  clusterName,
-  holdsCluster,
-  memberName,
-  openClusterOn,
-  openScratchCluster,
-  readCluster,
-} from '../../cluster/member/index.js';
+import { openClusterOn, openScratchCluster, readCluster } from '../../cluster/member/index.js';
 import { serveStore } from '../../network/session/index.js';
-import { codeOf, ThemisError } from '../../runtime/base/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import {
   planMemory,
   refuseInlineCommit,
@@ -22,20 +14,20 @@ import {
   nodeFileSystem,
   nodeTimers,
   socketFramePort,
+  systemFailure,
   systemRandom,
 } from '../../runtime/io/index.js';
 import { loadKernel } from '../../runtime/kernel/index.js';
-import { Archiver, refuseUnfinishedCopy } from '../../store/backup/index.js';
+import { Archiver } from '../../store/backup/index.js';
 import type { ArchiveSlot, OpenStore, PublicStore, StoreUse } from '../../store/contract/index.js';
 import {
   type ClusterBackends,
+  checkFolderAt,
+  clusterName,
   createClusterBackends,
   lockFileIn,
-  nodeFileName,
   openStore,
   pinnedOptions,
-  refuseNamesakes,
-  rejoinAdvice,
   requireWritable,
   unchangingStore,
   useWhileLocked,
@@ -70,9 +62,7 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
 type EmbeddedStore = PublicStore & { readonly archive?: ArchiveSlot };
 
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
-  refuseNode(options.location);
-  if (!isCluster(options.location)) refuseUnfinishedCopy(options.location);
-  if (options.replicas === undefined && !isCluster(options.location)) {
+  if (checkLocation(options) === 'plain') {
     refuseClusterOptions(options);
     const store = await openStore(options, use);
     // A socket in the folder would be a change.
@@ -81,9 +71,6 @@ async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<E
   refuseInlineCommit(options);
   const createBackends = () => clusterBackendsFor(options, use);
   if (options.readOnly) return openScratchCluster(createBackends, options);
-  if (existsIn(options.location, clusterName)) {
-    requireWritable(nodeFileSystem(), options.location, clusterName);
-  }
   return shared(options, await openClusterOn(createBackends(), options));
 }
 
@@ -109,44 +96,19 @@ export function clusterBackendsFor(options: ValidatedOptions, use: StoreUse = {}
   return createClusterBackends({ kernel, coder, compression, ...threads, memory, ...use });
 }
 
-/** A write to one node that the others do not get would break its replicas. */
-function refuseNode(location: string): void {
-  const isFile = (name: string) => nodeFileSystem().stat(`${location}/${name}`)?.kind === 'file';
-  if (!look(() => [nodeFileName, memberName].some(isFile))) {
-    if (!look(() => hasShards(location))) return;
-    const what = `is one node of a cluster, and has lost its file ${nodeFileName}: put that back`;
-    throw new ThemisError('THEMIS_FOLDER_INVALID', `${location} ${what}. ${rejoinAdvice}`);
-  }
-  refuseNamesakes(nodeFileSystem(), location);
-  const isEmbedded = existsIn(location, memberName) || isCluster(dirname(location));
-  const advice = isEmbedded
-    ? 'Open the store that contains it, or links to it.'
-    : 'Use its cluster through connect or --endpoints, while "themis node" runs on it. ' +
-      'To get the data of a stopped node, run "themis backup --dir" on it.';
-  throw new ThemisError('THEMIS_FOLDER_INVALID', `${location} is one node of a cluster. ${advice}`);
-}
-
-function hasShards(location: string): boolean {
-  const [fileSystem, path] = [nodeFileSystem(), `${location}/shards`];
-  if (fileSystem.stat(path)?.kind !== 'directory') return false;
-  return fileSystem.list(path).some((name) => /^group-\d+$/.test(name));
-}
-
-function isCluster(location: string): boolean {
-  return look(() => holdsCluster(nodeFileSystem(), location));
-}
-
-export function existsIn(location: string, name: string): boolean {
-  return look(() => nodeFileSystem().stat(`${location}/${name}`) !== null);
-}
-
-/** A folder that cannot be read is told of by whoever opens it. */
-export function look(at: () => boolean): boolean {
+/** Returns the form that the options or the folder call for; throws if the folder is refused. */
+function checkLocation({ location, replicas, readOnly }: ValidatedOptions): 'plain' | 'replicas' {
+  const fileSystem = nodeFileSystem();
   try {
-    return at();
+    const door = replicas === undefined ? 'open' : 'replicas';
+    const { kind } = checkFolderAt(door, fileSystem, location);
+    if (kind !== 'replicas') return replicas === undefined ? 'plain' : 'replicas';
+    if (!readOnly && fileSystem.stat(`${location}/${clusterName}`) !== null) {
+      requireWritable(fileSystem, location, clusterName);
+    }
+    return 'replicas';
   } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return false;
+    throw systemFailure(`Opening ${location}`, error);
   }
 }
 
@@ -163,5 +125,5 @@ export function refuseClusterOptions({ shards, memoryBytes, recovery }: Validate
 function nodesOf({ location, kernel, replicas }: ValidatedOptions): number {
   if (replicas !== undefined) return replicas;
   const ports = { fileSystem: nodeFileSystem(), kernel: loadKernel({ force: kernel }).kernel };
-  return (isCluster(location) ? readCluster(ports, location)?.nodes : undefined) ?? 1;
+  return readCluster(ports, location)?.nodes ?? 1;
 }

@@ -1,13 +1,18 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
 
-import { holdsCluster } from '../../cluster/member/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import {
   archiveOptionNames,
   type ThemisOptions,
   validateOptions,
 } from '../../runtime/config/index.js';
-import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../../runtime/io/index.js';
+import {
+  nodeClock,
+  nodeFileSystem,
+  nodeTimers,
+  systemFailure,
+  wholePath,
+} from '../../runtime/io/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
 import {
   type BackupOptions,
@@ -23,9 +28,9 @@ import {
   withoutLost,
 } from '../../store/backup/index.js';
 import { refuseHalfRestored, unfinishedRestore } from '../../store/contract/index.js';
-import { databaseOptions, isEmptyFolder, isNameOfData } from '../../store/core/index.js';
+import { checkFolderAt, databaseOptions, inspectFolder } from '../../store/core/index.js';
 import { openedStore } from '../level/index.js';
-import { existsIn, look, openAnyStore, refuseClusterOptions } from './open-any-store.js';
+import { openAnyStore, refuseClusterOptions } from './open-any-store.js';
 import { withOwnErrors } from './own-errors.js';
 import { Themis } from './themis.js';
 
@@ -58,14 +63,11 @@ export async function restore<K, V>(
   const into = typeof target === 'string' ? wholePath(target) : target;
   const own = typeof into === 'string' && given.store && ownStoreOptions(into, given.store);
   const options = own ? { ...given, store: own } : { ...given };
-  refuseArchive(backup);
+  refuseUrl(backup);
   const location = wholePath(backup);
+  checkBackup(backup, location);
   const closed = validateOptions(location, { createIfMissing: false, readOnly: true });
-  const store = await openAnyStore(closed, { keepsExpired: true }).catch((error: unknown) => {
-    if (!isThemisError(error, 'THEMIS_FOLDER_INVALID') || !holdsNoStore(location)) throw error;
-    const message = `There is no backup at ${location}. Check the path, and that its drive is mounted.`;
-    throw new ThemisError(error.code, message);
-  });
+  const store = await openAnyStore(closed, { keepsExpired: true });
   try {
     refuseHalfRestored(await unfinishedRestore(store));
     const report = await withOwnErrors(options, (guarded) => {
@@ -84,23 +86,20 @@ function ownStoreOptions(folder: string, store: ThemisOptions): ThemisOptions {
   return { ...store, ...structuredClone({ devices, spares, redundancy, redundancyByPrefix, slo }) };
 }
 
-/** Also true for a folder of which only empty subfolders are left. */
-function holdsNoStore(location: string): boolean {
+/** `location` is `backup` without links. */
+function checkBackup(backup: string, location: string): void {
   const fileSystem = nodeFileSystem();
-  const isData = (name: string): boolean => {
-    return isNameOfData(name) && !isEmptyFolder(fileSystem, `${location}/${name}`);
-  };
-  return look(() => {
-    if (fileSystem.stat(location)?.kind !== 'directory') return true;
-    return !holdsCluster(fileSystem, location) && !fileSystem.list(location).some(isData);
-  });
-}
-
-function refuseArchive(backup: string): void {
-  refuseUrl(backup);
-  if (!existsIn(wholePath(backup), descriptorName)) return;
-  const message = `${backup} is an archive, not a backup. Restore it with the command themis restore.`;
-  throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+  try {
+    const isForeign = inspectFolder(fileSystem, location).kind === 'foreign';
+    if (isForeign && fileSystem.stat(`${location}/${descriptorName}`) !== null) {
+      const advice = 'Restore it with the command themis restore.';
+      const message = `${backup} is an archive, not a backup. ${advice}`;
+      throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+    }
+    checkFolderAt('restore', fileSystem, location);
+  } catch (error) {
+    throw systemFailure(`Opening ${location}`, error);
+  }
 }
 
 export interface SourceRestoreOptions extends RestoreOptions {

@@ -24,7 +24,7 @@ import {
   systemNames,
   systemRandom,
 } from '../../runtime/io/index.js';
-import { Archiver, refuseUnfinishedCopy } from '../../store/backup/index.js';
+import { Archiver } from '../../store/backup/index.js';
 import { auditFileName, pinnedIn } from '../../store/core/index.js';
 import { AnnouncedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
@@ -42,7 +42,6 @@ export async function startWithSockets(
   const timers = alignedTimers(nodeTimers(), clock);
   const { certificates, directory: given, engine } = validateNodeOptions(options);
   const directory = pinnedIn(given);
-  refuseUnfinishedCopy(directory);
   const auditPath = join(directory, auditFileName);
   const { callFailed = () => undefined } = options;
   const machine = nodeMachine(engine?.kernel);

@@ -22,9 +22,6 @@
  */
 
 export {
-  clusterName,
-  holdsCluster,
-  memberName,
   needsMigration,
   nodeFolder,
   readCluster,
@@ -50,4 +47,3 @@ export type { NodeProcess } from './start/node-process.js';
 export { startNodeOn } from './start/start-node-on.js';
 export { readSurvivors } from './survivors/read-survivors.js';
 export { planRecovery, type RecoveryPlan, recoverCluster } from './survivors/recover-cluster.js';
-export { isNodeFolder } from './survivors/surviving-folders.js';

@@ -1,5 +1,5 @@
 /**
- * The folder of a node. Beside the files of every store (folder.ts) it holds `shards/group-<g>/`
+ * The folder of a node. Beside the files of every store (folder-kind.ts) it holds `shards/group-<g>/`
  * for each state, and the file `node`: the node's name, and its copy of the cluster's directory.
  *
  *   offset  size  field
@@ -26,6 +26,7 @@ import {
   superblockPath,
 } from '../../storage/wal/index.js';
 import {
+  checkFolderAt,
   identityIn,
   identityName,
   nodeFileName,
@@ -118,16 +119,14 @@ export class NodeFolder {
   async read(): Promise<NodeMembership | null> {
     const path = this.#path;
     const { files, fileSystem, kernel } = this.#machine;
-    const block = await files.read(path, limits.nodeFileBytesMax).catch((error: unknown) => {
+    try {
+      const { kind } = checkFolderAt('node', fileSystem, this.directory);
+      const block = await files.read(path, limits.nodeFileBytesMax);
+      if (block === null && kind !== 'node') return null;
+      return this.#own(decodeMembership(path, block ?? new Uint8Array(0), kernel.kernel));
+    } catch (error) {
       throw systemFailure(`Reading ${path}`, error);
-    });
-    if (block !== null) return this.#own(decodeMembership(path, block, kernel.kernel));
-    if (fileSystem.stat(`${this.directory}/${identityName}`) === null) return null;
-    const message =
-      `${this.directory} holds data, but no file ${nodeFileName}: it is a store of open, ` +
-      'which themis restore --endpoints copies into a cluster, or a ' +
-      `node that has lost this file. ${rejoinAdvice}`;
-    throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+    }
   }
 
   /** Resolves when the file is durable. A failure is typed, and leaves the old file. */

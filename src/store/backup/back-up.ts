@@ -29,7 +29,8 @@ import {
   unfinishedRestore,
   writeVersionFloor,
 } from '../contract/index.js';
-import { BackupPlace, givingUp, workFolderOf } from './backup-place.js';
+import { givingUp, workFolderOf } from '../core/index.js';
+import { BackupPlace } from './backup-place.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
 import { digestOf, isCopyOf, Mirror } from './mirror.js';

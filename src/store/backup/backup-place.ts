@@ -7,18 +7,16 @@
  *   <folder>.themis-new/earlier     the previous copy, while the two are swapped
  */
 import { basename, dirname, relative, sep } from 'node:path';
-import { codeOf, MiB, ThemisError } from '../../runtime/base/index.js';
+import { MiB, ThemisError } from '../../runtime/base/index.js';
 import { isUrl, limits } from '../../runtime/config/index.js';
 import {
   copyFolder,
   type FileSystem,
   isIgnoredName,
   makeFolder,
-  nodeFileSystem,
   removeFolder,
-  wholePath,
 } from '../../runtime/io/index.js';
-import { acquireFolderLock, type FolderLock, identityName, isNameOfData } from '../core/index.js';
+import { acquireFolderLock, type FolderLock, isNameOfData, workFolderOf } from '../core/index.js';
 import { backupName } from './copied-values.js';
 
 export interface PlaceOptions {
@@ -115,37 +113,6 @@ export function refuseUrl(folder: string): void {
   const advice = 'For S3 give the store an archive, which themis restore reads.';
   const message = `${folder} is a URL, and a backup is a folder. ${advice}`;
   throw new ThemisError('THEMIS_FOLDER_INVALID', message);
-}
-
-export function workFolderOf(folder: string): string {
-  return `${folder}.themis-new`;
-}
-
-/** Advice on an unfinished copy. Between the renames of `finish`, `folder` has no backup. */
-export function givingUp(folder: string, purpose: string): string {
-  const work = workFolderOf(folder);
-  if (nodeFileSystem().stat(`${work}/earlier`) === null) return `${purpose}, remove ${work}`;
-  return `keep ${work}, which may hold the only backup`;
-}
-
-/**
- * Call it before a store or a node is made in `location`. An empty one there would look like the
- * finished copy, and keep that from its place. Throws THEMIS_RESTORE_UNFINISHED.
- */
-export function refuseUnfinishedCopy(location: string): void {
-  const has = (path: string): boolean => nodeFileSystem().stat(path) !== null;
-  try {
-    const isBegun = has(`${workFolderOf(wholePath(location))}/store`);
-    if (!isBegun || has(`${location}/${identityName}`)) return;
-  } catch (error) {
-    // Opening reports a folder that cannot be read.
-    if (codeOf(error) !== undefined) return;
-    throw error;
-  }
-  const message =
-    `A restore or backup into ${location} is running or was interrupted. Wait for its end, or ` +
-    `run it again; ${givingUp(wholePath(location), 'to give it up')}.`;
-  throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
 }
 
 function isOfBackup(name: string): boolean {

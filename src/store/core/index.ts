@@ -10,21 +10,27 @@ export type { ComputeTarget } from './backend/compute-tasks.js';
 export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
 export {
-  auditFileName,
   hasOlderVersion,
   identityIn,
+  openFolder,
+  prepareFolder,
+  requireWritable,
+} from './backend/folder.js';
+export { checkFolderAt, decisionAt, givingUp, rejoinAdvice } from './backend/folder-doors.js';
+export {
+  auditFileName,
+  clusterName,
   identityName,
+  inspectFolder,
   isEmptyFolder,
   isNameOfData,
   isNameOfNewFolder,
+  isNodeName,
   lostName,
+  memberName,
   nodeFileName,
-  openFolder,
-  prepareFolder,
-  refuseNamesakes,
-  rejoinAdvice,
-  requireWritable,
-} from './backend/folder.js';
+  workFolderOf,
+} from './backend/folder-kind.js';
 export {
   acquireFolderLock,
   acquireReadLock,

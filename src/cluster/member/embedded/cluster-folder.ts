@@ -28,15 +28,13 @@ import {
 } from '../../../protocols/metadata/index.js';
 import { bufferOf, codeOf, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type FileSystem, isIgnoredName } from '../../../runtime/io/index.js';
+import { type FileSystem } from '../../../runtime/io/index.js';
 import type { BlockFormat } from '../../../runtime/kernel/index.js';
-import { hasOlderVersion } from '../../../store/core/index.js';
+import { hasOlderVersion, clusterName, isNodeName, memberName } from '../../../store/core/index.js';
 import { type ClusterPorts, readBlock, writeBlock } from '../../replica/index.js';
 
 const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 2 };
 const memberFormat: BlockFormat = { magic: 'THEMISME', version: 1 };
-export const clusterName = 'cluster';
-export const memberName = 'member';
 const states = { creating: 1, created: 2 } as const;
 const listOffset = 40;
 const startsOffset = 256;
@@ -66,23 +64,6 @@ export function nodeName(node: number): string {
 
 export function nodeFolder(location: string, node: number): string {
   return `${location}/${nodeName(node)}`;
-}
-
-export function isNodeName(name: string): boolean {
-  return /^node-\d$/.test(name);
-}
-
-/** Whether the folder holds a cluster, judging by file names. */
-export function holdsCluster(fileSystem: FileSystem, location: string): boolean {
-  if (fileSystem.stat(location)?.kind !== 'directory') return false;
-  const isUsed = (path: string): boolean => {
-    return (
-      fileSystem.stat(path)?.kind !== 'directory' || !fileSystem.list(path).every(isIgnoredName)
-    );
-  };
-  const names = fileSystem.list(location);
-  if (names.includes(clusterName)) return true;
-  return names.some((name) => isNodeName(name) && isUsed(`${location}/${name}`));
 }
 
 /** Whether an open that may write would migrate the folder, of a plain store or with replicas. */

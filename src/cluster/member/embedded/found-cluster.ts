@@ -7,7 +7,7 @@ import type { NodeMembership } from '../../../protocols/metadata/index.js';
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { deadLink } from '../../../runtime/io/index.js';
-import { identityName } from '../../../store/core/index.js';
+import { identityName, checkFolderAt, clusterName } from '../../../store/core/index.js';
 import {
   type ClusterPorts,
   checkRemains,
@@ -17,16 +17,7 @@ import {
   readNodeFile,
 } from '../../replica/index.js';
 import { fenceBoot, newestStarts, staleness, withLastBoot } from '../directory/handshake.js';
-import {
-  type ClusterManifest,
-  clusterName,
-  foundingMembership,
-  holdsCluster,
-  nodeFolder,
-  nodeName,
-  readCluster,
-  readMember,
-} from './cluster-folder.js';
+import { type ClusterManifest, foundingMembership, nodeFolder, nodeName, readCluster, readMember } from './cluster-folder.js';
 
 export interface FoundCluster {
   readonly manifest: ClusterManifest;
@@ -49,7 +40,7 @@ export function findCluster(ports: ClusterPorts, location: string): FoundCluster
   const memberships = readMemberships(ports, location);
   const known = written ?? manifestOf(memberships);
   if (known === null) {
-    if (!holdsCluster(ports.fileSystem, location)) return null;
+    if (checkFolderAt('replicas', ports.fileSystem, location).kind !== 'replicas') return null;
     const message =
       `${location} holds nodes, but neither its file cluster nor any node's file node can be ` +
       'read. Restore one of them from a backup; if no open has ever succeeded, move the folder away.';

@@ -15,14 +15,7 @@ import {
 } from '../../../runtime/io/index.js';
 import { historyName } from '../../../runtime/slo/index.js';
 import type { Health, PublicStore } from '../../../store/contract/index.js';
-import {
-  acquireReadLock,
-  type Backend,
-  type ClusterBackends,
-  readingOnly,
-  unchangingStore,
-} from '../../../store/core/index.js';
-import { clusterName, isNodeName } from './cluster-folder.js';
+import { acquireReadLock, type Backend, type ClusterBackends, readingOnly, unchangingStore, clusterName, isNodeName } from '../../../store/core/index.js';
 import { prepareLocation } from './cluster-location.js';
 import { openClusterOn } from './open-cluster.js';
 

@@ -18,7 +18,7 @@ import {
 import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
 import { type Network, RunDeadline, systemFailure } from '../../../runtime/io/index.js';
-import { type Backend, lostName, nodeFileName } from '../../../store/core/index.js';
+import { type Backend, lostName, nodeFileName, memberName } from '../../../store/core/index.js';
 import {
   canContinue,
   isAway,
@@ -39,7 +39,6 @@ import type { Cluster } from './cluster.js';
 import {
   type ClusterManifest,
   isWritten,
-  memberName,
   nodeFolder,
   writeCluster,
 } from './cluster-folder.js';

@@ -9,7 +9,7 @@
  */
 
 import { resolve } from 'node:path';
-import { hostPortOf, isThemisError, isWildcard, ThemisError } from '../../../runtime/base/index.js';
+import { hostPortOf, isWildcard, ThemisError } from '../../../runtime/base/index.js';
 import { EventFile } from '../../../runtime/events/index.js';
 import { NodeFolder } from '../../replica/index.js';
 import type { NodeOptions } from '../node.js';
@@ -25,9 +25,7 @@ export async function startNodeOn(
   environment: NodeEnvironment,
 ): Promise<NodeProcess> {
   const directory = resolve(options.directory);
-  const folder = await NodeFolder.open(directory, environment.machine).catch((error: unknown) => {
-    throw isStoreWithReplicas(error, directory, environment) ? storeWithReplicas(directory) : error;
-  });
+  const folder = await NodeFolder.open(directory, environment.machine);
   try {
     refuseRecovering(environment.machine.fileSystem, directory);
     const membership = await folder.read();
@@ -68,21 +66,6 @@ export async function startNodeOn(
     await folder.close();
     throw error;
   }
-}
-
-function isStoreWithReplicas(error: unknown, directory: string, { machine }: NodeEnvironment) {
-  // Only the refusal of a folder's contents has no cause: after the others it may be unreadable.
-  if (!isThemisError(error, 'THEMIS_FOLDER_INVALID') || error.cause !== undefined) return false;
-  if (machine.fileSystem.stat(directory)?.kind !== 'directory') return false;
-  const names = machine.fileSystem.list(directory);
-  return names.includes('cluster') && names.some((name) => /^node-\d+$/.test(name));
-}
-
-function storeWithReplicas(directory: string): ThemisError {
-  const message =
-    `${directory} is a store with replicas, not the folder of a node. Use it with open, or start ` +
-    'the node on an empty folder and restore a backup of the store into its cluster.';
-  return new ThemisError('THEMIS_FOLDER_INVALID', message);
 }
 
 function checkSpare({ spare, peers = [] }: NodeOptions, address: string): void {

@@ -2,9 +2,8 @@
 
 import type { NodeMembership, NodeRecord } from '../../../protocols/metadata/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
 import { superblockPath } from '../../../storage/wal/index.js';
-import { nodeFileName } from '../../../store/core/index.js';
+import { nodeFileName, checkFolderAt } from '../../../store/core/index.js';
 import { type NodeMachine, portsOf, readNodeFile } from '../../replica/index.js';
 import { staleness } from '../directory/handshake.js';
 
@@ -13,22 +12,17 @@ export interface SurvivingFolder {
   readonly membership: NodeMembership;
 }
 
-export function isNodeFolder(fileSystem: FileSystem, directory: string): boolean {
-  return fileSystem.stat(`${directory}/${nodeFileName}`)?.kind === 'file';
-}
-
 /** Throws THEMIS_FOLDER_INVALID and THEMIS_FOLDER_FOREIGN unless they can go on together. */
 export function readFolders(
   machine: NodeMachine,
   directories: readonly string[],
 ): SurvivingFolder[] {
   const folders = directories.map((directory) => {
-    const isNode = isNodeFolder(machine.fileSystem, directory);
-    const membership = isNode ? readNodeFile(portsOf(machine), directory) : null;
+    checkFolderAt('recover', machine.fileSystem, directory);
+    const membership = readNodeFile(portsOf(machine), directory);
     if (membership?.phase === 'member') return { directory, membership };
     if (membership !== null) throw invalid(`${directory} has no data: its node was still joining.`);
-    const what = isNode ? `has a damaged file ${nodeFileName}` : 'is not the folder of a node';
-    throw invalid(`${directory} ${what}.`);
+    throw invalid(`${directory} has a damaged file ${nodeFileName}.`);
   });
   for (const [at, folder] of folders.entries()) {
     const path = superblockPath(folder.directory);

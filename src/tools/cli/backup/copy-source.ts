@@ -1,19 +1,17 @@
 /** The source of `backup` and `export`, and the large values that it has lost. */
 
-import { isNodeFolder } from '../../../cluster/member/index.js';
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { decisionAt, inspectFolder } from '../../../store/core/index.js';
 import type { CommandContext } from '../common/command.js';
-import { endpointsOf, kindOfFolder, storeFolder } from '../common/with-store.js';
+import { endpointsOf, storeFolder } from '../common/with-store.js';
 import { escapedLine } from '../text/escapes.js';
 
 /** The folder of `--dir` if it is that of a node, which the command then says; otherwise null. */
 export function stoppedNodeOf(context: CommandContext): string | null {
   if (endpointsOf(context) !== null) return null;
   const folder = storeFolder(context);
-  const { fileSystem } = context.environment;
-  if (kindOfFolder(fileSystem, folder) !== 'directory' || !isNodeFolder(fileSystem, folder)) {
-    return null;
-  }
+  const found = inspectFolder(context.environment.fileSystem, folder);
+  if (decisionAt('recover', found) === 'refuse') return null;
   const lacks = 'it may lack the last writes, and parts of their transactions';
   context.terminal.note(`note: ${folder} is one node of a cluster; ${lacks}\n`);
   return folder;

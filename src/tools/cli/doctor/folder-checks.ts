@@ -14,13 +14,7 @@
  * looked at, and first whether it belongs there: not another one's, and not an older copy.
  */
 
-import {
-  findCluster,
-  findNodes,
-  holdsCluster,
-  isNodeFolder,
-  nodeFolder,
-} from '../../../cluster/member/index.js';
+import { findCluster, findNodes, nodeFolder } from '../../../cluster/member/index.js';
 import { readNodeFile, shardFolder } from '../../../cluster/replica/index.js';
 import { codeOf, messageOf, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -34,14 +28,7 @@ import {
   recoverLog,
   segmentBytesOf,
 } from '../../../storage/wal/index.js';
-import {
-  acquireFolderLock,
-  acquireReadLock,
-  type FolderLock,
-  findSnapshots,
-  findState,
-  openFolder,
-} from '../../../store/core/index.js';
+import { acquireFolderLock, acquireReadLock, type FolderLock, findSnapshots, findState, openFolder, decisionAt, inspectFolder } from '../../../store/core/index.js';
 import type { CommandContext } from '../common/command.js';
 import { kindOfFolder, useOpened } from '../common/with-store.js';
 import { bytesText, countText, plural } from '../text/units-text.js';
@@ -52,19 +39,22 @@ import { type Finding, fail, good, warn } from './finding.js';
 export async function examineFolder(context: CommandContext, folder: string): Promise<Finding[]> {
   const { fileSystem, exitOnSignal } = context.environment;
   exitOnSignal();
+  const found = inspectFolder(fileSystem, folder);
+  if (found.kind === 'unreadable') throw found.error;
+  if (decisionAt('doctor', found) === 'use') {
+    const isCluster = found.kind === 'replicas' || found.kind === 'store and replicas';
+    return [good('folder', folder), ...(await checkFolder(context, folder, isCluster))];
+  }
   const kind = kindOfFolder(fileSystem, folder);
-  if (kind === 'directory')
-    return [good('folder', folder), ...(await checkFolder(context, folder))];
+  if (kind === 'directory') {
+    const advice = 'this is no store of Themis; check --dir';
+    return [good('folder', folder), fail('identity', 'there is none', advice)];
+  }
   const what = kind === null ? 'does not exist' : 'is not a folder';
   return [fail('folder', `${folder} ${what}`, 'check --dir; themis put creates a store')];
 }
 
-async function checkFolder(context: CommandContext, folder: string): Promise<Finding[]> {
-  const { fileSystem } = context.environment;
-  const isCluster = holdsCluster(fileSystem, folder);
-  if (!isCluster && fileSystem.stat(`${folder}/identity`) === null) {
-    return [fail('identity', 'there is none', 'this is no store of Themis; check --dir')];
-  }
+async function checkFolder(context: CommandContext, folder: string, isCluster: boolean): Promise<Finding[]> {
   try {
     const kernel = context.settings.text('kernel') ?? undefined;
     const lock = await lockToLook(folder, kernel);
@@ -186,7 +176,7 @@ function checkClosed(check: Check, groups = 0): Finding[] {
   return [
     ...findings,
     ...checkLog(check, identity),
-    ...(isNodeFolder(files, folder)
+    ...(inspectFolder(files, folder).kind === 'node'
       ? [
           nodeFileFinding(check),
           ...attemptAll('shards', () => checkShards(check, identity, groups)),
