@@ -14,9 +14,9 @@
  *   directory/   the handshake, gossip, transfers of leadership, and the metadata leader's duties
  *   peers/       sessions with other nodes, and the store of the whole cluster
  *   observe/     status, health, events and probes
+ *   stopped/     the folders of stopped nodes: their survey, and recovery without a majority
  *   start/       the process of a node, from its folder to its stop
  *   embedded/    all nodes of a cluster in one process
- *   survivors/   recovery of stopped nodes without a majority
  *
  * failover/ has the rules for fences, spares and power, and imports none of these.
  */
@@ -25,8 +25,8 @@ export {
   needsMigration,
   nodeFolder,
   readCluster,
-} from './embedded/cluster-folder.js';
-export { findCluster, findNodes } from './embedded/found-cluster.js';
+} from './stopped/cluster-folder.js';
+export { findCluster, findNodes } from './stopped/survey.js';
 export { openClusterOn } from './embedded/open-cluster.js';
 export { openScratchCluster } from './embedded/scratch-cluster.js';
 export { FenceAgent } from './failover/fence-agent.js';
@@ -45,5 +45,5 @@ export { validateNodeOptions } from './node-options.js';
 export { readinessOf } from './observe/node-checks.js';
 export type { NodeProcess } from './start/node-process.js';
 export { startNodeOn } from './start/start-node-on.js';
-export { readSurvivors } from './survivors/read-survivors.js';
-export { planRecovery, type RecoveryPlan, recoverCluster } from './survivors/recover-cluster.js';
+export { readSurvivors } from './stopped/read-survivors.js';
+export { planRecovery, type RecoveryPlan, recoverCluster } from './stopped/recover-cluster.js';

@@ -10,7 +10,7 @@ export {
   haveAll,
   type SurvivingGroup,
   survivingGroup,
-} from './group-verdict.js';
+} from './group-logs.js';
 export { readLogEnds } from './log-ends.js';
 export {
   checkRemains,

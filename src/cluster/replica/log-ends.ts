@@ -1,6 +1,6 @@
 /**
  * The log ends of a node's groups, written when the node is closed. If a log's end is damaged
- * later, this file can prove that it held no entry that another log lacks (group-verdict.ts).
+ * later, this file can prove that it held no entry that another log lacks (group-logs.ts).
  *
  *   offset  size  field
  *        0    16  magic "THEMISEN", format version 1, checksum algorithm

@@ -4,7 +4,7 @@ import { shardTitle } from '../../protocols/metadata/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import { type Backend, damageText } from '../../store/core/index.js';
 import type { ClusterNode } from './cluster-node.js';
-import { canContinue } from './group-verdict.js';
+import { canContinue } from './group-logs.js';
 
 /** Why only another node could make up for what the folder lacks, or null. */
 export function whyHelpless(

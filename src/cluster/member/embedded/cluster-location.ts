@@ -5,7 +5,7 @@ import { makeWithParents } from '../../../runtime/io/index.js';
 import { identityBytes } from '../../../storage/wal/index.js';
 import { type Backend, checkFolderAt } from '../../../store/core/index.js';
 import { portsOf } from '../../replica/index.js';
-import { type FoundCluster, findCluster } from './found-cluster.js';
+import { type FoundCluster, findCluster } from '../stopped/survey.js';
 
 /** Checks that a cluster exists or may be created; creates the folder if it is missing. */
 export function prepareLocation(

@@ -11,7 +11,7 @@ import type {
 import type { Backend } from '../../../store/core/index.js';
 import type { ClusterNode, ReplicaHost, ShardReplica } from '../../replica/index.js';
 import { ShardLeader } from '../../router/index.js';
-import { type ClusterShape, nodeName } from './cluster-folder.js';
+import { type ClusterShape, nodeName } from '../stopped/cluster-folder.js';
 import type { LocalNode } from './local-node.js';
 
 export class Cluster {

@@ -8,7 +8,7 @@ import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../replica
 import type { NodeEnvironment, NodeOwner } from '../node-links.js';
 import type { NodeProcess } from '../start/node-process.js';
 import { startNodeOn } from '../start/start-node-on.js';
-import { nodeFolder, nodeName } from './cluster-folder.js';
+import { nodeFolder, nodeName } from '../stopped/cluster-folder.js';
 import type { NodeReserves } from './node-reserves.js';
 
 export type StartStage =

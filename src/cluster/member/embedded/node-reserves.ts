@@ -6,7 +6,7 @@
 import { SerialQueue } from '../../../runtime/base/index.js';
 import { isShortOfSpace, logDirectory } from '../../../storage/wal/index.js';
 import { isAway, NodeFolder, type NodeMachine } from '../../replica/index.js';
-import { nodeFolder } from './cluster-folder.js';
+import { nodeFolder } from '../stopped/cluster-folder.js';
 
 export class NodeReserves {
   readonly #machine: NodeMachine;

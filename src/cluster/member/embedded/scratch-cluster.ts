@@ -15,9 +15,10 @@ import {
 } from '../../../runtime/io/index.js';
 import { historyName } from '../../../runtime/slo/index.js';
 import type { Health, PublicStore } from '../../../store/contract/index.js';
-import { acquireReadLock, type Backend, type ClusterBackends, readingOnly, unchangingStore, clusterName, isNodeName } from '../../../store/core/index.js';
+import { acquireReadLock, type ClusterBackends, unchangingStore, clusterName, isNodeName } from '../../../store/core/index.js';
 import { prepareLocation } from './cluster-location.js';
 import { openClusterOn } from './open-cluster.js';
+import { readingDevices, scratchUseOf } from '../stopped/scratch.js';
 
 /** Opens a cluster without a change to its folders. Throws what opening one throws. */
 export async function openScratchCluster(
@@ -52,16 +53,6 @@ export async function openScratchCluster(
   }
 }
 
-export function readingDevices<Backends extends Pick<ClusterBackends, 'member'>>(
-  backends: Backends,
-): Backends {
-  const member = (): Backend => {
-    const backend = backends.member();
-    return { ...backend, deviceThreads: readingOnly(backend.deviceThreads) };
-  };
-  return { ...backends, member };
-}
-
 /** Nodes whose folders cannot be read are left out: the others may be a majority. */
 async function copyCluster(fileSystem: FileSystem, from: string, to: string): Promise<void> {
   await shadowFolder(from, to, (name) =>
@@ -77,10 +68,4 @@ async function copyCluster(fileSystem: FileSystem, from: string, to: string): Pr
       await removeFolder(node);
     }
   }
-}
-
-export function scratchUseOf(name: string): 'copy' | 'link' | 'skip' {
-  if (/\.(?:ldb|sst|snapshot|volume)$/.test(name)) return 'link';
-  const isUnneeded = /^(?:lock|aside|lost|lost\+found|ballast|reserve|spare-.*)$/.test(name);
-  return isUnneeded ? 'skip' : 'copy';
 }

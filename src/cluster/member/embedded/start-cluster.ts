@@ -34,15 +34,15 @@ import {
 } from '../../replica/index.js';
 import { newestStarts } from '../directory/handshake.js';
 import { MemoryLinks } from '../memory-links.js';
-import { majorityLost, recoverNodes } from '../start/recover-nodes.js';
+import { majorityLost, recoverNodes } from '../stopped/recover-replicas.js';
 import type { Cluster } from './cluster.js';
 import {
   type ClusterManifest,
   isWritten,
   nodeFolder,
   writeCluster,
-} from './cluster-folder.js';
-import { type FoundNodes, findNodes } from './found-cluster.js';
+} from '../stopped/cluster-folder.js';
+import { type FoundNodes, findNodes } from '../stopped/survey.js';
 import { LocalNode, type StartStage } from './local-node.js';
 import { NodeReserves } from './node-reserves.js';
 

@@ -16,7 +16,7 @@ import type { NodeOptions } from '../node.js';
 import type { NodeEnvironment } from '../node-links.js';
 import { refuseGivenUpMajority } from './given-up-majority.js';
 import { NodeProcess } from './node-process.js';
-import { refuseRecovering } from './recovery-mark.js';
+import { refuseRecovering } from '../stopped/recovery-mark.js';
 import { refuseTakenAddress } from './taken-address.js';
 
 /** Takes validated options. Throws when the node cannot listen; `whenReady` has later errors. */

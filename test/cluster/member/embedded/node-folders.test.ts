@@ -5,7 +5,7 @@ import {
   nodeFolder,
   readCluster,
   writeCluster,
-} from '../../../../src/cluster/member/embedded/cluster-folder.js';
+} from '../../../../src/cluster/member/stopped/cluster-folder.js';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import {
   readBlock,

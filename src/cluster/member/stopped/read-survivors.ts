@@ -12,7 +12,7 @@ import {
 import { acquireReadLock } from '../../../store/core/index.js';
 import type { NodeMachine } from '../../replica/index.js';
 import type { RoutedStore } from '../../router/index.js';
-import { readingDevices, scratchUseOf } from '../embedded/scratch-cluster.js';
+import { readingDevices, scratchUseOf } from './scratch.js';
 import { readFolders, type SurvivingFolder } from './surviving-folders.js';
 import { Survivors } from './survivors.js';
 

@@ -1,6 +1,6 @@
 /**
  * Recovery of stopped nodes that cannot elect leaders: a majority is lost, or damage hides how the
- * logs ended. It works on their folders, and group-verdict.ts decides.
+ * logs ended. It works on their folders, and group-logs.ts decides.
  *
  *   1  open     the remaining folders; nothing is sent
  *   2  decide   a refusal leaves every node's data as it was
