@@ -23,7 +23,7 @@ export function readStoppedNode<T>(
   folder: string,
   read: (store: CopiedStore) => Promise<T>,
 ): Promise<T> {
-  return readSurvivors(nodeMachine(undefined), [wholePath(folder)], ({ store }) => read(store));
+  return readSurvivors(nodeMachine(undefined), [wholePath(folder)], (store) => read(store));
 }
 
 export function backUpStoppedNode(

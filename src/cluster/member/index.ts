@@ -21,12 +21,6 @@
  * failover/ has the rules for fences, spares and power, and imports none of these.
  */
 
-export {
-  needsMigration,
-  nodeFolder,
-  readCluster,
-} from './stopped/cluster-folder.js';
-export { findCluster, findNodes } from './stopped/survey.js';
 export { openClusterOn } from './embedded/open-cluster.js';
 export { openScratchCluster } from './embedded/scratch-cluster.js';
 export { FenceAgent } from './failover/fence-agent.js';
@@ -45,5 +39,17 @@ export { validateNodeOptions } from './node-options.js';
 export { readinessOf } from './observe/node-checks.js';
 export type { NodeProcess } from './start/node-process.js';
 export { startNodeOn } from './start/start-node-on.js';
-export { readSurvivors } from './stopped/read-survivors.js';
-export { planRecovery, type RecoveryPlan, recoverCluster } from './stopped/recover-cluster.js';
+export {
+  needsMigration,
+  nodeFolder,
+  readCluster,
+} from './stopped/cluster-folder.js';
+export { causeText } from './stopped/findings.js';
+export { absenceOf } from './stopped/plan.js';
+export {
+  planRecovery,
+  type RecoveryPlan,
+  readSurvivors,
+  recoverCluster,
+} from './stopped/recover-cluster.js';
+export { findCluster, surveyReplicas } from './stopped/survey.js';

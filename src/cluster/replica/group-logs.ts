@@ -1,122 +1,127 @@
 /**
- * Decides which groups of an opened cluster can continue unaided, and how to recover the others.
+ * Compares the logs that some opened nodes have of one group: whether they can elect a leader,
+ * which log is best, and whether it provably has every accepted entry. The nodes must not have
+ * started, since a start hands the entries to the replicas.
  *
- *   a quorum can elect a leader        nothing to do: damage heals by consensus
- *   one node has every accepted entry  it continues as the only voter, the others as learners
- *   an unreachable node may have them  THEMIS_UNAVAILABLE, until that node is back
- *   anything else                      THEMIS_LOG_UNKNOWN; `unsafe-recover` takes the best log
- *
- * A log, or its state, has every accepted entry when the voters that may hold more are too few to
- * commit. The other voters' log ends come from their logs, or from the file that they wrote when
- * they closed (log-ends.ts).
+ * A log, or a state without one, has every accepted entry when the voters that may hold more are
+ * too few to commit. The other voters' log ends come from their logs, or from the file that they
+ * wrote when they closed (log-ends.ts).
  */
 
-import { type MemberName, quorumsOf, votersOf } from '../../protocols/consensus/index.js';
-import { must, ThemisError } from '../../runtime/base/index.js';
-import { type Backend, damageText } from '../../store/core/index.js';
+import {
+  GroupLog,
+  type MemberName,
+  quorumsOf,
+  type RecoveredGroup,
+  votersOf,
+} from '../../protocols/consensus/index.js';
+import { must } from '../../runtime/base/index.js';
+import type { Backend } from '../../store/core/index.js';
 import type { ClusterNode } from './cluster-node.js';
 import { canElect } from './election-rehearsal.js';
 import { endsAfter, type LogEnd, unknownEnd } from './log-ends.js';
-import type { MissingNode } from './lost-nodes.js';
 import {
   bestLog,
   endOf,
   type ForcedGroup,
   forceGroup,
+  isSame,
   logAfterState,
   newestMembership,
   type RepairedLog,
   repairedLog,
 } from './unsafe-recover.js';
 
-export interface VerdictOptions {
+export interface OpenedLogs {
   readonly backend: Pick<Backend, 'kernel' | 'random'>;
-  /** Nodes that have their data. */
   readonly nodes: readonly ClusterNode[];
-  /** The others. */
-  readonly missing: readonly MissingNode[];
-  /** The stored log ends of the other nodes, by node and group. */
-  readonly lostEnds: ReadonlyMap<number, readonly LogEnd[]>;
-  readonly groups: number;
-  /** A majority of the nodes is lost, and the others continue without it. */
-  readonly isMajorityLost: boolean;
-  /** An earlier attempt decided that the nodes hold every accepted entry. */
-  readonly haveAll: boolean;
-  /** Acknowledged writes may be discarded. */
-  readonly isUnsafe: boolean;
-  readonly notes: string[];
+  /** The stored log ends of lost nodes, by node and group. */
+  readonly lostEnds?: ReadonlyMap<number, readonly LogEnd[]>;
+}
+
+/** The result of comparing one group's logs. */
+export interface GroupLogs {
+  readonly group: number;
+  /** The node with the best log, and the last entry of that log. */
+  readonly node: number;
+  readonly lastIndex: number;
+  readonly canElect: boolean;
+  /** The best log has every accepted entry. */
+  readonly hasAll: boolean;
+  /** The best log names a single voter, as after an earlier recovery. */
+  readonly hasOneVoter: boolean;
+  /** Returns the state with which `node` continues as the only voter. */
+  readonly force: () => ForcedGroup;
+}
+
+/** `node` has the log that contradicts most others. */
+export interface ForkedLogs {
+  readonly node: number;
+  readonly others: readonly number[];
 }
 
 interface NodeLog extends RepairedLog {
   readonly node: ClusterNode;
 }
 
-/** By node and group, the state from which a sole voter continues. Throws THEMIS_LOG_UNKNOWN. */
-export function forcedGroups(
-  options: VerdictOptions,
-): ReadonlyMap<ClusterNode, ReadonlyMap<number, ForcedGroup>> {
-  const forced = new Map<ClusterNode, Map<number, ForcedGroup>>();
-  for (let group = 0; group < options.groups; group++) {
-    const best = forcedLog(options, group);
-    if (best === null) continue;
-    const { kernel } = options.backend.kernel;
-    const others = options.nodes.filter((node) => node !== best.node).map(({ self }) => self);
-    const own = forced.get(best.node) ?? new Map<number, ForcedGroup>();
-    forced.set(best.node, own.set(group, forceGroup(best, best.node.self, others, kernel)));
-  }
-  return forced;
+/** For a cluster in which every node holds every group. Null if no node has a journal of it. */
+export function compareLogs(logs: OpenedLogs, group: number): GroupLogs | null {
+  return compare(logs, group, () => true);
 }
 
-/** How a group goes on among some of its nodes. */
-export interface SurvivingGroup {
-  readonly group: number;
-  /** The node with the best log, and the last entry of that log. */
-  readonly node: number;
-  readonly lastIndex: number;
-  /** Null when the nodes can elect a leader. */
-  readonly forced: ForcedGroup | null;
-}
-
-/** Null when none of the nodes has a replica of the group; with `mayBeEmpty`, a journal of it. */
-export function survivingGroup(
-  given: Omit<Found, 'lostEnds'>,
+/**
+ * For a cluster that places each group on some of its nodes; the others have an empty journal.
+ * Null if no node has a replica. With `mayBeEmpty`, an empty journal counts as one.
+ */
+export function compareReplicas(
+  { backend, nodes: all }: OpenedLogs,
   group: number,
   mayBeEmpty: boolean,
-): SurvivingGroup | null {
-  const all = { ...given, nodes: given.nodes.filter(({ hosts }) => hosts[group] !== undefined) };
-  const { kernel } = all.backend.kernel;
-  const isMember = (self: MemberName, { recovered }: Pick<RepairedLog, 'recovered'>): boolean => {
-    return newestMembership(recovered, kernel).members.some(({ node, incarnation }) => {
-      return node === self.node && incarnation === self.incarnation;
-    });
-  };
-  // Every node has a journal of every group; it is empty where the group has no replica.
-  const logs = logsOf(all, group);
-  const replicas = logs.filter((log) => isMember(log.self, log) && lastIndexOf(log.recovered) > 0);
-  const nodes = (replicas.length === 0 && mayBeEmpty ? logs : replicas).map(({ node }) => node);
-  const found = { ...all, nodes, lostEnds: new Map() };
-  const best = furthest(found, group);
+): GroupLogs | null {
+  const hosting = all.filter(({ hosts }) => hosts[group] !== undefined);
+  const replicas = hosting.filter((node) => hasReplica(backend, node, group));
+  const nodes = replicas.length === 0 && mayBeEmpty ? hosting : replicas;
+  return compare({ backend, nodes }, group, (node, best) => {
+    return node.recovered(group) !== null && isMember(backend, node.self, best.recovered);
+  });
+}
+
+export function hasReplica(backend: OpenedLogs['backend'], node: ClusterNode, group: number) {
+  const recovered = node.recovered(group);
+  return (
+    recovered !== null && isMember(backend, node.self, recovered) && lastIndexOf(recovered) > 0
+  );
+}
+
+function isMember({ kernel }: OpenedLogs['backend'], self: MemberName, log: RecoveredGroup) {
+  return newestMembership(log, kernel.kernel).members.some((member) => isSame(member, self));
+}
+
+/** `learns`: whether another node stays in the group, as a learner, when the best log is forced. */
+function compare(
+  logs: OpenedLogs,
+  group: number,
+  learns: (node: ClusterNode, best: NodeLog) => boolean,
+): GroupLogs | null {
+  const { kernel } = logs.backend.kernel;
+  const best = furthest(logs, group);
   if (best === null) return null;
   const { self } = best.node;
-  const others = nodes
-    .map((node) => node.self)
-    .filter((one) => one !== self && isMember(one, best));
-  const forced = canContinue(found, group) ? null : forceGroup(best, self, others, kernel);
-  return { group, node: self.node, lastIndex: endOf(best.recovered).index, forced };
+  const learners = logs.nodes
+    .filter((node) => node !== best.node && learns(node, best))
+    .map((node) => node.self);
+  return {
+    group,
+    node: self.node,
+    lastIndex: endOf(best.recovered).index,
+    canElect: canContinue(logs, group),
+    hasAll: hasAll(best, logs, group),
+    hasOneVoter: votersOf(newestMembership(best.recovered, kernel)).length === 1,
+    force: () => forceGroup(best, self, learners, kernel),
+  };
 }
 
-/** Whether, for each group, a remaining node holds every accepted entry. */
-export function haveAll(options: Found & Pick<VerdictOptions, 'groups'>) {
-  for (let group = 0; group < options.groups; group++) {
-    const best = furthest(options, group);
-    if (best === null || !hasAll(best, options, group)) return false;
-  }
-  return true;
-}
-
-type Found = Pick<VerdictOptions, 'backend' | 'nodes' | 'lostEnds'>;
-
-function logsOf({ nodes }: Pick<Found, 'nodes'>, group: number) {
+function journalsOf({ nodes }: OpenedLogs, group: number) {
   return nodes.flatMap((node) => {
     const recovered = node.recovered(group);
     return recovered === null ? [] : [{ node, self: node.self, recovered }];
@@ -124,102 +129,91 @@ function logsOf({ nodes }: Pick<Found, 'nodes'>, group: number) {
 }
 
 /** The log, or the state without one, that has the newest entries. */
-function furthest(found: Found, group: number): NodeLog | null {
-  const { kernel } = found.backend.kernel;
-  const logs = logsOf(found, group);
-  const all = logs.map(({ recovered }) => recovered);
+function furthest(logs: OpenedLogs, group: number): NodeLog | null {
+  const { kernel } = logs.backend.kernel;
+  const journals = journalsOf(logs, group);
+  const all = journals.map(({ recovered }) => recovered);
   return bestLog([
-    ...logs.map(({ node, recovered }) => ({ node, ...repairedLog(recovered, all) })),
-    ...logs.map(({ node, recovered }) => {
+    ...journals.map(({ node, recovered }) => ({ node, ...repairedLog(recovered, all) })),
+    ...journals.map(({ node, recovered }) => {
       const applied = must(node.hosts[group], 'a node has every group').openedEnd;
       return { node, ...logAfterState(recovered, applied, kernel) };
     }),
   ]);
 }
 
-/** Whether those of the nodes that have a journal of the group can elect its leader. */
-export function canContinue(found: Omit<Found, 'lostEnds'>, group: number): boolean {
-  const { random } = found.backend;
-  const { kernel } = found.backend.kernel;
-  const candidates = logsOf(found, group);
+/** Whether the nodes that have a journal of the group can elect its leader. */
+export function canContinue(logs: OpenedLogs, group: number): boolean {
+  const { random } = logs.backend;
+  const { kernel } = logs.backend.kernel;
+  const candidates = journalsOf(logs, group);
   const isUnsure = candidates.some(({ recovered }) => {
     if (!recovered.tailKnown || endOf(recovered).index < lastIndexOf(recovered)) return true;
-    // Nodes that came back without their data do not vote yet.
+    // A node that rejoined without its data has another incarnation than the voter.
     const voters = votersOf(newestMembership(recovered, kernel));
-    const present = voters.filter((voter) => nodeNamed(found, voter) !== undefined);
+    const present = voters.filter((voter) => nodeNamed(logs, voter) !== undefined);
     return 2 * present.length <= voters.length;
   });
   return !isUnsure || canElect(group, candidates, { kernel, random });
 }
 
-function nodeNamed({ nodes }: Pick<Found, 'nodes'>, { node, incarnation }: MemberName) {
-  return nodes.find(({ self }) => self.node === node && self.incarnation === incarnation);
-}
-
-/** The log that becomes the group's, or null when the group can continue unaided. */
-function forcedLog(options: VerdictOptions, group: number): NodeLog | null {
-  const { isMajorityLost, isUnsafe, notes } = options;
-  if (!isMajorityLost && canContinue(options, group)) return null;
-  const best = furthest(options, group);
-  if (best === null) return null;
-  const owner = `node ${best.node.self.node}`;
-  const { index } = endOf(best.recovered);
-  if (options.haveAll || hasAll(best, options, group)) {
-    // After an earlier recovery the node is the only voter, and what that one gave up stays lost.
-    const voters = votersOf(newestMembership(best.recovered, options.backend.kernel.kernel));
-    const isAlone = voters.length === 1 && options.missing.length > 0;
-    const note = `Damage to the logs cost no write: ${owner} has all entries of group ${group}.`;
-    if (!isAlone) notes.push(note);
-    return best;
-  }
-  if (!isMajorityLost && !isUnsafe) throw unknownLog(group, options, owner, index);
-  const why = isMajorityLost ? 'A majority was lost' : 'Damage hides how the logs ended';
-  notes.push(
-    `${why}: group ${group} goes on from what ${owner} has, up to entry ${index}. Acknowledged ` +
-      'writes behind it may be gone.',
-  );
-  return best;
+function nodeNamed({ nodes }: OpenedLogs, name: MemberName): ClusterNode | undefined {
+  return nodes.find(({ self }) => isSame(self, name));
 }
 
 /**
- * True only if no quorum has accepted an entry that this log lacks. A `never` quorum is also
- * smaller than any quorum of the membership one change before.
+ * True only if no quorum has accepted an entry that this log lacks. The bound is the `never`
+ * quorum, which is no larger than a write quorum of this membership or of the previous one.
  */
-function hasAll({ recovered }: NodeLog, found: Found, group: number): boolean {
-  const { lostEnds, backend } = found;
+function hasAll({ recovered }: NodeLog, logs: OpenedLogs, group: number): boolean {
   const end = endOf(recovered);
-  const membership = newestMembership(recovered, backend.kernel.kernel);
-  const uncertain = votersOf(membership).filter(({ node, incarnation }) => {
-    const voter = nodeNamed(found, { node, incarnation });
-    return endsAfter(voter?.logEnd(group) ?? lostEnds.get(node)?.[group] ?? unknownEnd, end);
+  const membership = newestMembership(recovered, logs.backend.kernel.kernel);
+  const uncertain = votersOf(membership).filter((voter) => {
+    const known = nodeNamed(logs, voter)?.logEnd(group) ?? logs.lostEnds?.get(voter.node)?.[group];
+    return endsAfter(known ?? unknownEnd, end);
   });
   return uncertain.length < quorumsOf(membership).never;
 }
 
-function lastIndexOf({ blocks, baseIndex }: RepairedLog['recovered']): number {
+function lastIndexOf({ blocks, baseIndex }: RecoveredGroup): number {
   return blocks.at(-1)?.lastIndex ?? baseIndex;
 }
 
-function unknownLog(
-  group: number,
-  { nodes, missing }: VerdictOptions,
-  owner: string,
-  index: number,
-): ThemisError {
-  const isAnyAway = missing.some(({ kind }) => kind === 'away');
-  const damages = [
-    ...missing.map(({ node, why }) => `node ${node}: ${why}`),
-    ...nodes.flatMap(({ self, report }) =>
-      report.damages.map((damage) => `node ${self.node}: ${damageText(damage)}`),
-    ),
-  ];
-  const advice = isAnyAway
-    ? 'A node that does not open now may have them: mend what keeps it away, and open again. Or '
-    : 'Put the damaged files back, or ';
-  return new ThemisError(
-    isAnyAway ? 'THEMIS_UNAVAILABLE' : 'THEMIS_LOG_UNKNOWN',
-    `Too many logs are damaged to say how group ${group} ended (${damages.join('; ')}). The best ` +
-      `one is that of ${owner}, up to entry ${index}; acknowledged writes behind it may be lost. ` +
-      `${advice}go on from that log with recovery: 'unsafe-recover'.`,
-  );
+/**
+ * Finds the node of a copy of the cluster that was written separately. Its identity and its starts
+ * may be those of the right node, but logs of one history agree in committed entries, and in
+ * entries of one ballot. `counts` selects the logs to compare.
+ */
+export function findFork(
+  nodes: readonly ClusterNode[],
+  counts: (node: ClusterNode, group: number) => boolean = () => true,
+): ForkedLogs | null {
+  const areForked = (a: ClusterNode, b: ClusterNode): boolean =>
+    a.hosts.some(({ group }) => {
+      const [one, other] = [a.recovered(group), b.recovered(group)];
+      if (one === null || other === null) return false;
+      return disagree(one, other) && counts(a, group) && counts(b, group);
+    });
+  const forks = nodes.map((node): ForkedLogs => {
+    const others = nodes.filter((other) => other !== node && areForked(node, other));
+    return { node: node.self.node, others: others.map(({ self }) => self.node) };
+  });
+  const [fork] = forks.sort((a, b) => b.others.length - a.others.length);
+  return fork === undefined || fork.others.length === 0 ? null : fork;
+}
+
+function disagree(a: RecoveredGroup, b: RecoveredGroup): boolean {
+  const [one, other] = [logOf(a), logOf(b)];
+  // An earlier unsafe recovery may have discarded the entries after a hole.
+  const shared = Math.min(one.wholeTo, other.wholeTo);
+  const committed = Math.min(shared, a.commitIndex, b.commitIndex);
+  return [committed, shared].some((index) => {
+    const [mine, theirs] = [one.nameAt(index), other.nameAt(index)];
+    if (mine === null || theirs === null || mine.chain === theirs.chain) return false;
+    return index === committed || mine.ballot === theirs.ballot;
+  });
+}
+
+function logOf({ baseIndex, baseBallot, baseChain, blocks }: RecoveredGroup): GroupLog {
+  return new GroupLog({ index: baseIndex, ballot: baseBallot, chain: baseChain }, blocks);
 }

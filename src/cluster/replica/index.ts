@@ -3,20 +3,21 @@
  * Invariants: a node sends no promise or acknowledgement before its log has synced it.
  */
 export { ClusterNode } from './cluster-node.js';
-export { refuseForks } from './forked-logs.js';
 export {
   canContinue,
-  forcedGroups,
-  haveAll,
-  type SurvivingGroup,
-  survivingGroup,
+  compareLogs,
+  compareReplicas,
+  type ForkedLogs,
+  findFork,
+  type GroupLogs,
+  hasReplica,
+  type OpenedLogs,
 } from './group-logs.js';
 export { readLogEnds } from './log-ends.js';
 export {
   checkRemains,
   isAway,
   lastBootOf,
-  type MissingNode,
   requireMovable,
   setAside,
 } from './lost-nodes.js';

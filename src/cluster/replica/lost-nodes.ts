@@ -14,14 +14,6 @@ import {
 } from '../../store/core/index.js';
 import type { ClusterPorts } from './sealed-file.js';
 
-/** A node that does not participate with its previous data. */
-export interface MissingNode {
-  /** `lost`: its data is gone, damaged or old. `away`: its drive fails; its data may be intact. */
-  readonly kind: 'lost' | 'away';
-  readonly node: number;
-  readonly why: string;
-}
-
 /**
  * The last start in a node's superblock, 0 for none, or why it is unknown. Throws THEMIS_IO when
  * the drive returns no block of the file, which proves nothing about its contents.

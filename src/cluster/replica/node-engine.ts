@@ -11,10 +11,11 @@ import {
   type NodeBoot,
   type NodeMembership,
   type SlotMap,
+  shardTitle,
   type ValueRisk,
 } from '../../protocols/metadata/index.js';
 import type { TransactionPeer } from '../../protocols/transaction/index.js';
-import type { ThemisError } from '../../runtime/base/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import { limits, type ThemisOptions } from '../../runtime/config/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
 import { type Network, systemFailure } from '../../runtime/io/index.js';
@@ -31,12 +32,13 @@ import {
 } from '../../store/contract/index.js';
 import {
   type Backend,
+  damageText,
   type EngineMetrics,
   firstMembership,
   type Metrics,
 } from '../../store/core/index.js';
 import type { ClusterNode } from './cluster-node.js';
-import { whyHelpless } from './lone-verdict.js';
+import { canContinue } from './group-logs.js';
 import { handOver, MembershipReconciler } from './membership-reconciler.js';
 import { metadataStoreOn } from './metadata-port.js';
 import type { EngineMachine, NodeMachine } from './node-machine.js';
@@ -241,7 +243,15 @@ export class NodeEngine {
 
   /** Before `start`: why the node can never serve without other nodes, or null. */
   whyHelpless(directory: string): ThemisError | null {
-    return whyHelpless(this.node, this.#machine.own, directory);
+    const { node } = this;
+    const logs = { backend: this.#machine.own, nodes: [node] };
+    const host = node.hosts.find(({ group }) => !canContinue(logs, group));
+    if (host === undefined) return null;
+    const damages = node.report.damages.map((damage) => ` ${damageText(damage)}.`).join('');
+    const message =
+      `${shardTitle(host.group)} gets no leader: its log may lack acknowledged writes.${damages} ` +
+      `Put the missing files back, or go on from what is left: themis cluster recover ${directory}.`;
+    return new ThemisError('THEMIS_LOG_UNKNOWN', message);
   }
 
   get isRunning(): boolean {

@@ -154,6 +154,6 @@ export function newestMembership(
   return newest;
 }
 
-function isSame(a: MemberName, b: MemberName): boolean {
+export function isSame(a: MemberName, b: MemberName): boolean {
   return a.node === b.node && a.incarnation === b.incarnation;
 }

@@ -172,6 +172,38 @@ test('a recovered copy does not start while the nodes that it gave up are a majo
   }
 });
 
+test('folders of copies that were written separately are not recovered together', async () => {
+  const world = new NodeWorld(3);
+  const all = [1, 2, 3];
+  const write = async (value: string): Promise<void> => {
+    await world.startAll(all);
+    const client = await clientOf(world);
+    await putAll(client, value);
+    await client.close();
+    await caughtUp(world);
+    for (const node of all) await world.stop(node);
+  };
+  try {
+    await write('common');
+    for (const node of all)
+      cpSync(world.folder(node), join(world.root, `copy-${node}`), { recursive: true });
+    await write('one');
+    const forked = join(world.root, 'forked');
+    renameSync(world.folder(1), forked);
+    for (const node of all) {
+      rmSync(world.folder(node), { recursive: true, force: true });
+      renameSync(join(world.root, `copy-${node}`), world.folder(node));
+    }
+    await write('other');
+    const folders = [forked, world.folder(2)];
+    const refusal = await planRecovery(world.machine, folders, signal).catch(String);
+    assert.match(String(refusal), `${forked} has other writes than ${world.folder(2)}`);
+    assert.is(await outcome(recoverCluster(world.machine, folders)), 'THEMIS_FOLDER_FOREIGN');
+  } finally {
+    await world.close();
+  }
+});
+
 for (const moment of ['logged', 'known', 'joined'] as const) {
   test(`a survivor finishes a split that it had only ${moment}`, async () => {
     const world = new NodeWorld(3);

@@ -19,6 +19,7 @@ import { type Backend, inWords, type Metrics } from '../../../store/core/index.j
 import { type ShardReplica, tooWideFor } from '../../replica/index.js';
 import { RoutedStore } from '../../router/index.js';
 import { placedShards } from '../observe/health-watch.js';
+import { findingText, type StartFinding } from '../stopped/findings.js';
 import type { Cluster } from './cluster.js';
 
 export interface ClusterStoreDeps {
@@ -35,8 +36,7 @@ export interface ClusterStoreDeps {
   readonly metrics: Metrics;
   readonly archive: ArchiveSlot;
   readonly recovery: RecoveryReport;
-  /** Problems that the open found at the nodes, as sentences. */
-  readonly notes: readonly string[];
+  readonly findings: readonly StartFinding[];
   /** Closes the nodes and their shared resources. */
   readonly shutDown: () => Promise<void>;
 }
@@ -124,7 +124,7 @@ export class ClusterStore extends RoutedStore {
   health(): Health {
     const { cluster } = this;
     const { backend, slots, options } = this.#deps;
-    const notes = [...this.#deps.notes, ...this.archive.findings];
+    const notes = [...this.#deps.findings.map(findingText), ...this.archive.findings];
     const caveats = [
       ...caveatsOf(backend.kernel.kernel.name, 'This store'),
       ...tooWideFor(cluster.nodes.length, options),

@@ -9,20 +9,24 @@ import {
 } from '../../../runtime/config/index.js';
 import {
   backgroundFilesOver,
+  makeWithParents,
   pause,
   systemFailure,
   type Timers,
 } from '../../../runtime/io/index.js';
+import { identityBytes } from '../../../storage/wal/index.js';
+import { ArchiveSlot, createLeases, type RecoveryReport } from '../../../store/contract/index.js';
 import {
-  ArchiveSlot,
-  createLeases,
-  type RecoveryReport,
-  skipLostVersions,
-} from '../../../store/contract/index.js';
-import { type ClusterBackends, damageText } from '../../../store/core/index.js';
-import { type NodeMachine, nodeTelemetry, observeNodes } from '../../replica/index.js';
+  type Backend,
+  type ClusterBackends,
+  checkFolderAt,
+  damageText,
+} from '../../../store/core/index.js';
+import { type NodeMachine, nodeTelemetry, observeNodes, portsOf } from '../../replica/index.js';
+import { initialManifest } from '../stopped/cluster-folder.js';
+import type { StartFinding } from '../stopped/findings.js';
+import { type FoundCluster, findCluster } from '../stopped/survey.js';
 import { Cluster } from './cluster.js';
-import { findOrCreate, prepareLocation } from './cluster-location.js';
 import { ClusterStore } from './cluster-store.js';
 import { ClusterStart } from './start-cluster.js';
 
@@ -64,17 +68,18 @@ async function openAll(
 ): Promise<ClusterStore> {
   const { own: backend, network } = backends;
   const beganMs = backend.clock.monotonicMs();
-  prepareLocation(backend, options);
+  const { kind } = checkFolderAt('replicas', backend.fileSystem, options.location, options);
+  if (kind === 'missing') makeWithParents(backend.fileSystem, options.location);
   undo.add(await backend.lock(options.location));
   const { manifest, isManifestLost } = findOrCreate(backend, options);
   checkReplicasObjective(options.slo, manifest.nodes);
-  const mended = options.readOnly ? '. An open without readOnly writes it' : ' and was written';
-  const notes = isManifestLost ? [`The file cluster was lost${mended} again.`] : [];
+  const findings: StartFinding[] = [];
+  if (isManifestLost) findings.push({ kind: 'cluster file lost', isRewritten: !options.readOnly });
   const cluster = new Cluster(manifest, backend);
   undo.add(() => cluster.close());
   const telemetry = nodeTelemetry(manifest.groups, backend, 'database');
   const machine = machineOf(backends, options);
-  const deps = { options, backend, machine, network, telemetry, cluster, manifest, notes };
+  const deps = { options, backend, machine, network, telemetry, cluster, manifest, findings };
   const start = new ClusterStart(deps);
   await start.run();
   const leases = createLeases(backend, options, telemetry.metrics);
@@ -111,17 +116,37 @@ async function openAll(
     metrics,
     archive,
     recovery: recoveryReport(cluster, backend.clock.monotonicMs() - beganMs),
-    notes,
+    findings,
     shutDown: () => undo.run(),
   });
   await store.whenServed();
   await whenSettled(cluster, backend.timers);
-  if (start.wasUnsafe && !options.readOnly) await skipLostVersions(store, backend.clock.wallMs());
+  if (!options.readOnly) await start.finishRecovery(store);
   // Elections and unfinished transactions add entries to the copied logs that the real ones lack.
   await store.watches.fixEra(options.readOnly ? 1 + backend.random.stream('era').u32() : null);
   // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
   store.health();
   return store;
+}
+
+/** The existing cluster, or a new one built from the options. Writes nothing. */
+function findOrCreate(backend: Backend, options: ValidatedOptions): FoundCluster {
+  const { location, replicas, shards } = options;
+  const found = findCluster(portsOf(backend), location);
+  if (found === null) {
+    const id = Buffer.alloc(identityBytes);
+    backend.random.stream('cluster id').fill(id);
+    const shape = {
+      clusterId: id.toString('hex'),
+      nodes: replicas ?? 1,
+      groups: (shards ?? 1) + 1,
+    };
+    return { manifest: initialManifest(shape, 'creating'), isManifestLost: false };
+  }
+  const { nodes, groups } = found.manifest;
+  if ((replicas ?? nodes) === nodes && (shards ?? groups - 1) === groups - 1) return found;
+  const message = `${location} is a cluster of ${nodes} replicas and ${groups - 1} shards.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 /** `getSync` and `snapshot` cannot wait for the transactions that a crash has left open. */

@@ -1,48 +1,51 @@
 /**
- * Starts the nodes of an embedded cluster, and acts as their operator: it founds the cluster,
+ * Starts the nodes of a store with replicas, and acts as their operator: it creates the cluster,
  * empties the folders of lost nodes, and recovers groups that cannot elect a leader.
  *
  *   1  open     nodes that have their data open their logs, and wait
- *   2  recover  only if they cannot elect a leader of every group; then step 1 again
+ *   2  recover  only if they cannot elect a leader of every group (stopped/); then step 1 again
  *   3  admit    they announce their starts and participate; lost nodes join as new incarnations
  */
 
 import type { NodeMembership } from '../../../protocols/metadata/index.js';
-import {
-  Deferred,
-  isThemisError,
-  messageOf,
-  type ThemisError,
-  Waiters,
-} from '../../../runtime/base/index.js';
+import { assert, Deferred, isThemisError, type ThemisError, Waiters } from '../../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
 import { type Network, RunDeadline, systemFailure } from '../../../runtime/io/index.js';
-import { type Backend, lostName, nodeFileName, memberName } from '../../../store/core/index.js';
+import { type PublicStore, skipLostVersions } from '../../../store/contract/index.js';
+import { type Backend, lostName, memberName, nodeFileName } from '../../../store/core/index.js';
 import {
   canContinue,
+  findFork,
   isAway,
   isDamage,
-  type MissingNode,
   NodeFolder,
   type NodeMachine,
   type NodeTelemetry,
   portsOf,
-  refuseForks,
   requireMovable,
   setAside,
 } from '../../replica/index.js';
 import { newestStarts } from '../directory/handshake.js';
 import { MemoryLinks } from '../memory-links.js';
-import { majorityLost, recoverNodes } from '../stopped/recover-replicas.js';
-import type { Cluster } from './cluster.js';
+import { unlinkDurably } from '../stopped/apply.js';
 import {
   type ClusterManifest,
   isWritten,
   nodeFolder,
   writeCluster,
 } from '../stopped/cluster-folder.js';
-import { type FoundNodes, findNodes } from '../stopped/survey.js';
+import {
+  causeText,
+  failedWith,
+  forkedLogs,
+  type MissingNode,
+  majorityLost,
+  type StartFinding,
+} from '../stopped/findings.js';
+import { recoverReplicas } from '../stopped/recover-replicas.js';
+import { type ReplicasSurvey, surveyReplicas } from '../stopped/survey.js';
+import type { Cluster } from './cluster.js';
 import { LocalNode, type StartStage } from './local-node.js';
 import { NodeReserves } from './node-reserves.js';
 
@@ -54,8 +57,8 @@ export interface ClusterStartDeps {
   readonly telemetry: NodeTelemetry;
   readonly cluster: Cluster;
   readonly manifest: ClusterManifest;
-  /** Receives a sentence for each problem that the start found. */
-  readonly notes: string[];
+  /** Receives each problem that the start finds. */
+  readonly findings: StartFinding[];
 }
 
 /** The nodes that were started together. */
@@ -65,13 +68,16 @@ interface StartAttempt {
   readonly nodes: readonly LocalNode[];
 }
 
+/**
+ * Invariants: no node votes before the logs were compared and found able to elect, or were
+ * recovered; the file `cluster` has the marks of a recovery before a node's folder changes, and
+ * keeps each until its work is done.
+ */
 export class ClusterStart {
   readonly #deps: ClusterStartDeps;
   readonly #changes = new Waiters();
   readonly #reserves: NodeReserves;
   #manifest: ClusterManifest;
-  /** Acknowledged writes may have been discarded. */
-  wasUnsafe = false;
 
   constructor(deps: ClusterStartDeps) {
     this.#deps = deps;
@@ -82,9 +88,9 @@ export class ClusterStart {
   /** Resolves when every group has a leader. The caller closes the cluster after a failure. */
   async run(): Promise<void> {
     const { cluster } = this.#deps;
-    const seen = this.#find();
+    const seen = this.#survey();
     await this.#reserves.releaseIfShort();
-    const found = this.#orCopies(seen);
+    const found = this.#orOldCopies(seen);
     const { nodes, isTakenOver } = this.#manifest;
     const mayElect = 2 * found.present.length > nodes && !isTakenOver;
     const first = mayElect ? await this.#open(found, nodes) : null;
@@ -111,32 +117,41 @@ export class ClusterStart {
     const newest = newestStarts(this.#manifest.starts, starts);
     const isSettled = this.#manifest.state === 'created' && !this.#manifest.isTakenOver;
     const full = this.#writeIfRoom({ state: 'created', isTakenOver: false, starts: newest });
-    // The nodes have stored these starts, too.
+    // If only the starts have changed, the file can wait: the nodes have stored them, too.
     if (full !== null && !isSettled) throw full;
   }
 
-  #find(manifest = this.#manifest): FoundNodes {
-    const { backend, options } = this.#deps;
-    return findNodes(portsOf(backend), options.location, manifest);
+  /** After a recovery that may have lost writes, raises the versions above those of the writes. */
+  async finishRecovery(store: PublicStore): Promise<void> {
+    const { state, isTakenOver, mustRaiseVersions } = this.#manifest;
+    assert(state === 'created' && !isTakenOver, 'every group has a leader');
+    if (!mustRaiseVersions) return;
+    await skipLostVersions(store, this.#deps.backend.clock.wallMs());
+    // On a full disk the mark stays, and the next open raises the versions once more.
+    this.#writeIfRoom({ mustRaiseVersions: false });
   }
 
-  /** Where only old copies are left, an unsafe recovery uses them and gives up the other nodes. */
-  #orCopies(found: FoundNodes): FoundNodes {
+  #survey(manifest = this.#manifest): ReplicasSurvey {
+    const { backend, options } = this.#deps;
+    return surveyReplicas(portsOf(backend), options.location, manifest);
+  }
+
+  /** If only old copies are left, an unsafe recovery uses them and fences the other nodes. */
+  #orOldCopies(found: ReplicasSurvey): ReplicasSurvey {
     if (found.present.length > 0) return found;
-    const { present, missing } = this.#find({ ...this.#manifest, starts: [] });
+    const { present, missing } = this.#survey({ ...this.#manifest, starts: [] });
     if (present.length === 0) return found;
     const { nodes, starts } = this.#manifest;
-    const { options, notes } = this.#deps;
+    const { options, findings } = this.#deps;
     if (options.recovery !== 'unsafe-recover') throw majorityLost(nodes, found.missing, true);
     const incarnations = this.#manifest.incarnations.map((lowest, at) => {
       const start = starts.find(({ node }) => node === at + 1);
       const isGivenUp = missing.some(({ node }) => node === at + 1);
       return isGivenUp ? Math.max(lowest, (start?.incarnation ?? lowest) + 1) : lowest;
     });
-    this.#write({ starts: [], incarnations });
-    this.wasUnsafe = true;
-    notes.push('The store went on from old copies of its nodes; later writes are gone.');
-    return this.#find();
+    this.#write({ starts: [], incarnations, mustRaiseVersions: true });
+    findings.push({ kind: 'old copies used' });
+    return this.#survey();
   }
 
   #write(change: Partial<ClusterManifest>): void {
@@ -145,7 +160,7 @@ export class ClusterStart {
     writeCluster(portsOf(backend), options.location, this.#manifest);
   }
 
-  /** Returns the error of a full disk, which leaves the old file. */
+  /** Returns the error of a full disk, after which the old file remains; otherwise null. */
   #writeIfRoom(change: Partial<ClusterManifest>): ThemisError | null {
     try {
       this.#write(change);
@@ -157,7 +172,7 @@ export class ClusterStart {
     }
   }
 
-  /** The file may lie on another disk than the nodes; one that is up to date needs no space. */
+  /** The file's disk may be full while the nodes' disks are not. A current file is enough then. */
   async #writeBeforeNodes(): Promise<void> {
     if (this.#writeIfRoom({}) === null) return;
     await this.#reserves.release();
@@ -168,14 +183,14 @@ export class ClusterStart {
   }
 
   /** Step 1. Ends early when no majority of `voters` nodes remains. */
-  async #open({ present }: FoundNodes, voters: number): Promise<StartAttempt> {
+  async #open({ present }: ReplicasSurvey, voters: number): Promise<StartAttempt> {
     const { backend, network } = this.#deps;
     await this.#writeBeforeNodes();
     // All nodes answer the first round of gossip, so that none waits for a second.
     const listening = new Deferred<void>();
     const links = new MemoryLinks(network, backend.timers, listening.promise);
     const admitted = new Deferred<void>();
-    const started = present.map(async (membership) => {
+    const started = present.map(async ({ membership }) => {
       const node = this.#add({ links, admitted }, membership.self.node);
       await node.start(() => this.#store(membership));
       return node;
@@ -186,50 +201,51 @@ export class ClusterStart {
     return { links, admitted, nodes };
   }
 
-  /** Throws THEMIS_FOLDER_FOREIGN for logs that must not meet in an election or a recovery. */
+  /** Throws THEMIS_FOLDER_FOREIGN for logs that contradict each other. */
   #canElect({ nodes }: StartAttempt): boolean {
     const { backend, cluster, options } = this.#deps;
     const opened = nodes.flatMap(
       ({ stage, storage }) => (stage.kind === 'opened' && storage) || [],
     );
-    refuseForks(opened, (node) => nodeFolder(options.location, node));
+    const fork = findFork(opened);
+    if (fork !== null) throw forkedLogs(fork, (node) => nodeFolder(options.location, node));
     if (2 * opened.length <= this.#manifest.nodes) return false;
     return cluster.numbers.every((group) => canContinue({ backend, nodes: opened }, group));
   }
 
-  async #recover(found: FoundNodes) {
-    const { cluster, machine, options, notes } = this.#deps;
+  async #recover(found: ReplicasSurvey) {
+    const { cluster, machine, options, findings } = this.#deps;
     await cluster.stopNodes();
     await this.#reserves.releaseIfShort();
-    const before = await recoverNodes({
+    const before = await recoverReplicas(found, {
       machine,
-      folderOf: (node) => nodeFolder(options.location, node),
-      ...found,
+      location: options.location,
+      manifest: this.#manifest,
       isUnsafe: options.recovery === 'unsafe-recover',
-      isTakenOver: this.#manifest.isTakenOver,
-      decided: (isTakenOver) => this.#write({ isTakenOver }),
-      stored: (node) => this.#unlink(node, [memberName]),
-      notes,
+      mark: (marks) => this.#write(marks),
+      findings,
     });
-    this.wasUnsafe ||= options.recovery === 'unsafe-recover' && !this.#manifest.isTakenOver;
     await this.#reserves.releaseIfShort();
-    const after = this.#find();
+    const after = this.#survey();
+    // The fences hide the original causes.
     const missing = after.missing.map((now) => {
-      return { ...now, why: before.find(({ node }) => node === now.node)?.why ?? now.why };
+      return { ...now, cause: before.find(({ node }) => node === now.node)?.cause ?? now.cause };
     });
     const voters = after.present.length;
     return { attempt: await this.#open(after, voters), missing, voters };
   }
 
-  async #rejoin(attempt: StartAttempt, { node: number, why }: MissingNode): Promise<LocalNode> {
+  async #rejoin(attempt: StartAttempt, { node: number, cause }: MissingNode): Promise<LocalNode> {
     const { backend, options } = this.#deps;
+    const directory = nodeFolder(options.location, number);
     const node = this.#add(attempt, number);
-    node.lostBecause = why;
+    node.lostBecause = cause;
     await node.start(async () => {
-      requireMovable(backend, nodeFolder(options.location, number), why);
-      // Without these files the folder stays lost, wherever the move is interrupted.
-      this.#unlink(number, [memberName, nodeFileName]);
-      setAside(backend, nodeFolder(options.location, number));
+      requireMovable(backend, directory, causeText(cause));
+      // Without these files the next open finds the node lost, wherever the move is interrupted.
+      for (const name of [memberName, nodeFileName])
+        unlinkDurably(backend.fileSystem, directory, name);
+      setAside(backend, directory);
     });
     return node;
   }
@@ -264,19 +280,9 @@ export class ClusterStart {
     const folder = await NodeFolder.open(directory, machine);
     try {
       await folder.write(membership);
-      this.#unlink(membership.self.node, [memberName]);
+      unlinkDurably(machine.fileSystem, directory, memberName);
     } finally {
       await folder.close();
-    }
-  }
-
-  #unlink(node: number, names: readonly string[]): void {
-    const { fileSystem } = this.#deps.backend;
-    const directory = nodeFolder(this.#deps.options.location, node);
-    for (const name of names) {
-      if (fileSystem.stat(`${directory}/${name}`) === null) continue;
-      fileSystem.unlink(`${directory}/${name}`);
-      fileSystem.syncDirectory(directory);
     }
   }
 
@@ -292,13 +298,13 @@ export class ClusterStart {
     while (this.#hasMajority(nodes, voters) && nodes.some(isBusy)) await this.#changes.wait();
   }
 
-  /** Throws the error of a node that the others cannot continue without. */
+  /** Also throws like `#checkErrors`. */
   #hasMajority(nodes: readonly LocalNode[], voters: number): boolean {
     this.#checkErrors(nodes);
     return 2 * nodes.filter((node) => missingOf(node).length === 0).length > voters;
   }
 
-  /** Nodes without space have lost nothing: where they make the majority, space is the way out. */
+  /** Throws THEMIS_DISK_FULL if nodes on full disks would complete a majority: they lost no data. */
   #checkRoom(nodes: readonly LocalNode[], voters: number): void {
     const full = nodes.flatMap(({ stage }) => {
       const failure = stage.kind === 'stopped' ? systemFailure('Opening', stage.error) : null;
@@ -308,6 +314,7 @@ export class ClusterStart {
     if (2 * left <= voters && 2 * (left + full.length) > voters) throw full[0];
   }
 
+  /** Throws the error of a stopped node, unless its drive or its files have caused the error. */
   #checkErrors(nodes: readonly LocalNode[]): void {
     for (const { stage } of nodes) {
       if (stage.kind !== 'stopped') continue;
@@ -327,28 +334,23 @@ export class ClusterStart {
   }
 
   #report(missing: readonly MissingNode[], nodes: readonly LocalNode[]): void {
-    const { backend, options, notes } = this.#deps;
+    const { backend, options, findings } = this.#deps;
     const away = [...missing, ...nodes.flatMap(missingOf)].filter(({ kind }) => kind === 'away');
-    for (const { number, lostBecause } of nodes) {
-      if (lostBecause === null || away.some(({ node }) => node === number)) continue;
-      // The later sentences of an error say what to do, which the store does by itself.
-      const cause = lostBecause.replace(/\.( [A-Z].*)?$/s, '');
+    for (const { number: node, lostBecause: cause } of nodes) {
+      if (cause === null || away.some((one) => one.node === node)) continue;
       if (options.readOnly) {
-        const when = 'It is rebuilt when the store is opened without readOnly';
-        notes.push(`Node ${number} has lost its data (${cause}). ${when}.`);
+        findings.push({ kind: 'node lost', node, cause });
         continue;
       }
-      const aside = `${nodeFolder(options.location, number)}/${lostName}`;
-      const kept = backend.fileSystem.stat(aside) === null ? '' : `; its old files lie in ${aside}`;
-      notes.push(`Node ${number} came back without its data (${cause})${kept}.`);
+      const aside = `${nodeFolder(options.location, node)}/${lostName}`;
+      const keptIn = backend.fileSystem.stat(aside) === null ? null : aside;
+      findings.push({ kind: 'node rejoined', node, cause, keptIn });
     }
-    for (const { node, why } of away) {
-      notes.push(`Node ${node} takes no part, since its folder cannot be used: ${why}`);
-    }
+    for (const { node, cause } of away) findings.push({ kind: 'node away', node, cause });
   }
 }
 
 function missingOf({ number: node, stage, lostBecause }: LocalNode): MissingNode[] {
-  if (stage.kind === 'stopped') return [{ kind: 'away', node, why: messageOf(stage.error) }];
-  return lostBecause === null ? [] : [{ kind: 'lost', node, why: lostBecause }];
+  if (stage.kind === 'stopped') return [{ kind: 'away', node, cause: failedWith(stage.error) }];
+  return lostBecause === null ? [] : [{ kind: 'lost', node, cause: lostBecause }];
 }

@@ -14,9 +14,9 @@ import { EventFile } from '../../../runtime/events/index.js';
 import { NodeFolder } from '../../replica/index.js';
 import type { NodeOptions } from '../node.js';
 import type { NodeEnvironment } from '../node-links.js';
+import { refuseRecovering } from '../stopped/apply.js';
 import { refuseGivenUpMajority } from './given-up-majority.js';
 import { NodeProcess } from './node-process.js';
-import { refuseRecovering } from '../stopped/recovery-mark.js';
 import { refuseTakenAddress } from './taken-address.js';
 
 /** Takes validated options. Throws when the node cannot listen; `whenReady` has later errors. */

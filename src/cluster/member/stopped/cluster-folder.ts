@@ -11,10 +11,11 @@
  *       32     1  cluster: 1 while it is being created, 2 after; member: the node's number
  *       33     1  nodes
  *       34     2  groups, the metadata shard included
- *       36     4  member: its incarnation; cluster: 1 while nodes take over (`isTakenOver`)
+ *       36     4  member: its incarnation; cluster: 1 for `isTakenOver`
  *       40   4*n  cluster: lowest incarnation of each node
  *       40  12*n  member: the newest start of each node that it stored: incarnation (4), boot (8)
- *      256  12*n  cluster: the same, as of the last open; zeros if that is unknown
+ *      252     4  cluster: 1 for `mustRaiseVersions`; earlier releases ignore it, and write 0
+ *      256  12*n  cluster: the newest start of each node, as of the last open; zeros if unknown
  *     4092     4  CRC32C of bytes [0, 4092)
  *
  * All integers are little-endian. `cluster` has the same fields in formats 1 and 2; the version
@@ -28,15 +29,16 @@ import {
 } from '../../../protocols/metadata/index.js';
 import { bufferOf, codeOf, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type FileSystem } from '../../../runtime/io/index.js';
+import type { FileSystem } from '../../../runtime/io/index.js';
 import type { BlockFormat } from '../../../runtime/kernel/index.js';
-import { hasOlderVersion, clusterName, isNodeName, memberName } from '../../../store/core/index.js';
+import { clusterName, hasOlderVersion, isNodeName, memberName } from '../../../store/core/index.js';
 import { type ClusterPorts, readBlock, writeBlock } from '../../replica/index.js';
 
 const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 2 };
 const memberFormat: BlockFormat = { magic: 'THEMISME', version: 1 };
 const states = { creating: 1, created: 2 } as const;
 const listOffset = 40;
+const raiseOffset = 252;
 const startsOffset = 256;
 const startBytes = 12;
 
@@ -47,14 +49,38 @@ export interface ClusterShape {
   readonly groups: number;
 }
 
-export interface ClusterManifest extends ClusterShape {
+/** The marks of an unfinished recovery (apply.ts). */
+export interface RecoveryMarks {
+  /**
+   * A minority has proved that it holds every write; its fences destroy that proof. True until
+   * every group has a leader.
+   */
+  readonly isTakenOver: boolean;
+  /** Writes may have been discarded. True until the versions have risen above theirs. */
+  readonly mustRaiseVersions: boolean;
+}
+
+export interface ClusterManifest extends ClusterShape, RecoveryMarks {
   readonly state: keyof typeof states;
   /** By node, from node 1. Files of an older incarnation are not used. */
   readonly incarnations: readonly number[];
-  /** These expose old copies while no node that knows better is there. */
+  /** They reveal an old copy of a node even if all nodes with newer starts are missing. */
   readonly starts: readonly NodeStart[];
-  /** See NodeRecovery. True until every group has a leader. */
-  readonly isTakenOver: boolean;
+}
+
+export function initialManifest(
+  shape: ClusterShape,
+  state: ClusterManifest['state'],
+): ClusterManifest {
+  const incarnations = new Array<number>(shape.nodes).fill(1);
+  return {
+    ...shape,
+    state,
+    incarnations,
+    starts: [],
+    isTakenOver: false,
+    mustRaiseVersions: false,
+  };
 }
 
 /** Also the node's address. */
@@ -99,6 +125,7 @@ export function readCluster(ports: ClusterPorts, location: string): ClusterManif
     }),
     starts: startsIn(view, startsOffset, shape),
     isTakenOver: view.getUint32(36, true) === 1,
+    mustRaiseVersions: view.getUint32(raiseOffset, true) === 1,
   };
 }
 
@@ -120,6 +147,7 @@ export function writeCluster(
   view.setUint8(33, manifest.nodes);
   view.setUint16(34, manifest.groups, true);
   view.setUint32(36, manifest.isTakenOver ? 1 : 0, true);
+  view.setUint32(raiseOffset, manifest.mustRaiseVersions ? 1 : 0, true);
   for (const [at, incarnation] of manifest.incarnations.entries()) {
     view.setUint32(listOffset + 4 * at, incarnation, true);
   }
@@ -151,7 +179,7 @@ function startsIn(view: DataView, first: number, { nodes }: ClusterShape): NodeS
   return starts.filter(({ boot }) => boot > 0);
 }
 
-/** The initial membership of a node in a new cluster, which the embedding process founds. */
+/** The initial membership of a node in a new store with replicas. */
 export function foundingMembership(
   { clusterId, nodes, groups }: ClusterShape,
   node: number,

@@ -1,32 +1,19 @@
 /**
- * Lets the stopped nodes that are left of a cluster go on without a majority.
- *
- *   1  plan    rehearse on copies, and list what may be lost
- *   2  mark    a file in each folder keeps its node from starting until step 6
- *   3  fence   each survivor stores that the others may not start with their data
- *   4  force   each group without a majority gets the node with its best log as the only voter
- *   5  record  the directory lists the others as fenced; versions rise above those that were lost
- *   6  unmark
- *
- * After an interruption, all steps are repeated.
+ * `themis cluster recover`, which lets the stopped nodes of processes continue without a majority,
+ * and the reading of such nodes for its rehearsal and for `backup --dir`.
  */
 
-import {
-  inState,
-  isPresent,
-  type NodeRecord,
-  type Topology,
-} from '../../../protocols/metadata/index.js';
-import { ThemisError, Undo } from '../../../runtime/base/index.js';
+import { inState, type NodeRecord, type Topology } from '../../../protocols/metadata/index.js';
+import { isThemisError, ThemisError, Undo } from '../../../runtime/base/index.js';
 import { systemFailure } from '../../../runtime/io/index.js';
 import { floorAbove, versionFloorKey } from '../../../storage/state/index.js';
 import { countEntries, sourceOfStore } from '../../../store/backup/index.js';
-import { NodeFolder, type NodeMachine } from '../../replica/index.js';
-import { fenced } from './recover-replicas.js';
-import { isRecovering, recoveringName } from './recovery-mark.js';
-import { readSurvivors } from './read-survivors.js';
-import { absentNodes, newestOf, readFolders, type SurvivingFolder } from './surviving-folders.js';
-import { Survivors } from './survivors.js';
+import type { NodeMachine } from '../../replica/index.js';
+import type { RoutedStore } from '../../router/index.js';
+import { type Fences, recoveringName, unlinkDurably } from './apply.js';
+import { copyNodeFolder, readingDevices, ScratchFolders } from './scratch.js';
+import { absentNodes, newestOf, type StoppedFolder, surveyFolders } from './survey.js';
+import { Survivors, type SurvivorsPlan } from './survivors.js';
 
 export interface ShardRecovery {
   /** 0 is the metadata shard. */
@@ -34,7 +21,7 @@ export interface ShardRecovery {
   /** The survivor with the best log, and the last entry of that log. */
   readonly node: number;
   readonly lastIndex: number;
-  /** It had no majority left, or may have had none: acknowledged writes after that entry are lost. */
+  /** The shard may have lost its majority, and with it acknowledged writes after that entry. */
   readonly mayLoseWrites: boolean;
 }
 
@@ -52,17 +39,51 @@ export interface RecoveryPlan {
 
 const lostKeysMax = 20;
 
-/** Changes nothing. Throws THEMIS_CONFIG_INVALID when the nodes need no recovery. */
+/**
+ * Runs stopped nodes in temporary copies, and calls `read` with their store. Throws LEVEL_LOCKED
+ * while one of the nodes runs, and like `surveyFolders` and `Survivors.open`.
+ */
+export async function readSurvivors<T>(
+  machine: NodeMachine,
+  directories: readonly string[],
+  read: (store: RoutedStore, plan: SurvivorsPlan) => Promise<T>,
+): Promise<T> {
+  const undo = new Undo();
+  const scratch = new ScratchFolders(undo);
+  try {
+    const copies: StoppedFolder[] = [];
+    for (const { directory, membership } of surveyFolders(machine, directories)) {
+      const copy = await scratch.create(directory).catch((error: unknown) => {
+        if (!isThemisError(error, 'LEVEL_LOCKED')) throw error;
+        const advice = 'Stop it first, or use its cluster with --endpoints.';
+        throw new ThemisError('LEVEL_LOCKED', `The node of ${directory} is running. ${advice}`);
+      });
+      await copyNodeFolder(directory, copy);
+      copies.push({ directory: copy, membership });
+    }
+    const engine: NodeMachine['engine'] = (...given) => readingDevices(machine.engine(...given));
+    const survivors = new Survivors({ ...machine, engine }, undo);
+    const plan = await survivors.open(copies);
+    await survivors.nodes.force(plan.forced);
+    const result = await read(await survivors.serve(plan), plan);
+    await undo.run();
+    return result;
+  } catch (error) {
+    await undo.runAfterFailure();
+    throw scratch.translated(systemFailure(`Reading ${directories.join(', ')}`, error));
+  }
+}
+
+/** Rehearses a recovery on copies. Throws THEMIS_CONFIG_INVALID when the nodes need none. */
 export function planRecovery(
   machine: NodeMachine,
   directories: readonly string[],
   signal: AbortSignal,
 ): Promise<RecoveryPlan> {
-  return readSurvivors(machine, directories, async ({ folders, survivors, store }) => {
-    checkNeeded(machine, folders, survivors);
+  return readSurvivors(machine, directories, async (store, plan) => {
+    checkNeeded(plan);
+    const { folders, groups, forced, isResumed } = plan;
     const { clusterId, nodes } = newestOf(folders);
-    // An interrupted recovery may have given any shard its majority.
-    const isResumed = wasInterrupted(machine, folders);
     const lostKeys: string[] = [];
     let lostValues = 0;
     const onLost = (key: Buffer): void => {
@@ -73,9 +94,13 @@ export function planRecovery(
       clusterId,
       survivors: folders.map(({ membership }) => membership.self.node),
       givenUp: absentNodes(nodes, folders).map(({ node, address }) => ({ node, address })),
-      shards: survivors.groups.map(({ group: shard, node, lastIndex, forced }) => {
-        return { shard, node, lastIndex, mayLoseWrites: isResumed || forced !== null };
-      }),
+      shards: groups
+        .filter((logs) => logs !== null)
+        .map(({ group: shard, node, lastIndex }) => {
+          // An interrupted recovery may have forced any shard already.
+          const mayLoseWrites = isResumed || forced.some(({ logs }) => logs.group === shard);
+          return { shard, node, lastIndex, mayLoseWrites };
+        }),
       entries,
       lostValues,
       lostKeys,
@@ -83,7 +108,7 @@ export function planRecovery(
   });
 }
 
-/** Steps 2 to 6. */
+/** Performs all steps of apply.ts, also after an interruption. */
 export async function recoverCluster(
   machine: NodeMachine,
   directories: readonly string[],
@@ -91,33 +116,28 @@ export async function recoverCluster(
   const undo = new Undo();
   try {
     // Before the locks, which would create a folder that is missing.
-    readFolders(machine, directories);
-    const locked: NodeFolder[] = [];
-    for (const directory of directories) {
-      const folder = await NodeFolder.open(directory, machine);
-      undo.add(() => folder.close());
-      locked.push(folder);
-    }
-    const folders = readFolders(machine, directories);
-    const survivors = await Survivors.open(machine, folders, undo);
-    checkNeeded(machine, folders, survivors);
-    for (const directory of directories) {
-      await machine.files.replace(`${directory}/${recoveringName}`, new Uint8Array(0));
-    }
-    const fence = async (nodes: readonly NodeRecord[], hosted = 0): Promise<void> => {
-      const missing = absentNodes(nodes, folders);
-      for (const [at, { membership }] of readFolders(machine, directories).entries()) {
-        const groups = Math.max(membership.groups, hosted);
-        await locked[at]?.write(fenced({ ...membership, nodes, groups }, missing));
-      }
-    };
-    await fence(newestOf(folders).nodes);
-    const { nodes, shards } = await goOn(machine, survivors, folders);
-    await fence(nodes, shards.length);
-    for (const directory of directories) {
-      machine.fileSystem.unlink(`${directory}/${recoveringName}`);
-      machine.fileSystem.syncDirectory(directory);
-    }
+    surveyFolders(machine, directories);
+    const survivors = new Survivors(machine, undo);
+    for (const directory of directories) await survivors.nodes.lock(directory);
+    const folders = surveyFolders(machine, directories);
+    const plan = await survivors.open(folders);
+    checkNeeded(plan);
+    await survivors.nodes.apply(
+      plan.forced,
+      fencesOf(folders, newestOf(folders).nodes),
+      async () => {
+        for (const directory of directories) {
+          await machine.files.replace(`${directory}/${recoveringName}`, new Uint8Array(0));
+        }
+      },
+    );
+    await raiseVersions(await survivors.serve(plan), machine.clock.wallMs());
+    const directory = await survivors.directory();
+    await directory.update((known) => ({ nodes: recoveredNodes(known, folders) }));
+    // The directory may list nodes and shards that the folders' copies of it lack.
+    const { nodes, shards } = await directory.read();
+    await survivors.nodes.fence(fencesOf(folders, nodes, shards.length));
+    for (const folder of directories) unlinkDurably(machine.fileSystem, folder, recoveringName);
   } catch (error) {
     await undo.runAfterFailure();
     throw systemFailure(`Recovering ${directories.join(', ')}`, error);
@@ -125,23 +145,24 @@ export async function recoverCluster(
   await undo.run();
 }
 
-/** Steps 4 and 5. Resolves with the directory, which may list more than the folders. */
-async function goOn(
-  { clock }: NodeMachine,
-  survivors: Survivors,
-  folders: readonly SurvivingFolder[],
-): Promise<Topology> {
-  const store = await survivors.start();
+function fencesOf(
+  folders: readonly StoppedFolder[],
+  nodes: readonly NodeRecord[],
+  groups = 0,
+): Fences {
+  return {
+    absent: absentNodes(nodes, folders),
+    update: (own) => ({ ...own, nodes, groups: Math.max(own.groups, groups) }),
+  };
+}
+
+async function raiseVersions(store: RoutedStore, wallMs: number): Promise<void> {
   const record = await store.get(versionFloorKey);
-  const target = { record, splits: true, isAfterLoss: true };
-  await store.writeFloor(floorAbove(record, target, clock.wallMs()));
-  const directory = await survivors.directory();
-  await directory.update((known) => ({ nodes: recoveredNodes(known, folders) }));
-  return directory.read();
+  await store.writeFloor(floorAbove(record, { record, splits: true, isAfterLoss: true }, wallMs));
 }
 
 /** The records of the survivors come from their folders if the directory has lost them. */
-function recoveredNodes({ nodes }: Topology, folders: readonly SurvivingFolder[]): NodeRecord[] {
+function recoveredNodes({ nodes }: Topology, folders: readonly StoppedFolder[]): NodeRecord[] {
   const lost = absentNodes(nodes, folders).map((record): NodeRecord => {
     const incarnation = record.incarnation + (record.isFenced ? 0 : 1);
     return { ...inState(record, 'LOST'), incarnation, isFenced: true };
@@ -155,25 +176,14 @@ function recoveredNodes({ nodes }: Topology, folders: readonly SurvivingFolder[]
   return [...lost, ...active];
 }
 
-function wasInterrupted({ fileSystem }: NodeMachine, folders: readonly SurvivingFolder[]): boolean {
-  return folders.some(({ directory }) => isRecovering(fileSystem, directory));
-}
-
-function checkNeeded(
-  machine: NodeMachine,
-  folders: readonly SurvivingFolder[],
-  { groups }: Survivors,
-): void {
-  const { nodes, replicas } = newestOf(folders);
+function checkNeeded({ folders, needsRecovery }: SurvivorsPlan): void {
+  const { replicas } = newestOf(folders);
   if (replicas !== undefined) {
     const advice = "Open that store with recovery: 'unsafe-recover'.";
     const message = `${folders[0]?.directory} is one node of a store with replicas. ${advice}`;
     throw new ThemisError('THEMIS_FOLDER_INVALID', message);
   }
-  const witnesses = nodes.filter(isPresent);
-  const isMinority = 2 * absentNodes(witnesses, folders).length >= witnesses.length;
-  if (isMinority || wasInterrupted(machine, folders)) return;
-  if (groups.some(({ forced }) => forced !== null)) return;
+  if (needsRecovery) return;
   const message =
     'These nodes have a majority of every shard, and need no recovery; nothing was changed. ' +
     'Start them.';

@@ -1,74 +1,77 @@
 /**
- * Recovery of stopped nodes that cannot elect leaders: a majority is lost, or damage hides how the
- * logs ended. It works on their folders, and group-logs.ts decides.
- *
- *   1  open     the remaining folders; nothing is sent
- *   2  decide   a refusal leaves every node's data as it was
- *   3  fence    each remaining node stores that the missing ones may not start with their data
- *   4  force    the best log of each group gets its node as the only voter
- *
- * Afterwards the nodes start normally, and the missing ones join as new incarnations.
+ * Recovers the nodes of a store with replicas that cannot elect leaders: a majority is lost, or
+ * damage hides how the logs ended. Afterwards the nodes start normally, and the missing ones join
+ * as new incarnations.
  */
 
-import type { NodeMembership, NodeStart } from '../../../protocols/metadata/index.js';
-import { messageOf, ThemisError, Undo } from '../../../runtime/base/index.js';
-import { MemoryNetwork, setImmediate } from '../../../runtime/io/index.js';
+import type { NodeMembership } from '../../../protocols/metadata/index.js';
+import { must, Undo } from '../../../runtime/base/index.js';
 import {
-  forcedGroups,
+  compareLogs,
+  findFork,
+  type GroupLogs,
   hasDevices,
-  haveAll,
   isAway,
   isDamage,
-  type MissingNode,
-  NodeEngine,
-  NodeFolder,
   type NodeMachine,
   portsOf,
   readLogEnds,
 } from '../../replica/index.js';
-import { fenceBoot, newestStarts, olderCopy } from '../directory/handshake.js';
+import { fenceBoot } from '../directory/handshake.js';
+import { StoppedNodes } from './apply.js';
+import { type ClusterManifest, nodeFolder, type RecoveryMarks } from './cluster-folder.js';
+import {
+  failedWith,
+  forkedLogs,
+  type MissingNode,
+  majorityLost,
+  type StartFinding,
+  unknownLogEnd,
+} from './findings.js';
+import { absenceOf, type ForcedLog, planFor } from './plan.js';
+import type { ReplicasSurvey } from './survey.js';
 
-export interface NodeRecovery {
+export interface ReplicasRecovery {
   readonly machine: NodeMachine;
-  readonly folderOf: (node: number) => string;
-  /** Memberships of the nodes that seem to have their data, each with the newest stored starts. */
-  readonly present: readonly NodeMembership[];
-  readonly missing: readonly MissingNode[];
+  readonly location: string;
+  readonly manifest: ClusterManifest;
   /** Acknowledged writes may be discarded. */
   readonly isUnsafe: boolean;
-  /** An interrupted recovery found that the remaining nodes hold every accepted entry. */
-  readonly isTakenOver: boolean;
-  /** Called before the first change, to store that finding: the fences hide its evidence. */
-  readonly decided: (isTakenOver: boolean) => void;
-  /** Called when the fences are durable in that node's file `node`. */
-  readonly stored: (node: number) => void;
-  /** Receives a sentence for each forced group. */
-  readonly notes: string[];
+  /** Writes the file `cluster`. Called before the first change. */
+  readonly mark: (marks: RecoveryMarks) => void;
+  /** Receives a finding for each forced group. */
+  readonly findings: StartFinding[];
 }
 
-interface OpenedFolder {
-  readonly membership: NodeMembership;
-  readonly folder: NodeFolder;
-  readonly engine: NodeEngine;
-}
-
-/** Returns the missing nodes. Throws THEMIS_UNAVAILABLE and THEMIS_LOG_UNKNOWN. */
-export async function recoverNodes(recovery: NodeRecovery): Promise<MissingNode[]> {
+/**
+ * Resolves with the missing nodes, including those whose logs do not open. Throws
+ * THEMIS_UNAVAILABLE, THEMIS_LOG_UNKNOWN and THEMIS_FOLDER_FOREIGN before it changes any data.
+ */
+export async function recoverReplicas(
+  survey: ReplicasSurvey,
+  recovery: ReplicasRecovery,
+): Promise<MissingNode[]> {
+  const stopped = new StoppedNodes(recovery.machine, null);
   const undo = new Undo();
-  const opened: OpenedFolder[] = [];
-  const missing = [...recovery.missing];
+  undo.add(() => stopped.close());
+  const opened: NodeMembership[] = [];
+  const missing = [...survey.missing];
   try {
-    for (const membership of recovery.present) {
+    for (const folder of survey.present) {
       try {
-        opened.push(await openFolder(recovery, membership, undo));
+        await stopped.lock(folder.directory);
+        await stopped.open(folder);
+        opened.push(folder.membership);
       } catch (error) {
         if (!isDamage(error) && !isAway(error)) throw error;
         const kind = isDamage(error) ? 'lost' : 'away';
-        missing.push({ kind, node: membership.self.node, why: messageOf(error) });
+        missing.push({ kind, node: folder.membership.self.node, cause: failedWith(error) });
       }
     }
     missing.sort((a, b) => a.node - b.node);
-    await recover(recovery, opened, missing);
+    const [known] = opened;
+    if (known === undefined) throw majorityLost(recovery.manifest.nodes, missing);
+    await recover(recovery, stopped, known, missing);
   } catch (error) {
     await undo.runAfterFailure();
     throw error;
@@ -77,147 +80,85 @@ export async function recoverNodes(recovery: NodeRecovery): Promise<MissingNode[
   return missing;
 }
 
-export function majorityLost(
-  nodes: number,
-  missing: readonly MissingNode[],
-  hasRest = missing.length < nodes,
-): ThemisError {
-  const advice = hasRest
-    ? "recovery: 'unsafe-recover' goes on from what is left, and may lose acknowledged writes."
-    : 'No node is left to recover from.';
-  const what = missing.map(({ node, why }) => `node ${node}: ${why}`).join('; ');
-  // Starts are only counted, so those of a copy that was opened more often look newer.
-  const warning =
-    missing.length < nodes && missing.some(({ why }) => why.startsWith(olderCopy))
-      ? 'First check the links and mounts of the other nodes: the folder of a copy of this store ' +
-        'that was opened separately makes the right folders look old, and a recovery would keep ' +
-        "that copy's data. "
-      : '';
-  return new ThemisError(
-    'THEMIS_UNAVAILABLE',
-    `${missing.length} of ${nodes} nodes are lost, and a majority is needed (${what}). ${warning}` +
-      'Put their newest folders back, or an older copy of the whole cluster; no data changed. ' +
-      advice,
-  );
-}
-
-async function openFolder(
-  { machine, folderOf }: NodeRecovery,
-  membership: NodeMembership,
-  undo: Undo,
-): Promise<OpenedFolder> {
-  const directory = folderOf(membership.self.node);
-  const folder = await NodeFolder.open(directory, machine);
-  undo.add(() => folder.close());
-  const engine = await NodeEngine.open({
-    directory,
-    machine,
-    options: {},
-    membership,
-    network: new MemoryNetwork({ defer: setImmediate }),
-    others: () => [],
-    wanted: () => null,
-    slots: () => membership.slots,
-    peerOf: () => {
-      throw new ThemisError('THEMIS_UNAVAILABLE', 'The cluster is being recovered.');
-    },
-    changed: () => undefined,
-    failed: () => undefined, // `start` rejects.
-  });
-  undo.add(() => engine.stop());
-  return { membership, folder, engine };
-}
-
+/** `known` is the membership of any opened node. */
 async function recover(
-  recovery: NodeRecovery,
-  opened: readonly OpenedFolder[],
+  recovery: ReplicasRecovery,
+  stopped: StoppedNodes,
+  known: NodeMembership,
   missing: readonly MissingNode[],
 ): Promise<void> {
-  const { machine: backend, isUnsafe, notes } = recovery;
-  const count = opened.length + missing.length;
-  const known = opened[0]?.membership;
-  if (known === undefined) throw majorityLost(count, missing);
-  const isMajorityLost = missing.length >= opened.length;
-  const lostEnds = endsOf(recovery, known, isMajorityLost ? missing : []);
-  const found = {
-    backend,
-    nodes: opened.map(({ engine }) => engine.node),
-    lostEnds,
-    groups: known.groups,
-  };
-  // An unreachable node may return with more entries.
-  const mayTakeOver = isMajorityLost && missing.every(({ kind }) => kind === 'lost');
-  const isTakenOver =
-    recovery.isTakenOver ||
-    (mayTakeOver && !risksValues(recovery, known, missing) && haveAll(found));
-  if (isMajorityLost && !isTakenOver && !isUnsafe) throw majorityLost(count, missing);
-  const forced = forcedGroups({
-    ...found,
-    missing,
-    isMajorityLost: isMajorityLost || isTakenOver,
-    haveAll: isTakenOver,
-    isUnsafe,
-    notes,
+  const { location, manifest } = recovery;
+  const absent = absenceOf(stopped.engines.length, missing);
+  const lostEnds = endsOf(recovery, known, absent === 'minority' ? [] : missing);
+  const logs = { ...stopped.logs, lostEnds };
+  const fork = findFork(logs.nodes);
+  const plan = planFor({
+    request: recovery.isUnsafe ? 'unsafe open' : 'open',
+    absent,
+    risksValues: absent === 'majority lost' && risksValues(recovery, known, missing),
+    mark: markOf(manifest),
+    isForked: fork !== null,
+    groups: Array.from({ length: known.groups }, (_, group) => compareLogs(logs, group)),
   });
-  if (forced.size === 0) return;
-  recovery.decided(isTakenOver);
-  for (const { membership, folder } of opened) {
-    await folder.write(fenced(membership, missing));
-    recovery.stored(membership.self.node);
-  }
-  for (const { engine } of opened) {
-    const groups = forced.get(engine.node);
-    if (groups !== undefined) await engine.start(groups);
+  switch (plan.kind) {
+    case 'refuse fork':
+      throw forkedLogs(must(fork, 'a fork was found'), (node) => nodeFolder(location, node));
+    case 'refuse minority':
+      throw majorityLost(manifest.nodes, missing);
+    case 'refuse unknown end':
+      throw unknownLogEnd(plan.logs, logs.nodes, missing);
+    case 'start':
+      return;
+    case 'recover': {
+      const cause = absent === 'minority' ? 'damage' : 'majority lost';
+      recovery.findings.push(...plan.forced.flatMap((one) => findingOf(one, cause, missing)));
+      const mustRaiseVersions = manifest.mustRaiseVersions || plan.raisesVersions;
+      await stopped.apply(plan.forced, { absent: missing }, async () => {
+        recovery.mark({ isTakenOver: plan.isTakeover, mustRaiseVersions });
+      });
+    }
   }
 }
 
-/**
- * Lost nodes rejoin without their fragments, and no log has those. Nodes that an earlier recovery
- * has fenced have none left that count.
- */
+function markOf({ isTakenOver, mustRaiseVersions }: RecoveryMarks) {
+  if (isTakenOver) return 'lossless';
+  return mustRaiseVersions ? 'lossy' : 'none';
+}
+
+function findingOf(
+  { logs, isLossless }: ForcedLog<GroupLogs>,
+  cause: 'damage' | 'majority lost',
+  missing: readonly MissingNode[],
+): StartFinding[] {
+  const { node, group: shard, lastIndex } = logs;
+  if (!isLossless) return [{ kind: 'log cut', node, shard, cause, lastIndex }];
+  // An earlier recovery has left one voter, and the writes that it discarded stay lost.
+  if (logs.hasOneVoter && missing.length > 0) return [];
+  return [{ kind: 'log kept whole', node, shard }];
+}
+
+/** The fragments of nodes that an earlier recovery has fenced are lost already. */
 function risksValues(
-  { machine, folderOf }: NodeRecovery,
+  { machine, location }: ReplicasRecovery,
   { nodes, starts }: NodeMembership,
   missing: readonly MissingNode[],
 ): boolean {
   const fences = starts.filter(({ boot }) => boot === fenceBoot);
   if (missing.every(({ node }) => fences.some((fence) => fence.node === node))) return false;
-  return nodes.some(({ node }) => hasDevices(machine, folderOf(node)));
+  return nodes.some(({ node }) => hasDevices(machine, nodeFolder(location, node)));
 }
 
 /** The log ends of lost nodes, by node and group, where their folders still record them. */
 function endsOf(
-  { machine, folderOf }: NodeRecovery,
+  { machine, location }: ReplicasRecovery,
   { clusterId, starts }: NodeMembership,
   missing: readonly MissingNode[],
 ) {
   const found = starts.flatMap((start) => {
     if (!missing.some(({ kind, node }) => kind === 'lost' && node === start.node)) return [];
     const owner = { ...start, clusterId: Buffer.from(clusterId, 'hex') };
-    const ends = readLogEnds(portsOf(machine), folderOf(start.node), owner);
+    const ends = readLogEnds(portsOf(machine), nodeFolder(location, start.node), owner);
     return ends === null ? [] : [[start.node, ends] as const];
   });
   return new Map(found);
-}
-
-/**
- * LOST nodes are no witnesses of a start. Revision 0 makes the node read the directory again, which
- * may have lost its newest records.
- */
-export function fenced(
-  membership: NodeMembership,
-  missing: readonly Pick<MissingNode, 'node'>[],
-): NodeMembership {
-  const isMissing = (node: number): boolean => missing.some((one) => one.node === node);
-  const fences = [...membership.nodes, ...membership.starts]
-    .filter(({ node }) => isMissing(node))
-    .map(({ node, incarnation }): NodeStart => ({ node, incarnation, boot: fenceBoot }));
-  return {
-    ...membership,
-    revision: 0,
-    nodes: membership.nodes.map((record) => {
-      return isMissing(record.node) ? { ...record, state: 'LOST' } : record;
-    }),
-    starts: fences.reduce((starts, fence) => newestStarts(starts, [fence]), membership.starts),
-  };
 }

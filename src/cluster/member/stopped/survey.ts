@@ -1,23 +1,48 @@
 /**
- * Inspects the files of an embedded cluster before any node starts. The handshake applies the same
- * rules, but it writes, and a refused open must leave the folders usable.
+ * Reads the folders of stopped nodes, without opening a log, and finds which are usable. The
+ * handshake applies the same rules, but it writes, and a refusal must leave the folders as they are.
+ *
+ * A store with replicas knows where its nodes lie, and continues without the unusable ones. For
+ * nodes of processes an operator names the folders, so an unusable one is an error.
  */
 
-import type { NodeMembership } from '../../../protocols/metadata/index.js';
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import type { NodeMembership, NodeRecord } from '../../../protocols/metadata/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { deadLink } from '../../../runtime/io/index.js';
-import { identityName, checkFolderAt, clusterName } from '../../../store/core/index.js';
+import { superblockPath } from '../../../storage/wal/index.js';
+import {
+  checkFolderAt,
+  clusterName,
+  identityName,
+  nodeFileName,
+} from '../../../store/core/index.js';
 import {
   type ClusterPorts,
   checkRemains,
   isAway,
   lastBootOf,
-  type MissingNode,
+  type NodeMachine,
+  portsOf,
   readNodeFile,
 } from '../../replica/index.js';
-import { fenceBoot, newestStarts, staleness, withLastBoot } from '../directory/handshake.js';
-import { type ClusterManifest, foundingMembership, nodeFolder, nodeName, readCluster, readMember } from './cluster-folder.js';
+import {
+  fenceBoot,
+  newestStarts,
+  staleness,
+  stalenessText,
+  withLastBoot,
+} from '../directory/handshake.js';
+import {
+  type ClusterManifest,
+  foundingMembership,
+  initialManifest,
+  nodeFolder,
+  nodeName,
+  readCluster,
+  readMember,
+} from './cluster-folder.js';
+import { failedWith, type MissingCause, type MissingNode } from './findings.js';
 
 export interface FoundCluster {
   readonly manifest: ClusterManifest;
@@ -25,9 +50,14 @@ export interface FoundCluster {
   readonly isManifestLost: boolean;
 }
 
-export interface FoundNodes {
-  /** Each with the newest starts that any node has stored. */
-  readonly present: readonly NodeMembership[];
+export interface StoppedFolder {
+  readonly directory: string;
+  readonly membership: NodeMembership;
+}
+
+export interface ReplicasSurvey {
+  /** Each membership has the newest starts that any node has stored. */
+  readonly present: readonly StoppedFolder[];
   readonly missing: readonly MissingNode[];
 }
 
@@ -58,24 +88,24 @@ export function findCluster(ports: ClusterPorts, location: string): FoundCluster
  * Changes nothing but damaged copies in superblocks. Throws THEMIS_FOLDER_FOREIGN and
  * THEMIS_FORMAT_NEWER, and the errors of a drive while the cluster is being created.
  */
-export function findNodes(
+export function surveyReplicas(
   ports: ClusterPorts,
   location: string,
   manifest: ClusterManifest,
-): FoundNodes {
+): ReplicasSurvey {
   const peers = readMemberships(ports, location).filter(({ clusterId }) => {
     return clusterId === manifest.clusterId;
   });
-  const present: NodeMembership[] = [];
+  const present: StoppedFolder[] = [];
   const missing: MissingNode[] = [];
   for (let node = 1; node <= manifest.nodes; node++) {
     try {
       const found = findNode(ports, { location, manifest, peers }, node);
-      if (typeof found === 'string') missing.push({ kind: 'lost', node, why: found });
-      else present.push(found);
+      if ('kind' in found) missing.push({ kind: 'lost', node, cause: found });
+      else present.push({ directory: nodeFolder(location, node), membership: found });
     } catch (error) {
       if (manifest.state === 'creating' || !isAway(error)) throw error;
-      missing.push({ kind: 'away', node, why: messageOf(error) });
+      missing.push({ kind: 'away', node, cause: failedWith(error) });
     }
   }
   return { present, missing };
@@ -102,19 +132,10 @@ function manifestOf(memberships: readonly NodeMembership[]): ClusterManifest | n
   const known = memberships.find(({ replicas }) => replicas !== undefined);
   if (known === undefined) return null;
   const { clusterId, founders: nodes, groups } = known;
-  const incarnations = new Array<number>(nodes).fill(1);
-  return {
-    clusterId,
-    nodes,
-    groups,
-    state: 'created',
-    incarnations,
-    starts: [],
-    isTakenOver: false,
-  };
+  return initialManifest({ clusterId, nodes, groups }, 'created');
 }
 
-interface Survey {
+interface ClusterFiles {
   readonly location: string;
   readonly manifest: ClusterManifest;
   readonly peers: readonly NodeMembership[];
@@ -123,9 +144,9 @@ interface Survey {
 /** The node's membership, or why its data cannot be used. */
 function findNode(
   ports: ClusterPorts,
-  { location, manifest, peers }: Survey,
+  { location, manifest, peers }: ClusterFiles,
   node: number,
-): NodeMembership | string {
+): NodeMembership | MissingCause {
   const directory = nodeFolder(location, node);
   const isThere = ports.fileSystem.stat(directory) !== null;
   if (!isThere && ports.fileSystem.list(location).includes(nodeName(node))) {
@@ -135,24 +156,24 @@ function findNode(
   const stored = readMembership(ports, directory);
   if (stored === null) checkRemains(ports, directory, manifest.clusterId);
   const read = stored ?? founding;
-  if (read === null)
-    return isThere ? 'its file node is missing or damaged' : 'its folder is missing';
+  if (read === null) return { kind: isThere ? 'no node file' : 'no folder' };
   checkOwner(ports, location, read, { ...manifest, node });
-  if (read.phase === 'joining') return 'it was interrupted while it came back';
+  if (read.phase === 'joining') return { kind: 'interrupted rejoin' };
   const booted = withLastBoot(read, () => lastBootOf(ports, directory));
-  if (typeof booted === 'string') return booted;
+  if (typeof booted === 'string') return { kind: 'failure', message: booted };
   const hasIdentity = ports.fileSystem.stat(`${directory}/${identityName}`) !== null;
-  if (read.phase === 'member' && !hasIdentity) return 'its identity is missing';
-  // Format 1 used up incarnations that never started, and fenced the earlier ones in the manifest.
+  if (read.phase === 'member' && !hasIdentity) return { kind: 'no identity' };
+  // The manifest fences the incarnations that format 1 skipped, or a recovery from old copies lost.
   const fences = manifest.incarnations.flatMap((lowest, at) => {
     return lowest > 1 ? [{ node: at + 1, incarnation: lowest - 1, boot: fenceBoot }] : [];
   });
   const starts = [fences, ...peers.map((peer) => peer.starts)].reduce(newestStarts, read.starts);
   const witnesses = [...peers, { ...read, starts }, { ...read, starts: manifest.starts }];
-  return staleness(booted.self, witnesses) ?? { ...read, starts };
+  const stale = staleness(booted.self, witnesses);
+  return stale === null ? { ...read, starts } : { kind: 'stale', staleness: stale };
 }
 
-/** Advises to remove a folder only where the store does not need it. */
+/** Refuses the folder of another node. Advises to remove it only if the store does not need it. */
 function checkOwner(
   ports: ClusterPorts,
   location: string,
@@ -180,4 +201,62 @@ function checkOwner(
     `${directory} is the only folder of node ${self.node}, and belongs at ` +
       `${nodeFolder(location, self.node)}. Are drives or links swapped? Delete nothing.`,
   );
+}
+
+/** Throws THEMIS_FOLDER_INVALID and THEMIS_FOLDER_FOREIGN unless all are usable, and of one cluster. */
+export function surveyFolders(
+  machine: NodeMachine,
+  directories: readonly string[],
+): StoppedFolder[] {
+  const folders = directories.map((directory) => {
+    checkFolderAt('recover', machine.fileSystem, directory);
+    const membership = readNodeFile(portsOf(machine), directory);
+    if (membership?.phase === 'member') return { directory, membership };
+    if (membership !== null) throw invalid(`${directory} has no data: its node was still joining.`);
+    throw invalid(`${directory} has a damaged file ${nodeFileName}.`);
+  });
+  for (const [at, folder] of folders.entries()) {
+    const path = superblockPath(folder.directory);
+    if (machine.fileSystem.stat(path) === null) {
+      throw invalid(`${path} is missing. Put it back, or use the folders of other nodes.`);
+    }
+    for (const earlier of folders.slice(0, at)) checkPair(earlier, folder);
+  }
+  const all = folders.map(({ membership }) => membership);
+  for (const { directory, membership } of folders) {
+    const stale = staleness(membership.self, all);
+    if (stale === null) continue;
+    throw invalid(`${directory} cannot be used: ${stalenessText(stale)}. Use only other nodes.`);
+  }
+  return folders;
+}
+
+function checkPair(a: StoppedFolder, b: StoppedFolder): void {
+  const both = `${a.directory} and ${b.directory}`;
+  if (a.membership.clusterId !== b.membership.clusterId) {
+    const message = `${both} are of different clusters. Name the folders of one.`;
+    throw new ThemisError('THEMIS_FOLDER_FOREIGN', message);
+  }
+  const { node } = a.membership.self;
+  if (node === b.membership.self.node) throw invalid(`${both} are both node ${node}. Name one.`);
+}
+
+/** The newest copy of the cluster's directory among the folders. */
+export function newestOf(folders: readonly StoppedFolder[]): NodeMembership {
+  const all = folders.map(({ membership }) => membership);
+  return all.reduce((newest, one) => (one.revision > newest.revision ? one : newest));
+}
+
+/** The nodes of the cluster that have none of the folders. */
+export function absentNodes(
+  nodes: readonly NodeRecord[],
+  folders: readonly StoppedFolder[],
+): NodeRecord[] {
+  return nodes.filter(({ node, state }) => {
+    return state !== 'LEFT' && folders.every(({ membership }) => membership.self.node !== node);
+  });
+}
+
+function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_FOLDER_INVALID', message);
 }

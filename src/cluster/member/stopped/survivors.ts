@@ -1,70 +1,86 @@
-/**
- * Runs the stopped nodes that are left of a cluster in this process, without sockets. A group that
- * has no majority among them is forced to go on from the best log (replica/unsafe-recover.ts).
- */
+/** Runs the stopped nodes that are left of a cluster as one store in this process, without sockets. */
 
 import {
   type ClusterDirectory,
   groupOf,
+  isPresent,
   type Topology,
 } from '../../../protocols/metadata/index.js';
-import { must, ThemisError, Undo } from '../../../runtime/base/index.js';
+import { assert, must, ThemisError, type Undo } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { holdProcess, MemoryNetwork, nodeTimers, setImmediate } from '../../../runtime/io/index.js';
+import { holdProcess, nodeTimers } from '../../../runtime/io/index.js';
 import { groupName, type ShardService } from '../../../store/contract/index.js';
 import {
-  NodeEngine,
+  compareReplicas,
+  findFork,
+  type GroupLogs,
+  hasReplica,
   type NodeMachine,
-  type SurvivingGroup,
-  survivingGroup,
 } from '../../replica/index.js';
 import { RoutedStore, ShardLeader } from '../../router/index.js';
 import { SlotMover } from '../directory/slot-mover.js';
-import { newestOf, type SurvivingFolder } from './surviving-folders.js';
+import { isRecovering, StoppedNodes } from './apply.js';
+import { forkedLogs } from './findings.js';
+import { type ForcedLog, planFor } from './plan.js';
+import { absentNodes, newestOf, type StoppedFolder } from './survey.js';
 
 type KnownShards = Pick<Topology, 'shards' | 'slots'>;
 
-export class Survivors {
+export interface SurvivorsPlan {
+  readonly folders: readonly StoppedFolder[];
   /** By number; 0 is the metadata shard. */
-  readonly groups: SurvivingGroup[] = [];
+  readonly groups: readonly (GroupLogs | null)[];
+  readonly forced: readonly ForcedLog<GroupLogs>[];
+  /** The nodes cannot start without a recovery. */
+  readonly needsRecovery: boolean;
+  /** An earlier recovery was interrupted. */
+  readonly isResumed: boolean;
+}
+
+/** Invariant: `open`, then `force` or `apply` of the nodes, then `serve`; each at most once. */
+export class Survivors {
+  readonly nodes: StoppedNodes;
   readonly #machine: NodeMachine;
   readonly #undo: Undo;
-  readonly #engines: NodeEngine[] = [];
   readonly #timers = nodeTimers();
-  readonly #folders: readonly SurvivingFolder[];
   #metadata: ShardLeader | null = null;
   #store: RoutedStore | null = null;
 
-  /**
-   * Opens the logs, and changes no entry. The caller has locked the folders, and stops the
-   * nodes by `undo`. Throws THEMIS_UNAVAILABLE when a shard has no replica in the folders.
-   */
-  static async open(
-    machine: NodeMachine,
-    folders: readonly SurvivingFolder[],
-    undo: Undo,
-  ): Promise<Survivors> {
-    const survivors = new Survivors(machine, folders, undo);
-    survivors.groups.push(...(await survivors.#open(folders, newestOf(folders))));
-    return survivors;
-  }
-
-  private constructor(machine: NodeMachine, folders: readonly SurvivingFolder[], undo: Undo) {
+  /** `undo` stops the nodes. */
+  constructor(machine: NodeMachine, undo: Undo) {
     this.#machine = machine;
-    this.#folders = folders;
     this.#undo = undo;
+    this.nodes = new StoppedNodes(machine, {
+      peerOf: (shard) => {
+        if (this.#store !== null) return this.#store.peerOf(shard);
+        throw new ThemisError('THEMIS_UNAVAILABLE', 'The shards have no leaders yet.');
+      },
+    });
     // Nodes wait on timers that do not hold the event loop.
     const release = holdProcess();
     undo.add(async () => release());
-    undo.add(() => this.#stop());
+    undo.add(() => this.nodes.close());
+    undo.add(async () => this.#metadata?.close());
   }
 
-  /** Forces the groups, and resolves with their store when each has a leader. */
-  async start(): Promise<RoutedStore> {
-    await this.#force(this.groups);
+  /**
+   * Opens and compares the logs, and changes no entry. Throws THEMIS_UNAVAILABLE when a shard has
+   * no replica in the folders, and THEMIS_FOLDER_FOREIGN when their logs contradict each other.
+   */
+  async open(folders: readonly StoppedFolder[]): Promise<SurvivorsPlan> {
+    assert(this.nodes.engines.length === 0, 'the nodes are opened once');
+    for (const folder of folders) await this.nodes.open(folder);
+    const { fileSystem } = this.#machine;
+    const isResumed = folders.some(({ directory }) => isRecovering(fileSystem, directory));
+    return this.#plan(folders, newestOf(folders), isResumed);
+  }
+
+  /** After the groups were forced: resolves with their store when each has a leader. */
+  async serve({ folders, groups }: SurvivorsPlan): Promise<RoutedStore> {
+    assert(this.#store === null, 'the nodes have one store');
     const known = await (await this.directory()).read();
-    checkReplicas(known, (group) => (this.groups[group]?.lastIndex ?? 0) > 0 || this.#lacks(group));
-    if (this.#lacks(known.shards.length - 1)) await this.#joinNewShard(known);
+    checkReplicas(known, (group) => (groups[group]?.lastIndex ?? 0) > 0 || this.#lacks(group));
+    if (this.#lacks(known.shards.length - 1)) await this.#joinNewShard(folders, known);
     const readSlots = async () => {
       return must((await (await this.directory()).read()).slots, 'a cluster that ran has slots');
     };
@@ -79,7 +95,7 @@ export class Survivors {
       form: 'embedded',
       kernel,
       source,
-      clusterId: newestOf(this.#folders).clusterId,
+      clusterId: newestOf(folders).clusterId,
       clock: this.#machine.clock,
       timers: this.#timers,
       hold: holdProcess,
@@ -97,103 +113,78 @@ export class Survivors {
 
   /** The cluster's directory, at the leader of the metadata shard. */
   directory(): Promise<ClusterDirectory> {
-    return must(this.#metadata, 'the nodes are open').call(async ({ node }) => {
-      const engine = this.#engines.find((one) => one.node.self.node === node);
-      const directory = (await engine?.directory()) ?? null;
-      if (directory !== null) return directory;
-      throw new ThemisError('THEMIS_NOT_LEADER', 'Another node leads the metadata shard.');
-    });
-  }
-
-  /** Returns the groups that some node hosts, in order. */
-  async #open(folders: readonly SurvivingFolder[], known: KnownShards): Promise<SurvivingGroup[]> {
-    const network = new MemoryNetwork({ defer: setImmediate });
-    for (const folder of folders) await this.#add(folder, network);
-    this.#metadata = new ShardLeader({
+    this.#metadata ??= new ShardLeader({
       group: 0,
       services: () => this.#servicesOf(0),
       timers: this.#timers,
       hold: holdProcess,
       leaderWaitMs: limits.leaderWaitMs,
     });
-    const found = { backend: this.#machine, nodes: this.#engines.map(({ node }) => node) };
-    const length = Math.max(...this.#engines.map(({ groupCount }) => groupCount));
-    const groups = Array.from({ length }, (_, group) => {
-      return survivingGroup(found, group, !isNeeded(known, group));
+    return this.#metadata.call(async ({ node }) => {
+      const engine = this.nodes.engines.find((one) => one.node.self.node === node);
+      const directory = (await engine?.directory()) ?? null;
+      if (directory !== null) return directory;
+      throw new ThemisError('THEMIS_NOT_LEADER', 'Another node leads the metadata shard.');
     });
-    checkReplicas(known, (group) => (groups[group] ?? null) !== null);
-    return groups.flatMap((group) => group ?? []);
   }
 
-  async #force(groups: readonly SurvivingGroup[]): Promise<void> {
-    for (const engine of this.#engines) {
-      const own = groups.filter(({ node }) => node === engine.node.self.node);
-      const forced = own.flatMap(({ group, forced }) => (forced ? [[group, forced] as const] : []));
-      await engine.start(new Map(forced));
-    }
+  #plan(folders: readonly StoppedFolder[], known: KnownShards, isResumed: boolean): SurvivorsPlan {
+    const { logs, engines } = this.nodes;
+    const length = Math.max(...engines.map(({ groupCount }) => groupCount));
+    const groups = Array.from({ length }, (_, group) => {
+      return compareReplicas(logs, group, !isNeeded(known, group));
+    });
+    checkReplicas(known, (group) => (groups[group] ?? null) !== null);
+    // A node that has left a group may keep entries that an earlier recovery discarded.
+    const fork = findFork(logs.nodes, (node, group) => hasReplica(logs.backend, node, group));
+    const voters = newestOf(folders).nodes.filter(isPresent);
+    const hasMajority = 2 * absentNodes(voters, folders).length < voters.length;
+    const plan = planFor({
+      request: 'command',
+      absent: hasMajority ? 'minority' : 'majority away',
+      risksValues: true,
+      mark: isResumed ? 'lossy' : 'none',
+      isForked: fork !== null,
+      groups,
+    });
+    if (plan.kind === 'start')
+      return { folders, groups, isResumed, needsRecovery: false, forced: [] };
+    if (plan.kind === 'recover')
+      return { folders, groups, isResumed, needsRecovery: true, forced: plan.forced };
+    throw forkedLogs(must(fork, 'a command is refused only for a fork'), (node) => {
+      return `${folders.find(({ membership }) => membership.self.node === node)?.directory}`;
+    });
   }
 
   #lacks(group: number): boolean {
-    return this.#engines.some(({ groupCount }) => groupCount <= group);
+    return this.nodes.engines.some(({ groupCount }) => groupCount <= group);
   }
 
-  /** A node stopped before it had joined the new shard of a split. Only a start can force that. */
-  async #joinNewShard(known: KnownShards): Promise<void> {
-    const groups = known.shards.length;
-    for (const engine of this.#engines) {
+  /** A node stopped before it joined the new shard of a split. Only a start can force a group. */
+  async #joinNewShard(folders: readonly StoppedFolder[], known: KnownShards): Promise<void> {
+    for (const engine of this.nodes.engines) {
       for (const { founders } of known.shards.slice(engine.groupCount)) {
         await engine.addGroup(must(founders, 'a shard that is added has founders'));
       }
     }
-    await this.#stop();
-    const folders = this.#folders.map(({ directory, membership }) => {
-      return { directory, membership: { ...membership, groups } };
-    });
-    await this.#force(await this.#open(folders, known));
-  }
-
-  async #stop(): Promise<void> {
     this.#metadata?.close();
-    const undo = new Undo();
-    for (const engine of this.#engines.splice(0)) undo.add(() => engine.stop());
-    await undo.run();
-  }
-
-  async #add({ directory, membership }: SurvivingFolder, network: MemoryNetwork): Promise<void> {
-    const engine: NodeEngine = await NodeEngine.open({
-      directory,
-      membership,
-      network,
-      machine: this.#machine,
-      options: {},
-      others: () => {
-        const others = this.#engines.filter((one) => one !== engine && one.isRunning);
-        return others.map(({ largeValues }) => largeValues.fragments);
-      },
-      wanted: () => null,
-      slots: () => membership.slots,
-      peerOf: (shard) => {
-        if (this.#store !== null) return this.#store.peerOf(shard);
-        throw new ThemisError('THEMIS_UNAVAILABLE', 'The shards have no leaders yet.');
-      },
-      changed: () => undefined,
-      failed: () => undefined, // The calls to the node reject.
-    });
-    this.#engines.push(engine);
+    this.#metadata = null;
+    await this.nodes.reopen(known.shards.length);
+    await this.nodes.force(this.#plan(folders, known, true).forced);
   }
 
   #servicesOf(shard: number): ShardService[] {
-    return this.#engines.flatMap((engine) => engine.serviceOf(shard) ?? []);
+    return this.nodes.engines.flatMap((engine) => engine.serviceOf(shard) ?? []);
   }
 }
 
-/** The new shard of a split has no slots until all its keys are copied, which can be repeated. */
+/** False for the new shard of a split until it has slots: its keys can be copied again. */
 function isNeeded({ slots }: KnownShards, group: number): boolean {
   return group === 0 || slots === null || slots.shards.some((shard) => groupOf(shard) === group);
 }
 
-function checkReplicas(known: KnownShards, hasReplica: (group: number) => boolean): void {
-  const lacking = known.shards.filter(({ shard }) => isNeeded(known, shard) && !hasReplica(shard));
+function checkReplicas(known: KnownShards, isHeld: (group: number) => boolean): void {
+  const lacking = known.shards.filter(({ shard }) => isNeeded(known, shard) && !isHeld(shard));
   if (lacking.length === 0) return;
   const where = lacking.map(
     ({ shard, members }) => `${groupName(shard)} (nodes ${members.join(', ')})`,

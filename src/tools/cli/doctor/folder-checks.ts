@@ -14,7 +14,13 @@
  * looked at, and first whether it belongs there: not another one's, and not an older copy.
  */
 
-import { findCluster, findNodes, nodeFolder } from '../../../cluster/member/index.js';
+import {
+  absenceOf,
+  causeText,
+  findCluster,
+  nodeFolder,
+  surveyReplicas,
+} from '../../../cluster/member/index.js';
 import { readNodeFile, shardFolder } from '../../../cluster/replica/index.js';
 import { codeOf, messageOf, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -28,7 +34,16 @@ import {
   recoverLog,
   segmentBytesOf,
 } from '../../../storage/wal/index.js';
-import { acquireFolderLock, acquireReadLock, type FolderLock, findSnapshots, findState, openFolder, decisionAt, inspectFolder } from '../../../store/core/index.js';
+import {
+  acquireFolderLock,
+  acquireReadLock,
+  decisionAt,
+  type FolderLock,
+  findSnapshots,
+  findState,
+  inspectFolder,
+  openFolder,
+} from '../../../store/core/index.js';
 import type { CommandContext } from '../common/command.js';
 import { kindOfFolder, useOpened } from '../common/with-store.js';
 import { bytesText, countText, plural } from '../text/units-text.js';
@@ -54,7 +69,11 @@ export async function examineFolder(context: CommandContext, folder: string): Pr
   return [fail('folder', `${folder} ${what}`, 'check --dir; themis put creates a store')];
 }
 
-async function checkFolder(context: CommandContext, folder: string, isCluster: boolean): Promise<Finding[]> {
+async function checkFolder(
+  context: CommandContext,
+  folder: string,
+  isCluster: boolean,
+): Promise<Finding[]> {
   try {
     const kernel = context.settings.text('kernel') ?? undefined;
     const lock = await lockToLook(folder, kernel);
@@ -129,7 +148,7 @@ function checkCluster(check: Check): Finding[] {
   const cluster = attempt('cluster', () => {
     const { manifest } = must(findCluster(ports, folder), 'a cluster lies there');
     const { nodes, groups } = manifest;
-    const { present, missing } = findNodes(ports, folder, manifest);
+    const { present, missing } = surveyReplicas(ports, folder, manifest);
     const left = present.length;
     for (let node = 1; node <= nodes; node++) {
       const topic = `node ${node}`;
@@ -138,10 +157,10 @@ function checkCluster(check: Check): Finding[] {
         findings.push(good(topic, 'its folder is the newest'));
         const own = { ...check, folder: nodeFolder(folder, node) };
         findings.push(...named(topic, checkClosed(own, groups)));
-      } else findings.push(fail(topic, gone.why, missingAdvice[gone.kind]));
+      } else findings.push(fail(topic, causeText(gone.cause), missingAdvice[gone.kind]));
     }
     const text = `${left} of ${nodes} nodes have their folders, ${plural(groups - 1, 'shard')}`;
-    if (2 * left > nodes) return good('cluster', text);
+    if (absenceOf(left, missing) === 'minority') return good('cluster', text);
     const advice = 'put the newest folders back; --recovery unsafe-recover goes on without them';
     return fail('cluster', `${text}: a majority is lost`, advice);
   });

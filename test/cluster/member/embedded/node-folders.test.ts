@@ -1,19 +1,19 @@
 /** Which folders of an embedded cluster are used, set aside or done without; and format 1. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import {
   nodeFolder,
   readCluster,
   writeCluster,
 } from '../../../../src/cluster/member/stopped/cluster-folder.js';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import {
   readBlock,
   readNodeFile,
   shardFolder,
   writeBlock,
 } from '../../../../src/cluster/replica/index.js';
-import { MiB, must, viewOf, writeU64 } from '../../../../src/runtime/base/index.js';
+import { codeOf, MiB, must, viewOf, writeU64 } from '../../../../src/runtime/base/index.js';
 import {
   holdProcess,
   nodeClock,
@@ -22,6 +22,7 @@ import {
   writeWhole,
 } from '../../../../src/runtime/io/index.js';
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
+import { floorOf, versionFloorKey } from '../../../../src/storage/state/index.js';
 import { openFolder } from '../../../../src/store/core/index.js';
 import { writeText } from '../../../../src/tools/cli/object/target-file.js';
 import {
@@ -161,6 +162,35 @@ test('nodes that a recovery gave up do not outvote the one that went on', async 
   assert.not.match(store.health().findings.join(), 'has all entries');
   assert.is(String(await store.get(bytes('b'))), '2');
   await store.close();
+});
+
+test('versions jump after an unsafe recovery, wherever its open is interrupted', async () => {
+  const disk = copyOf(await closed);
+  for (const node of [2, 3]) disk.fileSystem.removeTree(nodeFolder('/cluster', node));
+  const cuts: ClusterDisk[] = [];
+  const watched = new FaultyFileSystem(disk.fileSystem, {
+    onCall: ({ operation, path }, phase) => {
+      if (phase === 'after' && operation === 'syncDirectory' && path === '/cluster')
+        cuts.push(copyOf(disk));
+    },
+  });
+  const unsafe = clusterOptions({ recovery: 'unsafe-recover' });
+  await (await openOnDisk(disk, unsafe, watched)).close();
+  const floorIn = async (cut: ClusterDisk): Promise<number | null> => {
+    const store = await openOnDisk(cut, clusterOptions()).catch((error: unknown) => {
+      assert.is(codeOf(error), 'THEMIS_UNAVAILABLE');
+      return null;
+    });
+    const record = await store?.get(versionFloorKey);
+    await store?.close();
+    return store && floorOf(record);
+  };
+  const floors: (number | null)[] = [];
+  for (const cut of cuts) floors.push(await floorIn(cut));
+  // The first cut is before the groups are forced, and the last one after the jump.
+  assert.ok(floors.filter((floor) => floor !== null).length >= 3, `${floors}`);
+  assert.not.ok(floors.includes(0), `${floors}`);
+  assert.is(await floorIn(disk), floors.at(-1), 'a finished recovery is not repeated');
 });
 
 test('old copies of all nodes that are there need an unsafe recovery', async () => {

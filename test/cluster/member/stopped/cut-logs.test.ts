@@ -2,17 +2,17 @@
 // long: each case starts a cluster several times
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import { codeOf, KiB, messageOf } from '../../../src/runtime/base/index.js';
-import { type FileHandle, holdProcess, readWhole } from '../../../src/runtime/io/index.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
+import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
+import { type FileHandle, holdProcess, readWhole } from '../../../../src/runtime/io/index.js';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openOnDisk,
-} from '../../api/database/cluster-world.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
+} from '../../../api/database/cluster-world.js';
+import { FaultyFileSystem } from '../../../doubles/index.js';
 
 const release = holdProcess();
 test.after(release);
