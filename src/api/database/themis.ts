@@ -83,8 +83,7 @@ import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-
 import { withOwnErrors } from './own-errors.js';
 import { type ProgressOptions, type RepairOptions, runRepair } from './repair-options.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
-import { refuseSagaLease, warnOfSagaFields } from './saga-fields.js';
-import { sagaDatabase, sagasOf } from './saga-records.js';
+import { sagaDatabase, sagasOf, refuseSagaLease, warnOfSagaFields } from './saga-records.js';
 import { type SublevelOf, type SublevelOptionsOf, ThemisSublevel, ttlOf } from './sublevel.js';
 import { type Transaction, updating } from './transaction.js';
 import {

@@ -3,10 +3,9 @@
  * change that is refused, or that a lost leader leaves unfinished.
  */
 
-import type { MemberName, MembershipChange } from '../../protocols/consensus/index.js';
+import { type MemberName, type MembershipChange, type Member, type Membership, memberOf } from '../../protocols/consensus/index.js';
 import { isThemisError, Waiters } from '../../runtime/base/index.js';
 import { type TimerHandle, type Timers, within } from '../../runtime/io/index.js';
-import { changesTo } from './membership-plan.js';
 import type { ReplicaNode } from './shards/replica-node.js';
 
 /** Delay before an unfinished change is retried. */
@@ -110,4 +109,26 @@ export async function handOver(leader: ReplicaNode, group: number): Promise<bool
     if (await leader.transfer(group, node)) return true;
   }
   return false;
+}
+
+/**
+ * The changes that are allowed next, the best one first; empty when the target is reached. New
+ * members learn, then vote, and only then others are removed, so a move never lowers the replicas.
+ */
+export function changesTo(
+  wanted: readonly MemberName[],
+  membership: Membership,
+): MembershipChange[] {
+  const joining = wanted.flatMap((name): MembershipChange[] => {
+    const member = memberOf(membership, name.node);
+    if (member === undefined || member.incarnation < name.incarnation) {
+      return [{ type: 'addLearner', member: { node: name.node, incarnation: name.incarnation } }];
+    }
+    return member.role === 'learner' ? [{ type: 'promote', node: name.node }] : [];
+  });
+  if (joining.length > 0) return joining;
+  const isWanted = (member: Member): boolean => wanted.some(({ node }) => node === member.node);
+  return membership.members
+    .filter((member) => !isWanted(member))
+    .map(({ node }) => ({ type: 'remove', node }));
 }

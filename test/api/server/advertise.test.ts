@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { refuseTakenAddress } from '../../../src/cluster/member/start/taken-address.js';
+import { refuseTakenAddress } from '../../../src/cluster/member/start/peer-probes.js';
 import { connect, type NodeOptions, startNode } from '../../../src/index.js';
 import {
   foundingTopology,

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { changesTo } from '../../../src/cluster/replica/membership-plan.js';
+import { changesTo } from '../../../src/cluster/replica/membership-reconciler.js';
 import type { MemberName, Membership } from '../../../src/protocols/consensus/index.js';
 import { changeOf } from '../../../src/protocols/consensus/membership-change.js';
 import { must } from '../../../src/runtime/base/index.js';

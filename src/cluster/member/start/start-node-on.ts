@@ -15,9 +15,8 @@ import { NodeFolder } from '../../replica/index.js';
 import type { NodeOptions } from '../node.js';
 import type { NodeEnvironment } from '../node-links.js';
 import { refuseRecovering } from '../stopped/apply.js';
-import { refuseGivenUpMajority } from './given-up-majority.js';
 import { NodeProcess } from './node-process.js';
-import { refuseTakenAddress } from './taken-address.js';
+import { refuseGivenUpMajority, refuseTakenAddress } from './peer-probes.js';
 
 /** Takes validated options. Throws when the node cannot listen; `whenReady` has later errors. */
 export async function startNodeOn(

@@ -1,18 +1,15 @@
-/**
- * Refuses an advertised address that leads to another node. The directory cannot tell: in a swap, a
- * node takes an address at which another one is still listed. So the node calls the address before
- * it listens, when no other node can have learned it yet, and any answer is of another process.
- */
+/** Two checks for which a starting node calls other nodes before it listens. */
 
-import type {
-  Introduction,
-  MetadataCalls,
-  NodeMembership,
-} from '../../../protocols/metadata/index.js';
+import { type Introduction, type MetadataCalls, type NodeMembership, isPresent } from '../../../protocols/metadata/index.js';
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { addressOf, otherNodes } from '../directory/known-nodes.js';
+import { isFenced } from '../directory/handshake.js';
 
-/** `own` is null for an empty folder. Throws THEMIS_PORT_UNAVAILABLE. */
+/**
+ * Throws THEMIS_PORT_UNAVAILABLE if the advertised address leads to another node. The directory
+ * cannot show that: in a swap, a node takes an address at which another is still listed. Since this
+ * node does not listen yet, any answer is from another process. `own` is null for an empty folder.
+ */
 export async function refuseTakenAddress(
   address: string,
   own: NodeMembership | null,
@@ -29,7 +26,7 @@ export async function refuseTakenAddress(
 }
 
 /** Null if no node answers. The node learns nothing, and so lists no one at the address `from`. */
-export async function askNameless(
+async function askNameless(
   calls: MetadataCalls,
   from: string,
 ): Promise<Introduction | null> {
@@ -59,4 +56,34 @@ function holderOf(
   // It has moved, too, and a name or a forwarded port may follow late.
   const isElsewhere = answer.address !== address;
   return isElsewhere && known !== null && addressOf(known, node) !== answer.address ? null : node;
+}
+
+/**
+ * Throws LEVEL_LOCKED if this folder was recovered, as in an exercise, while the nodes that it
+ * fenced still run with a majority. Its first introduction would stop them, and their later writes
+ * would be lost. `address` is this node's.
+ */
+export async function refuseGivenUpMajority(
+  address: string,
+  own: NodeMembership,
+  callsOf: (address: string) => MetadataCalls,
+): Promise<void> {
+  const present = own.nodes.filter(({ state }) => state !== 'LEFT');
+  const givenUp = present.filter((record) => record.isFenced);
+  if (2 * givenUp.length < present.length) return;
+  const asked = givenUp.map((record) => askNameless(callsOf(record.address), address));
+  const running = (await Promise.all(asked)).find((answer) => answer && hasMajority(own, answer));
+  if (!running) return;
+  throw new ThemisError(
+    'LEVEL_LOCKED',
+    `The recovery of this folder gave up the node at ${running.address}, which runs with a ` +
+      'majority. This start would discard the writes of that cluster. If that is meant, stop its ' +
+      'nodes first; otherwise start this folder only where it cannot reach them.',
+  );
+}
+
+function hasMajority(own: NodeMembership, { membership: other, heard }: Introduction): boolean {
+  if (other?.clusterId !== own.clusterId || !isFenced(own, other.self)) return false;
+  const voters = other.nodes.filter(isPresent);
+  return 2 * voters.filter(({ node }) => heard.includes(node)).length > voters.length;
 }
