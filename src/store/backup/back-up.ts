@@ -46,6 +46,7 @@ import {
   sourceOfStore,
   withoutLost,
 } from './restore-source.js';
+import { isShortOfSpace } from '../../storage/wal/index.js';
 
 /** Result of a backup. `written` and `deleted` count the differences to the earlier one. */
 export interface BackupReport extends MirrorProgress {
@@ -158,7 +159,8 @@ async function copyTo(
     return progress;
   } catch (error) {
     const failure = systemFailure(`The copy to ${folder}`, error);
-    throw fileSystem.stat(workFolderOf(folder)) === null ? failure : unfinished(failure, folder);
+    if (fileSystem.stat(workFolderOf(folder)) === null) throw failure;
+    throw unfinished(failure, fileSystem, folder);
   } finally {
     await place?.release();
   }
@@ -292,7 +294,7 @@ async function scrubLarge(store: PublicStore): Promise<void> {
 }
 
 /** Adds to an error how the copy can be continued. */
-function unfinished(error: unknown, folder: string): unknown {
+function unfinished(error: unknown, fileSystem: FileSystem, folder: string): unknown {
   if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
   // Another call may be working there.
   if (error.code === 'LEVEL_LOCKED') return error;
@@ -301,7 +303,8 @@ function unfinished(error: unknown, folder: string): unknown {
     return new ThemisError(error.code, `${what}; ${givingUp(folder, 'before that')}.`);
   }
   const next = `The next call goes on from here; ${givingUp(folder, 'to give up')}.`;
-  const isFull = error.code === 'THEMIS_DISK_FULL' && error.message.includes(workFolderOf(folder));
+  // The full disk may also be the source's.
+  const isFull = error.code === 'THEMIS_DISK_FULL' && isShortOfSpace(fileSystem, workFolderOf(folder), 2);
   const message = isFull ? `The disk of ${folder} is full; make room on it.` : error.message;
   const cause = error.code === 'THEMIS_ABORTED' ? error.cause : error;
   return new ThemisError(error.code, `${message} ${next}`, cause);
