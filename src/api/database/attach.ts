@@ -20,7 +20,6 @@ import type { Themis } from './themis.js';
 
 const timers = nodeTimers();
 const clock = nodeClock();
-/** Between two attempts to connect, in milliseconds. */
 const retryMs = 10;
 
 /** `ended`: the owner answered and then exited. `silent`: no owner has answered yet. */

@@ -1,23 +1,23 @@
 /**
- * Keeps the calls of one transaction on a key in call order. Only an `update` takes effect after
- * its call, so without a pending one no call waits.
+ * Makes the calls of one transaction on a key take effect in call order. Only `update` takes effect
+ * later than it is called, so no call waits unless an update is pending.
  *
  * The `change` of an update may call the transaction, too. Such a call belongs to the update: it
  * goes before everything that waits for that update, which rules out deadlocks.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { Deferred, ThemisError } from '../../runtime/base/index.js';
+import { assert, Deferred, ThemisError } from '../../runtime/base/index.js';
 
 /** Names of keys, or `all` for an iterator. */
 type CallKeys = readonly string[] | 'all';
 
 export interface PendingCall {
   readonly order: CallOrder;
-  /** The update whose `change` made this call; it may be one of another transaction. */
+  /** The update whose `change` made this call. That update may be of another transaction. */
   readonly caller: PendingCall | undefined;
   /** Calls that cannot end before this one. */
   readonly dependents: PendingCall[];
-  /** Ends of the calls that its `change` has made. */
+  /** For an update: the `ended` promises of the calls that its `change` has made. */
   readonly inner: Promise<void>[];
   readonly ended: Promise<void>;
   state: 'waiting' | 'running' | 'ended';
@@ -37,6 +37,10 @@ export async function runChange<T>(update: PendingCall, change: () => Promise<T>
   }
 }
 
+/**
+ * Invariants: no queue is empty; a call is in the queue of each of its keys until it ends; a call
+ * never waits for an update from whose `change` it was made.
+ */
 export class CallOrder {
   /** Pending calls by the name of their key, in the order in which they take effect. */
   readonly #queues = new Map<string, PendingCall[]>();
@@ -96,7 +100,7 @@ export class CallOrder {
     }
   }
 
-  /** The running updates of this transaction around a call, the innermost first. */
+  /** The running updates of this transaction that enclose a call, the innermost first. */
   #ownersOf(caller: PendingCall | undefined): PendingCall[] {
     const owners: PendingCall[] = [];
     for (let call = caller; call !== undefined; call = call.caller) {
@@ -110,13 +114,15 @@ export class CallOrder {
     if (this.#scans.includes(call)) this.#scans.splice(this.#scans.indexOf(call), 1);
     for (const name of names) {
       const queue = this.#queues.get(name) ?? [];
-      queue.splice(queue.indexOf(call), 1);
+      const at = queue.indexOf(call);
+      assert(at >= 0, 'a call is queued until it ends');
+      queue.splice(at, 1);
       if (queue.length === 0) this.#queues.delete(name);
     }
   }
 }
 
-/** Finds whether a call is one of these, or cannot end before them. */
+/** Returns a test of whether a call is among `calls`, or waits for any of them, even indirectly. */
 function dependentsOf(calls: readonly PendingCall[]): (call: PendingCall) => boolean {
   let all: Set<PendingCall> | null = null;
   return (call) => {

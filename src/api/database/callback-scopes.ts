@@ -55,6 +55,7 @@ export function outerScope(transactions: Transactions): CallbackScope | null {
   return current;
 }
 
+/** Invariant: a scope is current only while its callback, or a continuation of its calls, runs. */
 export class CallbackScope {
   readonly transactions: Transactions;
   readonly attempt: Attempt;
@@ -79,10 +80,10 @@ export class CallbackScope {
   }
 
   /**
-   * The outcome of `work`, whose continuations run in this scope.
+   * Returns a promise for the outcome of `work`, whose continuations run in this scope.
    *
    * A rejection counts as handled: a conflict rejects calls that the callback has not awaited yet,
-   * and the runner gets it anyway.
+   * and `db.transaction` learns of the conflict anyway.
    */
   resuming<T>(work: Promise<T>): Promise<T> {
     const outcome = new Promise<T>((resolve, reject) => {

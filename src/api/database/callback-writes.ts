@@ -1,6 +1,6 @@
 /**
  * The writes of one run of a callback. They reach the attempt in call order for each key. The first
- * one that is refused fails the transaction, whether or not the callback awaits it.
+ * refused write fails the transaction, whether or not the callback awaits it.
  */
 
 import { checkUnexpired, type Fence, type LeaseArbitration } from '../../protocols/leases/index.js';
@@ -11,7 +11,7 @@ import {
   type TransactionOperation,
   type VersionRead,
 } from '../../protocols/transaction/index.js';
-import { ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
 import { checkKey, copyOf } from '../../store/contract/index.js';
@@ -36,6 +36,10 @@ import { CallOrder, type PendingCall } from './call-order.js';
 
 const done = Promise.resolve();
 
+/**
+ * Invariants: `finish` succeeds only when no write is still reading and none was refused; no write
+ * is accepted afterwards; `fences` only grows, and its first `#fencesRead` have been read.
+ */
 export class CallbackWrites {
   readonly order = new CallOrder();
   /** Leases that the commit needs. */
@@ -45,7 +49,7 @@ export class CallbackWrites {
   readonly #clock: Clock;
   readonly #arbitration: LeaseArbitration;
   readonly #events: WriteEvents = new Map();
-  /** Writes that still read. */
+  /** Writes that wait for a read: updates, and writes with a condition. */
   #reading = 0;
   readonly #onRead = new Waiters();
   #refusal: { readonly error: unknown } | null = null;
@@ -59,7 +63,7 @@ export class CallbackWrites {
     this.#arbitration = arbitration;
   }
 
-  /** Resolves when the conditions hold. With `update`, it is the write of that call. */
+  /** Resolves when the conditions hold. `update` is the call that makes this write, if any. */
   write(
     level: AnyLevel,
     given: readonly object[],
@@ -91,8 +95,8 @@ export class CallbackWrites {
   }
 
   /**
-   * A put without options that nothing observes or holds back. False if the put needs `write`,
-   * which also reports any error.
+   * The fast path of a put without options, hooks, listeners or pending updates. Returns false if
+   * the put needs `write`, which also reports any error.
    */
   putAtOnce(level: AnyLevel, key: unknown, value: unknown): boolean {
     if (this.#isOver || this.#written !== null || !this.order.isIdle) return false;
@@ -152,6 +156,7 @@ export class CallbackWrites {
 
   async #readFences(): Promise<void> {
     for (const fence of this.fences) checkUnexpired(fence);
+    assert(this.#fencesRead <= this.fences.length, 'no fence is removed');
     const fences = this.fences.slice(this.#fencesRead);
     this.#fencesRead = this.fences.length;
     return readFences(this.#attempt, { fences, arbitration: this.#arbitration });

@@ -10,12 +10,12 @@ export function timedRead<T>({ calls = unmeasured }: CountingStore, read: () => 
   return calls.end(kinds.read, calls.begin(kinds.read), read());
 }
 
-/** It is not timed, because its source sets the pace. */
+/** Counts a streamed write without timing it, because its source sets the pace. */
 export function streamedWrite({ calls = unmeasured }: CountingStore, write: Promise<void>) {
   return calls.count(kinds.write, write);
 }
 
-/** Counts at the first chunk, and follows a failure at any. Its reader sets the pace. */
+/** Counts a streamed read when it begins, and its failure at any chunk. It is not timed either. */
 export async function* streamedRead(
   { calls = unmeasured }: CountingStore,
   chunks: AsyncGenerator<Buffer, void, undefined>,

@@ -33,8 +33,8 @@ export interface LeaseList {
   get(name: string, options?: SignalOptions): Promise<LeaseStatus | undefined>;
 }
 
-/** Records that are read at once, and arbiters that are asked at once. */
 const pageRecords = 256;
+/** Concurrent calls for the status of leases. */
 const lanes = 32;
 
 export async function takeLease(
@@ -76,7 +76,7 @@ export function leaseList(opened: () => Promise<PublicStore>): LeaseList {
   };
 }
 
-/** See LeaseList. */
+/** `LeaseList.list`. */
 export async function listLeases(
   store: Pick<PublicStore, 'iterate' | 'arbitration'>,
 ): Promise<LeaseStatus[]> {

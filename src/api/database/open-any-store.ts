@@ -58,14 +58,14 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
   }
 };
 
-/** A store that is only read has no archive. */
+/** A read-only store has no archive. */
 type EmbeddedStore = PublicStore & { readonly archive?: ArchiveSlot };
 
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
   if (checkLocation(options) === 'plain') {
     refuseClusterOptions(options);
     const store = await openStore(options, use);
-    // A socket in the folder would be a change.
+    // A read-only store is not shared, because its socket would change the folder.
     return options.readOnly ? unchangingStore(store) : shared(options, store);
   }
   refuseInlineCommit(options);
@@ -121,7 +121,7 @@ export function refuseClusterOptions({ shards, memoryBytes, recovery }: Validate
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-/** The nodes that share the memory. */
+/** The number of nodes that share `memoryBytes`. */
 function nodesOf({ location, kernel, replicas }: ValidatedOptions): number {
   if (replicas !== undefined) return replicas;
   const ports = { fileSystem: nodeFileSystem(), kernel: loadKernel({ force: kernel }).kernel };

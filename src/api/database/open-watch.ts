@@ -45,7 +45,6 @@ export interface SublevelWatchOptions<K, V> extends WatchRange<K> {
   readonly sublevel: Sublevel<K, V>;
 }
 
-/** The store of a database, as watches see it. */
 type WatchedStore = Pick<PublicStore, 'watches'>;
 
 export interface WatchedDatabase {

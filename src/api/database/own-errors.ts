@@ -1,4 +1,4 @@
-/** Long work catches errors, to retry or to explain them. Those of the caller stay unchanged. */
+/** Passes the errors of listeners unchanged through work that retries or wraps errors. */
 import { ThemisError } from '../../runtime/base/index.js';
 
 interface Listeners {
@@ -6,7 +6,7 @@ interface Listeners {
   readonly onLost?: (key: never) => void;
 }
 
-/** Rejects with the first error that a listener throws, whatever `work` makes of it. */
+/** Rejects with the first error that a listener throws, however `work` ends. */
 export async function withOwnErrors<Options extends Listeners, T>(
   options: Options,
   work: (options: Options) => Promise<T>,
@@ -21,7 +21,7 @@ export async function withOwnErrors<Options extends Listeners, T>(
         listener(value);
       } catch (error) {
         thrown[0] ??= error;
-        // The work must not take it for one of its own, and try again.
+        // With the original code, the work might mistake the error for its own, and retry.
         throw new ThemisError('THEMIS_ABORTED', 'A listener has failed.', error);
       }
     };

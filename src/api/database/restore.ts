@@ -79,7 +79,7 @@ export async function restore<K, V>(
   }
 }
 
-/** The new store is opened long after the call. The options must be valid. */
+/** Copies valid options, which the caller could change before the new store is opened. */
 function ownStoreOptions(folder: string, store: ThemisOptions): ThemisOptions {
   const { devices, spares } = databaseOptions(folder, store);
   const { redundancy, redundancyByPrefix, slo } = store;

@@ -56,7 +56,7 @@ export interface TransactionRecords {
 /** Longest delay of a Node.js timer, in milliseconds. */
 const timeoutMsMax = 2 ** 31 - 1;
 
-/** The time includes the callback and its repetitions. */
+/** Runs a transaction and records its latency, which includes the callback and its retries. */
 export function timedTransaction<K, V, T>(
   store: Pick<PublicStore, 'calls'> | null,
   call: TransactionCall<K, V, T>,
@@ -141,14 +141,15 @@ export function readEntry<K, V>(
   return runOwnTransaction(transactions, readingWork(run));
 }
 
-const ofItsCalls = [
+/** Options that belong to the calls of `tx`, not to the transaction. */
+const callOptions = [
   ...['ttlMs', 'expiresMs', 'ifAbsent', 'ifVersion'],
   ...['sublevel', 'keyEncoding', 'valueEncoding'],
 ];
 
 function refuseCallOptions(options: TransactionOptions): void {
   refuseSnapshot('A transaction', options);
-  const given = ofItsCalls.find((name) => (Reflect.get(options, name) ?? null) !== null);
+  const given = callOptions.find((name) => (Reflect.get(options, name) ?? null) !== null);
   if (given === undefined) return;
   const message = `A transaction takes no ${given}; give it to the calls of tx.`;
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);

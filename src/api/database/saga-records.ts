@@ -13,16 +13,15 @@ import {
   defaultBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import { type Clock, holdProcess, nodeTimers, systemRandom } from '../../runtime/io/index.js';
 import { pagesOf, sagaKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { levelOf, type Sublevel, OptionNames, optionsOf, warnOnce } from '../level/index.js';
+import { levelOf, OptionNames, optionsOf, type Sublevel, warnOnce } from '../level/index.js';
 import type { CallbackScope } from './callback-scopes.js';
 import { timedTransaction } from './run-transaction.js';
 import type { Transaction } from './transaction.js';
-import { ThemisError } from '../../runtime/base/index.js';
 
-/** Records that are read at once. */
 const pageRecords = 256;
 
 const keyOf = (name: string): Buffer => Buffer.concat([sagaKeysStart, Buffer.from(name)]);
@@ -140,9 +139,10 @@ export function refuseSagaLease(options: object): void {
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-/** A step without `name` or `run` is refused. */
+/** Only misspellings of these go unnoticed: a step without `name` or `run` is refused. */
 const optionalFields = ['compensate', 'attemptsMax', 'timeoutMs', 'isPivot'];
 
+/** Warns of misspelled or misplaced fields, which would be ignored silently. */
 export function warnOfSagaFields(definition: { readonly steps: readonly object[] }): void {
   for (const [member, field] of nearMisses(definition, optionalFields)) {
     warnOnce(`Themis ignores the option ${member} of a saga; give ${field} to its steps.`);
@@ -156,7 +156,7 @@ export function warnOfSagaFields(definition: { readonly steps: readonly object[]
   }
 }
 
-/** Members, also the methods of a class, each with the field that it resembles. */
+/** Yields each property or inherited method whose name resembles a field, with that field. */
 function* nearMisses(object: object, fields: readonly string[]): Generator<[string, string]> {
   const names = new OptionNames(fields);
   for (let owner = object; owner !== null; owner = Object.getPrototypeOf(owner)) {

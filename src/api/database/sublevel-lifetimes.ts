@@ -1,4 +1,4 @@
-/** Gives the time to live of a sublevel to the puts into it that have no time of their own. */
+/** Applies a sublevel's default TTL to the puts that have no expiry of their own. */
 
 /** An operation as abstract-level's hooks get it. */
 interface HookedOperation {
@@ -24,7 +24,7 @@ type TtlOf = (level: unknown) => number | undefined;
 
 const timed = new WeakSet<HookedLevel>();
 
-/** A write at an ancestor may name the sublevel; lower levels then receive only the key. */
+/** Hooks the sublevel and its ancestors, since a write at an ancestor can name the sublevel. */
 export function timeWritesOf(sublevel: object, ttlOf: TtlOf): void {
   let level = sublevel as HookedLevel | null;
   for (; level !== null && !timed.has(level); level = level.parent) {
@@ -42,7 +42,7 @@ function addHook(level: HookedLevel, ttlOf: TtlOf): void {
     }
     return operation;
   };
-  // No hook of a level sees the operations that its hooks add, so they are timed as they are added.
+  // Operations that a hook adds pass no hook of that level, so they get their TTL here.
   let run = prewrite.run;
   const set = (next: HookFunction): void => {
     run = (operation, batch) => {

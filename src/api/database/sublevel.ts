@@ -122,7 +122,7 @@ export class ThemisSublevel<Parent, K, V>
     change: (value: V | undefined) => Promise<T> | T,
     options: UpdateOptions & TransactionOptions = {},
   ): Promise<T> {
-    // In this level, so that its hooks run.
+    // The update goes through this level, so that its hooks run.
     return this.#root.transaction(updating(this, key, change, options), options);
   }
 
@@ -193,7 +193,7 @@ export class ThemisSublevel<Parent, K, V>
     return Reflect.get(Reflect.get(AbstractSublevel, 'prototype'), method).call(this, own);
   }
 
-  /** Options for a method of the database. */
+  /** The options with which a method of the root database acts on this sublevel. */
   #here<T extends KeyOptions>(options: T | undefined): T {
     return { ...optionsOf(options), sublevel: options?.sublevel ?? this } as T;
   }

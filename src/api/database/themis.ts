@@ -1,4 +1,7 @@
-/** The public database class: the methods that Themis adds to abstract-level's. */
+/**
+ * The public database class: the methods that Themis adds to abstract-level's. Its only state of
+ * its own is the runner of sagas, which is made at the first use and ends with `close`.
+ */
 
 import type { Readable } from 'node:stream';
 import type { AbstractLevel, AbstractSublevelOptions } from 'abstract-level';
@@ -83,7 +86,7 @@ import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-
 import { withOwnErrors } from './own-errors.js';
 import { type ProgressOptions, type RepairOptions, runRepair } from './repair-options.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
-import { sagaDatabase, sagasOf, refuseSagaLease, warnOfSagaFields } from './saga-records.js';
+import { refuseSagaLease, sagaDatabase, sagasOf, warnOfSagaFields } from './saga-records.js';
 import { type SublevelOf, type SublevelOptionsOf, ThemisSublevel, ttlOf } from './sublevel.js';
 import { type Transaction, updating } from './transaction.js';
 import {
@@ -159,7 +162,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
       };
       await abortable<unknown>(options.signal, (sending) => {
         chunks.onEnd = sending;
-        // In the queue of abstract-level, so that it keeps its place among the other writes.
+        // While the database opens, abstract-level's queue keeps the writes in order.
         if (this.status !== 'opening') return put();
         return Promise.all([this.#deferred(), this.deferAsync(put)]);
       });
@@ -299,7 +302,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   ): Promise<Results> {
     const { id, signal } = optionsOf(options);
     refuseSagaLease(options);
-    // A closed database has forgotten its definitions.
+    // `close` drops the definitions, so report the closed database and not an unknown saga.
     if (this.status === 'closed') await this.#ready();
     const run = () => this.#sagasHere().run(name, input, id as string);
     return abortable(signal, run) as Promise<Results>;
@@ -496,7 +499,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     return [Buffer.from(this.#encoded(start, options)), Buffer.from(this.#encoded(end, options))];
   }
 
-  /** Bytes count as encoded already. */
+  /** The stored form of a key. A Uint8Array counts as encoded already. */
   #encoded(key: K | Uint8Array, given: KeyOptions | undefined): Uint8Array {
     const options = optionsOf(given);
     const level = levelIn(this, options);

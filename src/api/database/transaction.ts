@@ -64,7 +64,7 @@ export interface CallbackRun {
   readonly writes: CallbackWrites;
 }
 
-/** Options of reads; encodings by their names, or themselves. */
+/** Options of reads. An encoding is a name or an object. */
 interface NearOptions extends SignalOptions {
   readonly keyEncoding?: unknown;
   readonly valueEncoding?: unknown;
@@ -202,12 +202,12 @@ export class Transaction<K = string, V = string> {
     return this.#resuming(order.run('read', names, later));
   }
 
-  /** A new sublevel defers its reads, and later writes must not pass them. */
+  /** A new sublevel defers its reads, and later writes must not overtake them. */
   get #isDeferred(): boolean {
     return this.#level.status === 'opening';
   }
 
-  /** None if a key is invalid: the call itself reports that. */
+  /** The names of keys for CallOrder; empty if a key is invalid, which the call itself reports. */
   #namesOf(keys: readonly K[], options: NearOptions): string[] {
     try {
       return keys.map((key) => nameOf(this.#storedKey(key, options)));
@@ -301,7 +301,7 @@ export class Transaction<K = string, V = string> {
     if (order.isIdle && !this.#isDeferred) return this.#with(options);
     let range: KeyRange | undefined;
     const opening = order.run('read', 'all', async () => {
-      // The level has then given the range, unless it refused the call.
+      // After this await the level has called `iterate`, unless it refused the options.
       await (this.#isDeferred && this.#level.open({ passive: true }));
       return range && this.#attempt.iterate(range);
     });
@@ -328,7 +328,7 @@ export class Transaction<K = string, V = string> {
   }
 }
 
-/** The callback of `db.update`. It is marked, because its transaction gets the write's options. */
+/** The callback of `db.update`. Its mark lets the transaction accept the options of a write. */
 export function updating<K, V, T extends V | undefined>(
   level: Sublevel<K, V>,
   key: K,

@@ -31,7 +31,7 @@ export function sagaList(sagas: Pick<Sagas<never>, keyof SagaList>): SagaList {
   };
 }
 
-/** Records are read in a transaction, whose advice is about a callback. */
+/** Rewords the timeout of the internal transaction, whose message speaks of a user's callback. */
 function throwLate(error: unknown): never {
   if (!isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) throw error;
   const message =

@@ -1,9 +1,12 @@
 /**
  * A watch: the commits of a store after a position, in log order, each once and complete. Each
  * shard has its own order, and a cross-shard transaction arrives as one commit per shard.
+ *
+ * Invariants of `Watch`: calls of `next` settle in call order; `position` never passes a commit
+ * that `next` has not returned; the database holds the watch only while a `next` is pending.
  */
 import type { AbstractResource } from 'abstract-level';
-import { ThemisError } from '../../runtime/base/index.js';
+import { assert, ThemisError } from '../../runtime/base/index.js';
 import type { ChangeStream, RawChange } from '../../store/contract/index.js';
 import { abortable, onAbort } from '../level/index.js';
 
@@ -90,6 +93,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
     try {
       const value = await abortable(this.#source.signal, () => next);
       if (value === undefined) return { done: true, value };
+      assert(this.#undelivered.length > 0, 'a commit was read before it is returned');
       this.#undelivered.shift();
       return { done: false, value };
     } finally {

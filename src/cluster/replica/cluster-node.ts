@@ -46,6 +46,7 @@ import {
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf, segmentLimitsOf } from './log-limits.js';
 import { shardFolder } from './node-folder.js';
+import type { NodeTelemetry } from './node-telemetry.js';
 import { ReplicationMeter } from './replication-meter.js';
 import { portsOf } from './sealed-file.js';
 import { DiskRoom, type PeerDisks } from './shards/disk-room.js';
@@ -56,7 +57,7 @@ import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkeep.js';
 
-/** Heartbeats for which the other states wait for one that found no space. */
+/** How many heartbeats the freeing of space waits for a state that failed to reopen. */
 const reopenLooksMax = 50;
 
 export interface ClusterNodeOptions {
@@ -75,9 +76,9 @@ export interface ClusterNodeOptions {
   readonly others: () => readonly FragmentNode[];
   /** The nodes of the directory, for their zones. Absent: all are in one zone. */
   readonly records?: (() => readonly { node: number; zone: string }[]) | undefined;
-  /** See LogStart. */
+  /** The segment size of a new log. */
   readonly newSegmentBytes?: number | undefined;
-  /** See LogStart. Default limits.nodeReserveBytes. */
+  /** Space that the log holds back for a full disk. Default limits.nodeReserveBytes. */
   readonly reserveBytes?: number | undefined;
   /** Absent: the disks of other nodes count as having room. */
   readonly disks?: PeerDisks | undefined;
@@ -88,13 +89,12 @@ export interface ClusterNodeOptions {
   readonly arena: MetricsArena;
   readonly consensus: ConsensusMetrics;
   readonly calls: CallMeter;
-  /** See NodeTelemetry. */
-  readonly timedAt: 'replicas' | 'database';
+  readonly timedAt: NodeTelemetry['timedAt'];
   /** The shards of the cluster, for transactions over several. */
   readonly peerOf: (shard: number) => TransactionPeer;
   /** The newest slot map that the node knows. */
   readonly slots: () => SlotMap | null;
-  /** Members, the role or the service of a group changed at this node. */
+  /** Called when a group's members, or this node's role or service in it, have changed. */
   readonly changed: (host: ReplicaHost) => void;
   /** Called when a failure stops the node. */
   readonly failed: (node: ClusterNode, error: ThemisError) => void;
@@ -111,12 +111,15 @@ export interface OpenedNode {
   /** Opens the host of an additional group. */
   readonly openHost: (group: number) => Promise<ReplicaHost>;
   readonly recovered: ReadonlyMap<number, RecoveredGroup>;
-  /** How long the open took. */
   readonly openMs: number;
   /** Where the logs ended when the node was closed, or null. */
   readonly ends: readonly LogEnd[] | null;
 }
 
+/**
+ * Invariants: `hosts[g]` is the host of group g, and hosts are only appended; the node is started
+ * at most once, and never again after a stop; after `start`, only the replicas hold entries.
+ */
 export class ClusterNode {
   readonly self: MemberName;
   readonly largeValues: LargeValues;
@@ -147,6 +150,10 @@ export class ClusterNode {
     this.report = parts.report;
     this.largeValues = parts.largeValues;
     this.#hosts = [...parts.hosts];
+    assert(
+      this.#hosts.every(({ group }, at) => group === at),
+      'hosts are ordered by group',
+    );
     this.#openHost = parts.openHost;
     this.openMs = parts.openMs;
     const { consensus, calls, timedAt } = parts.options;
@@ -165,7 +172,7 @@ export class ClusterNode {
     return this.#hosts;
   }
 
-  /** A shard as routers call it; undefined for one that is not here. */
+  /** The service through which routers call a shard; undefined if the node lacks the shard. */
   serviceOf(shard: number): ShardService | undefined {
     const [host, generation] = [this.#hosts[groupOf(shard)], generationOf(shard)];
     if (host === undefined || generation > generationsMax) return undefined;
@@ -195,7 +202,7 @@ export class ClusterNode {
     await host.node.whenJournalled(group);
   }
 
-  /** Committed entries that the states here lack. */
+  /** Committed entries that this node has not applied yet, over all groups. */
   get applyLag(): number {
     return this.hosts.reduce((sum, { group, appliedIndex }) => {
       const committed = this.#replicaNode?.replica(group)?.commitIndex ?? 0;
@@ -203,7 +210,6 @@ export class ClusterNode {
     }, 0);
   }
 
-  /** Room in use of the ring of its log. */
   get ringUsedBytes(): number {
     return this.#log.usedBytes;
   }
@@ -212,20 +218,20 @@ export class ClusterNode {
     return this.#options.backend.computeQueued;
   }
 
-  /** Of the shards that are led here and have large values. */
+  /** The repair of large values, for each shard that this node leads and that has any. */
   get redundancies(): ShardRepair[] {
     return this.hosts.flatMap(({ replica }) => replica?.valueRepair?.repair ?? []);
   }
 
   /**
    * A group as recovered from this node's journal; null when the node never participated. After
-   * `start` its replica has the entries, and this has none.
+   * `start` the result has no blocks, because the replica has taken them.
    */
   recovered(group: number): RecoveredGroup | null {
     return this.#recovered.get(group) ?? null;
   }
 
-  /** This node never accepted an entry of the group after this one. */
+  /** An upper bound on the entries of the group that this node has ever accepted. */
   logEnd(group: number): LogEnd {
     const replica = this.#replicaNode?.replica(group);
     const recovered = this.#recovered.get(group);
@@ -242,7 +248,7 @@ export class ClusterNode {
     return [...this.#recovered.values()].every(({ tailKnown }) => tailKnown);
   }
 
-  /** Makes the log's missing files superseded if they return. Returns a failure to store that. */
+  /** Marks the log's missing files as obsolete, in case they reappear. Returns any failure. */
   giveUpMissing(): ThemisError | null {
     const { backend, directory } = this.#options;
     try {
@@ -268,7 +274,7 @@ export class ClusterNode {
     }
   }
 
-  /** Starts the upkeep of local fragments. `unnamed` queries the leaders of all shards. */
+  /** Starts the upkeep of local fragments. `unnamed` finds the values that no shard refers to. */
   keepFragments(unnamed: FragmentUpkeepDeps['unnamed']): void {
     const { backend, options, metrics } = this.#options;
     const { clock, timers } = backend;
@@ -313,7 +319,8 @@ export class ClusterNode {
   ): Promise<void> {
     const { backend, clusterId, network, options, timing } = this.#options;
     const { clock, timers, random } = backend;
-    // New records would contradict those in the missing files; others only continue them.
+    assert(this.#replicaNode === null, 'a node is started once');
+    // After an unknown end or a forced log, new records may contradict those in the missing files.
     const failure = this.areEndsKnown && forced.size === 0 ? null : this.giveUpMissing();
     if (failure !== null) throw failure;
     const transport = network.connect(this.self.node);
@@ -352,7 +359,7 @@ export class ClusterNode {
       if (own !== undefined) this.#recovered.set(group, { ...own, blocks: [] });
     }
     await this.largeValues.fragments.admit();
-    // Opening states keeps the disk busy: a node that led meanwhile would lose its groups again.
+    // Join only now: opening states keeps the disk so busy that a leader would have to step down.
     for (const join of joins) join();
     this.#isStarted = true;
   }
@@ -362,7 +369,7 @@ export class ClusterNode {
     for (const { node, group } of this.hosts) await node.whenJournalled(group);
   }
 
-  /** Stops like a killed process from the other nodes' view, then releases resources. */
+  /** Stops without notice to the other nodes, as a crash would; then releases its resources. */
   async stop(): Promise<void> {
     const hasRun = this.#replicaNode !== null && this.#failure === null;
     this.#replicaNode?.stop();
@@ -402,7 +409,7 @@ export class ClusterNode {
     );
   }
 
-  /** One state after the other, since each needs space before it frees some. */
+  /** Compacts one state at a time, since a compaction needs space before it frees any. */
   async #freeSpace(): Promise<boolean> {
     const { backend, directory, metrics } = this.#options;
     const paths = this.hosts.map(({ group }) => stateDirectory(shardFolder(directory, group)));

@@ -1,15 +1,15 @@
-/** How much of the log of a group fits into memory, a command and a record. */
+/** Limits of a group's log: its entries in memory, the size of a command, and its segments. */
 import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { LogReport } from '../../store/core/index.js';
 import type { ReplicaNodeOptions } from './shards/replica-node.js';
 
-/** For members that lag by less than two snapshots. */
+/** Bytes of entries that a group keeps, so that a member two snapshots behind can catch up. */
 export function keptBytesMaxOf({ snapshotLogBytes, segmentBytes }: ValidatedOptions): number {
   const most = Math.min(limits.groupEntriesBytesMax, 2 * snapshotLogBytes);
   return Math.max(most, segmentBytes ?? limits.segmentBytes);
 }
 
-/** Applied entries that one of `groups` groups keeps from the log when the node starts. */
+/** Bytes of applied entries that each of `groups` groups keeps in memory when the node starts. */
 export function recoveredBytesMaxOf({ entriesBytes }: MemoryPlan, groups: number): number {
   return entriesBytes / 4 / Math.max(1, groups);
 }

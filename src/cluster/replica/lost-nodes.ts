@@ -15,8 +15,8 @@ import {
 import type { ClusterPorts } from './sealed-file.js';
 
 /**
- * The last start in a node's superblock, 0 for none, or why it is unknown. Throws THEMIS_IO when
- * the drive returns no block of the file, which proves nothing about its contents.
+ * The number of the last start in a node's superblock: 0 for none, a message if it is damaged.
+ * Throws THEMIS_IO when the drive fails every read of the file, since the file may be intact.
  */
 export function lastBootOf(ports: ClusterPorts, directory: string): number | string {
   const path = superblockPath(directory);
@@ -47,7 +47,7 @@ function isUnreadable({ fileSystem }: ClusterPorts, path: string): boolean {
   }
 }
 
-/** The node's drive fails, or LevelDB does not open a state that was just checked or rebuilt. */
+/** Whether an error means that a node cannot be used for now, although its data may be intact. */
 export function isAway(error: unknown): boolean {
   const typed = systemFailure('', error);
   return (
@@ -84,7 +84,7 @@ export function checkRemains(ports: ClusterPorts, directory: string, clusterId: 
 
 /**
  * Moves a node's data, and nothing else, into `lost/` inside its folder. The folder stays where it
- * is: it may be a mount point, or a link to one. So do such subfolders: see requireMovable.
+ * is, since it may be a mount point or a link. Such subfolders stay too: see requireMovable.
  */
 export function setAside(
   { fileSystem }: Pick<ClusterPorts, 'fileSystem'>,
@@ -94,7 +94,7 @@ export function setAside(
   const all = fileSystem.list(directory);
   const isEmpty = (name: string): boolean => isEmptyFolder(fileSystem, `${directory}/${name}`);
   const data = all.filter(isNameOfData);
-  // With other files, only `lost/` shows that the folder is a node's.
+  // Beside the user's files, `lost/` is needed even if empty: it marks the folder as a node's.
   if (data.every(isEmpty) && all.every(isNameOfNewFolder)) return;
   requireMovable({ fileSystem }, directory);
   const names = data.filter((name) => !isOnOtherDrive(fileSystem, directory, name));
@@ -115,7 +115,7 @@ export function setAside(
 
 /**
  * Throws THEMIS_FOLDER_INVALID when data lies in a subfolder that is a link or a mount point. Call
- * it before the node's name is given up: a refused rejoin must leave the folder usable.
+ * it before the node takes a new incarnation: a refused rejoin must leave the folder usable.
  */
 export function requireMovable(
   { fileSystem }: Pick<ClusterPorts, 'fileSystem'>,

@@ -3,14 +3,20 @@
  * change that is refused, or that a lost leader leaves unfinished.
  */
 
-import { type MemberName, type MembershipChange, type Member, type Membership, memberOf } from '../../protocols/consensus/index.js';
-import { isThemisError, Waiters } from '../../runtime/base/index.js';
+import {
+  type Member,
+  type MemberName,
+  type Membership,
+  type MembershipChange,
+  memberOf,
+} from '../../protocols/consensus/index.js';
+import { assert, isThemisError, Waiters } from '../../runtime/base/index.js';
 import { type TimerHandle, type Timers, within } from '../../runtime/io/index.js';
 import type { ReplicaNode } from './shards/replica-node.js';
 
 /** Delay before an unfinished change is retried. */
 const changeRetryMs = 100;
-/** Time for a leader to get the directory before it gives way: its copy may be the old one. */
+/** How long a leader waits before it leaves its group: its copy of the directory may be stale. */
 const leaveDelayMs = 200;
 
 export interface MembershipReconcilerDeps {
@@ -21,6 +27,7 @@ export interface MembershipReconcilerDeps {
   readonly wanted: (group: number) => readonly MemberName[] | null;
 }
 
+/** Invariants: a group has at most one change in progress, and no change begins after `close`. */
 export class MembershipReconciler {
   readonly #deps: MembershipReconcilerDeps;
   readonly #changing = new Map<number, Promise<void>>();
@@ -62,7 +69,7 @@ export class MembershipReconciler {
     for (const timer of this.#retries.values()) timer.cancel();
   }
 
-  /** Resolves when no change is under way: at the latest when the leader was stopped. */
+  /** Resolves when no change is in progress. Stopping the node ends every change. */
   async settled(): Promise<void> {
     await Promise.all(this.#changing.values());
   }
@@ -79,6 +86,7 @@ export class MembershipReconciler {
       if (!isThemisError(error)) throw error;
       isDone = false;
     }
+    assert(this.#changing.has(group), 'a change is listed until it ends');
     this.#changing.delete(group);
     this.#refused.set(group, isDone ? 0 : (this.#refused.get(group) ?? 0) + 1);
     if (this.#isClosed) return;
@@ -86,7 +94,10 @@ export class MembershipReconciler {
     else this.#retryLater(group);
   }
 
-  /** A new member with an old directory and the one that it replaces would pass the lead around. */
+  /**
+   * Hands the group over after a delay. Without the delay, a new member with a stale directory and
+   * the member that it replaces would pass the leadership back and forth.
+   */
   async #leave(leader: ReplicaNode, group: number): Promise<boolean> {
     const { timers, wanted, leaderOf } = this.#deps;
     await within(timers, leaveDelayMs, this.#closing.wait());

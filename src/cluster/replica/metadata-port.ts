@@ -1,4 +1,4 @@
-/** A shard's store as the cluster's directory needs it. */
+/** Adapts a shard's store to the interface that the cluster's directory uses. */
 
 import type { EntryRange, MetadataStore, StorePut } from '../../protocols/metadata/index.js';
 import { assert } from '../../runtime/base/index.js';

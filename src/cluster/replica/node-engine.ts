@@ -10,22 +10,19 @@ import {
   type GroupMembers,
   type NodeBoot,
   type NodeMembership,
-  type SlotMap,
   shardTitle,
   type ValueRisk,
 } from '../../protocols/metadata/index.js';
-import type { TransactionPeer } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { assert, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ThemisOptions } from '../../runtime/config/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
-import { type Network, systemFailure } from '../../runtime/io/index.js';
+import { systemFailure } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { SloMonitor } from '../../runtime/slo/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import { type SpaceLevel, spaceLevels } from '../../storage/wal/index.js';
 import {
   createLeases,
-  type FragmentNode,
   type Health,
   type ShardService,
   type SnapshotLeases,
@@ -37,7 +34,7 @@ import {
   firstMembership,
   type Metrics,
 } from '../../store/core/index.js';
-import type { ClusterNode } from './cluster-node.js';
+import type { ClusterNode, ClusterNodeOptions } from './cluster-node.js';
 import { canContinue } from './group-logs.js';
 import { handOver, MembershipReconciler } from './membership-reconciler.js';
 import { metadataStoreOn } from './metadata-port.js';
@@ -45,42 +42,34 @@ import type { EngineMachine, NodeMachine } from './node-machine.js';
 import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 import { observeNodes } from './observe-nodes.js';
 import { openClusterNode } from './open-cluster-node.js';
-import type { PeerDisks } from './shards/disk-room.js';
 import type { LogState } from './shards/fitness.js';
 import type { ReplicaHost } from './shards/replica-host.js';
 import type { ReplicaNode } from './shards/replica-node.js';
 import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 
-export interface NodeEngineDeps {
+/** The options that the engine passes on to its storage. */
+type StorageDeps = Pick<
+  ClusterNodeOptions,
+  'network' | 'others' | 'records' | 'disks' | 'reserveBytes' | 'peerOf' | 'slots'
+>;
+
+export interface NodeEngineDeps extends StorageDeps {
   /** Locked by the caller as long as the engine runs (node-folder.ts). */
   readonly directory: string;
   readonly machine: NodeMachine;
   readonly options: ThemisOptions;
   /** The membership in the folder; `self.boot` is the last start. */
   readonly membership: NodeMembership;
-  readonly network: Network;
-  /** See ClusterNodeOptions. */
-  readonly others: () => readonly FragmentNode[];
-  /** See ClusterNodeOptions. */
-  readonly records?: (() => NodeMembership['nodes']) | undefined;
-  /** See ClusterNodeOptions. */
-  readonly disks?: PeerDisks;
-  /** See ClusterNodeOptions. */
-  readonly reserveBytes?: number;
   /** The target members of a group; null while they are unknown. */
   readonly wanted: (group: number) => readonly MemberName[] | null;
-  /** The shards of the cluster, for transactions over several. */
-  readonly peerOf: (shard: number) => TransactionPeer;
-  /** The newest slot map that the node knows. */
-  readonly slots: () => SlotMap | null;
   /** Absent: nobody reads the events of this engine. */
   readonly events?: EventLog;
   /** Default: consensusTiming. */
   readonly timing?: ConsensusTiming;
-  /** Absent: the node has its own. */
+  /** Shared by the nodes of an embedded cluster. Default: the engine creates its own. */
   readonly telemetry?: NodeTelemetry;
-  /** Members, the leader or the service of a group changed. */
+  /** Called when the members, the leader or the service of a group have changed. */
   readonly changed: (group: number) => void;
   /** Called when a failure stops the engine. */
   readonly failed: (error: ThemisError) => void;
@@ -92,10 +81,14 @@ export interface ReplicaSummary extends GroupMembers {
   readonly leader: number | null;
   readonly committed: number;
   readonly applied: number;
-  /** It leads, and answers calls. */
+  /** The replica leads, and answers calls. */
   readonly isServing: boolean;
 }
 
+/**
+ * Invariants: it sends nothing before `start`; a ClusterDirectory is used only under the ballot for
+ * which it was made.
+ */
 export class NodeEngine {
   readonly node: ClusterNode;
   readonly #membership: NodeMembership;
@@ -109,7 +102,7 @@ export class NodeEngine {
   readonly #reconciler: MembershipReconciler;
   readonly #metrics: Metrics;
   readonly #machine: EngineMachine;
-  /** Every group has its replica. */
+  /** `start` has opened the replica of every group. */
   #isHosted = false;
   #directory: { readonly ballot: number; readonly records: ClusterDirectory } | null = null;
 
@@ -123,24 +116,17 @@ export class NodeEngine {
     let engine: NodeEngine | null = null;
     try {
       const node = await openClusterNode({
+        ...options,
         backend: { ...withoutLock(machine.member()), events: options.events ?? machine.own.events },
         options: machine.options,
         newSegmentBytes: membership.segmentBytes,
         self: { node: self.node, incarnation: self.incarnation },
-        directory,
         completeGroups: phase === 'member' ? groups : 0,
         clusterId: Buffer.from(clusterId, 'hex'),
         groups,
         lastBoot: storedStart(membership),
-        network: options.network,
-        others: options.others,
-        records: options.records,
-        disks: options.disks,
-        reserveBytes: options.reserveBytes,
         ...telemetry,
         timing: options.timing,
-        peerOf: options.peerOf,
-        slots: options.slots,
         changed: ({ group }) => {
           engine?.reconcile(group);
           options.changed(group);
@@ -185,7 +171,6 @@ export class NodeEngine {
     });
   }
 
-  /** See ClusterNode. */
   keepFragments(unnamed: (values: readonly number[]) => Promise<readonly number[]>): void {
     this.node.keepFragments(unnamed);
   }
@@ -195,7 +180,7 @@ export class NodeEngine {
     return this.node.redundancies.map(({ report }) => report);
   }
 
-  /** Of the shards that this node leads. */
+  /** The risks to the large values of the shards that this node leads. */
   get valueRisks(): ValueRisk[] {
     return this.node.hosts.slice(1).flatMap(({ replica }) => replica?.valueRepair?.risk ?? []);
   }
@@ -230,7 +215,7 @@ export class NodeEngine {
     return this.#running?.room?.disk.level ?? spaceLevels.ok;
   }
 
-  /** Damage hides a part of its log. */
+  /** A part of the log is damaged. */
   get isDamaged(): boolean {
     return this.node.report.damages.length > 0;
   }
@@ -258,8 +243,9 @@ export class NodeEngine {
     return this.node.isRunning;
   }
 
-  /** Starts participating. Resolves when every group has its journal. `forced`: see ClusterNode. */
+  /** Like `ClusterNode.start`. Resolves when every group has its journal. */
   async start(forced?: ReadonlyMap<number, ForcedGroup>): Promise<void> {
+    assert(!this.#isHosted, 'an engine is started once');
     await this.node.start((group) => this.#firstMembers(group), forced);
     this.#isHosted = true;
     await this.node.whenJournalled();
@@ -288,7 +274,7 @@ export class NodeEngine {
     return this.node.hosts.map((host) => this.#summaryOf(host));
   }
 
-  /** Without the groups that have no replica here; `only` selects one. */
+  /** The groups that have a replica here; with `only`, just that group. */
   openGroups(only?: number): ReplicaSummary[] {
     const hosts = only === undefined ? this.node.hosts : this.node.hosts.slice(only, only + 1);
     return hosts.filter(({ isDormant }) => !isDormant).map((host) => this.#summaryOf(host));
@@ -312,7 +298,7 @@ export class NodeEngine {
     };
   }
 
-  /** A group as routers call it; undefined without a replica. */
+  /** The service through which routers call a shard; undefined if the node lacks the shard. */
   serviceOf(group: number): ShardService | undefined {
     return this.node.serviceOf(group);
   }
@@ -322,7 +308,6 @@ export class NodeEngine {
     for (const { replica } of this.node.hosts) await replica?.checkpoint.take();
   }
 
-  /** Checksums in use. */
   get kernel(): Kernel {
     return this.#machine.own.kernel.kernel;
   }
@@ -350,7 +335,7 @@ export class NodeEngine {
     return this.#isHosted ? this.node.findings : [];
   }
 
-  /** The cluster's directory, while this node leads the metadata shard; updates need no more. */
+  /** The cluster's directory, if a quorum confirms that this node leads it; otherwise null. */
   async directory(): Promise<ClusterDirectory | null> {
     const replica = this.node.hosts[0]?.replica ?? null;
     if (replica === null || !this.#isServing(0)) return null;
@@ -388,7 +373,7 @@ export class NodeEngine {
     return (await this.#running?.transfer(group, to)) === true;
   }
 
-  /** Transfers all groups to other voters, and leads no more if each has one that can. */
+  /** Hands its groups to other voters, and stops running for leader while others can lead all. */
   async resign(): Promise<void> {
     const running = this.#running;
     if (running === null) return;
@@ -398,7 +383,7 @@ export class NodeEngine {
     this.leadIfNeeded();
   }
 
-  /** Takes a resignation back when a group has no other voter that can lead. */
+  /** Undoes `resign` when a group has no other voter that can lead. */
   leadIfNeeded(): void {
     if (this.#running?.fitness.hasResigned !== true) return;
     const { self } = this.node;
@@ -436,7 +421,7 @@ export class NodeEngine {
     return this.node.hosts[group]?.isServing === true;
   }
 
-  /** A group's initial members. They include this node only if it founded the cluster. */
+  /** A group's initial members. A node that joined later is not among them. */
   #firstMembers(group: number): Membership {
     const record = this.#membership.shards.find(({ shard }) => shard === group);
     if (record?.founders !== undefined) return firstMembership(record.founders);
@@ -446,7 +431,7 @@ export class NodeEngine {
   }
 }
 
-/** The last start in which the node may have voted. An open that was refused stored none. */
+/** The last start in which the node may have voted. A refused open counts a boot, but no start. */
 function storedStart({ self, starts }: NodeMembership): NodeBoot {
   const isOwn = ({ node, incarnation }: MemberName) => {
     return node === self.node && incarnation === self.incarnation;

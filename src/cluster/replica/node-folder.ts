@@ -1,6 +1,6 @@
 /**
- * The folder of a node. Beside the files of every store (folder-kind.ts) it holds `shards/group-<g>/`
- * for each state, and the file `node`: the node's name, and its copy of the cluster's directory.
+ * The folder of a node. Beside the files of every store (folder-kind.ts) it holds the file `node`:
+ * the node's name, and its copy of the cluster's directory.
  *
  *   offset  size  field
  *        0    16  magic "THEMISND", format version 1, checksum algorithm
@@ -44,7 +44,7 @@ const crcBytes = 4;
 
 interface NodeFile {
   readonly membership: NodeMembership;
-  /** Earlier releases wrote none. */
+  /** The id in the folder's identity. Absent before the first start, and in earlier releases. */
   readonly nodeId: string | undefined;
 }
 
@@ -73,6 +73,10 @@ export function readNodeFile(ports: ClusterPorts, directory: string): NodeMember
   }
 }
 
+/**
+ * Invariants: the folder is locked from `open` until `close`; the file `node` is replaced
+ * atomically, and names the identity beside it once there is one.
+ */
 export class NodeFolder {
   readonly directory: string;
   readonly #machine: NodeMachine;
@@ -81,15 +85,12 @@ export class NodeFolder {
 
   /** Creates the folder if it is missing. Throws LEVEL_LOCKED, THEMIS_FOLDER_INVALID, THEMIS_IO. */
   static async open(directory: string, machine: NodeMachine): Promise<NodeFolder> {
-    try {
-      prepareFolder(machine, { location: directory, createIfMissing: true, errorIfExists: false });
-    } catch (error) {
-      throw systemFailure(`Opening ${directory}`, error);
-    }
+    const options = { location: directory, createIfMissing: true, errorIfExists: false };
+    typed(`Opening ${directory}`, () => prepareFolder(machine, options));
     const unlock = await machine.lock(directory);
     try {
       removeLeftovers(portsOf(machine), directory);
-      // A start writes the file `node` before it opens the log. A reserve serves that in parts.
+      // On a full disk, free space for the file `node`, which a start writes before the log opens.
       if (!spendReserve(machine.fileSystem, directory, 0))
         releaseReserve(machine.fileSystem, directory);
     } catch (error) {
@@ -99,7 +100,7 @@ export class NodeFolder {
     return new NodeFolder(directory, machine, unlock);
   }
 
-  /** Frees all that a closed folder keeps back or has left over. Throws like `open`. */
+  /** Deletes the reserve and the leftover files of a closed folder. Throws like `open`. */
   static async releaseReserve(directory: string, machine: NodeMachine): Promise<void> {
     const folder = await NodeFolder.open(directory, machine);
     try {
@@ -123,7 +124,7 @@ export class NodeFolder {
       const { kind } = checkFolderAt('node', fileSystem, this.directory);
       const block = await files.read(path, limits.nodeFileBytesMax);
       if (block === null && kind !== 'node') return null;
-      return this.#own(decodeMembership(path, block ?? new Uint8Array(0), kernel.kernel));
+      return this.#checkOwner(decodeMembership(path, block ?? new Uint8Array(0), kernel.kernel));
     } catch (error) {
       throw systemFailure(`Reading ${path}`, error);
     }
@@ -135,7 +136,7 @@ export class NodeFolder {
     const block = encodeMembership({ membership, nodeId: this.#identity() }, kernel.kernel);
     try {
       await files.replace(this.#path, block).catch((error: unknown) => {
-        // Other nodes cannot start before this file has their start.
+        // Worth the reserve: other nodes cannot start until this file records their start.
         const isFull = isThemisError(systemFailure('Writing', error), 'THEMIS_DISK_FULL');
         if (!isFull || !spendReserve(fileSystem, this.directory, 2 * block.length)) throw error;
         return files.replace(this.#path, block);
@@ -145,40 +146,30 @@ export class NodeFolder {
     }
   }
 
-  /** See lastBootOf. Throws THEMIS_IO. */
+  /** Like `lastBootOf`, with system errors as THEMIS_IO. */
   lastBoot(): number | string {
-    try {
-      return lastBootOf(portsOf(this.#machine), this.directory);
-    } catch (error) {
-      throw systemFailure(`Reading ${superblockPath(this.directory)}`, error);
-    }
+    const what = `Reading ${superblockPath(this.directory)}`;
+    return typed(what, () => lastBootOf(portsOf(this.#machine), this.directory));
   }
 
-  /** See requireMovable. Also throws THEMIS_IO. */
+  /** Throws if `clear` would be refused. `why` is the cause of the rejoin, for the message. */
   requireClearable(why: string): void {
-    try {
-      requireMovable(this.#machine, this.directory, why);
-    } catch (error) {
-      throw systemFailure(`Reading ${this.directory}`, error);
-    }
+    typed(`Reading ${this.directory}`, () => requireMovable(this.#machine, this.directory, why));
   }
 
-  /** See setAside. Also throws THEMIS_IO and THEMIS_DISK_FULL. */
+  /** Moves the node's data into `lost/`. Throws like `setAside`, THEMIS_IO and THEMIS_DISK_FULL. */
   clear(): void {
+    const { directory } = this;
     this.#nodeId = undefined;
-    try {
-      setAside(this.#machine, this.directory);
-    } catch (error) {
-      throw systemFailure(`Moving old data of ${this.directory} aside`, error);
-    }
+    typed(`Moving old data of ${directory} aside`, () => setAside(this.#machine, directory));
   }
 
   close(): Promise<void> {
     return this.#unlock();
   }
 
-  /** With the file of another node, this log would vote under that node's name. */
-  #own({ membership, nodeId }: NodeFile): NodeMembership {
+  /** Refuses the file of another node, with which this log would vote under that node's name. */
+  #checkOwner({ membership, nodeId }: NodeFile): NodeMembership {
     if (nodeId === undefined || nodeId === (this.#identity() ?? nodeId)) return membership;
     const message =
       `${this.#path} is of node ${membership.self.node}, and ${identityName} beside it of ` +
@@ -189,13 +180,11 @@ export class NodeFolder {
   /** Undefined while the folder has no sound identity. */
   #identity(): string | undefined {
     const { fileSystem, kernel } = this.#machine;
-    try {
-      const found = this.#nodeId ? null : identityIn(fileSystem, this.directory, kernel.kernel);
-      if (found !== null) this.#nodeId = Buffer.from(found.nodeId).toString('hex');
-      return this.#nodeId;
-    } catch (error) {
-      throw systemFailure(`Reading ${this.directory}/${identityName}`, error);
-    }
+    this.#nodeId ??= typed(`Reading ${this.directory}/${identityName}`, () => {
+      const found = identityIn(fileSystem, this.directory, kernel.kernel);
+      return found === null ? undefined : Buffer.from(found.nodeId).toString('hex');
+    });
+    return this.#nodeId;
   }
 
   get #path(): string {
@@ -203,9 +192,18 @@ export class NodeFolder {
   }
 }
 
+/** Gives the system's errors a code of Themis. */
+function typed<T>(what: string, work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw systemFailure(what, error);
+  }
+}
+
 /**
- * Each state cleans its folder when it is opened. On a full disk that is too late: the files that
- * one has left may take the space that the states before it need.
+ * Each state cleans its folder when it opens. On a full disk that is too late: the leftovers of a
+ * later state may take the space that an earlier state needs to open.
  */
 function removeLeftovers({ fileSystem, kernel }: ClusterPorts, directory: string): void {
   for (let group = 0; fileSystem.stat(shardFolder(directory, group)) !== null; group++) {

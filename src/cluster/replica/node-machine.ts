@@ -38,7 +38,7 @@ export interface EngineMachine extends Omit<ClusterBackends, 'network'> {
   readonly options: ValidatedOptions;
 }
 
-/** This machine. `kernelName`: the kernel to force, or undefined for the best. */
+/** The real machine. `kernelName`: the kernel to force, or undefined for the best. */
 export function nodeMachine(kernelName: string | undefined): NodeMachine {
   return {
     fileSystem: loadFileSystem(kernelName),

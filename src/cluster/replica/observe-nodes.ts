@@ -2,12 +2,17 @@
 import type { ValidatedOptions } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
 import { type MonitoredStore, SloMonitor } from '../../runtime/slo/index.js';
-import { type ArchiveSlot, durabilityOf, type Health, type SnapshotLeases } from '../../store/contract/index.js';
-import { type Backend, Metrics, unjudgedNode, type EngineMetrics } from '../../store/core/index.js';
-import { type ClusterNode } from './cluster-node.js';
+import { showRedundancy, sumOfReports } from '../../storage/blob/index.js';
+import {
+  type ArchiveSlot,
+  durabilityOf,
+  type Health,
+  type SnapshotLeases,
+} from '../../store/contract/index.js';
+import { type Backend, type EngineMetrics, Metrics, unjudgedNode } from '../../store/core/index.js';
+import type { ClusterNode } from './cluster-node.js';
 import type { NodeTelemetry } from './node-telemetry.js';
 import { replicationFamilies } from './replication-meter.js';
-import { showRedundancy, sumOfReports } from '../../storage/blob/index.js';
 
 export interface ObservedNodesDeps {
   /** The node's number; 0 for an embedded cluster. */
@@ -17,7 +22,7 @@ export interface ObservedNodesDeps {
   readonly health: () => Health | null;
   readonly archive?: ArchiveSlot;
   readonly backend: Backend;
-  /** Those of a node. */
+  /** Absent in an embedded cluster. */
   readonly events?: EventRecorder | undefined;
   readonly options: ValidatedOptions;
   readonly telemetry: NodeTelemetry;
@@ -74,7 +79,7 @@ function statesOf(nodes: readonly ClusterNode[]): Map<number, boolean> {
   return states;
 }
 
-/** A replica that is down lowers the durability instead, and one that joins is meant to lag. */
+/** Only live voters count: a replica that is down lowers the durability, and learners may lag. */
 function lagsOf(nodes: readonly ClusterNode[], nowMs: number): Map<number, number> {
   const lags = new Map<number, number>();
   for (const { replication, replicaNode } of nodes) {

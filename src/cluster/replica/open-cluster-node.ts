@@ -79,7 +79,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   );
   undo.add(() => log.close());
   const recovered = recoveredGroups(options, started.report);
-  // The report stays as long as the node, and would retain the entries.
+  // The report lives as long as the node, so it must not retain the journals' entries.
   const report = { ...started.report, journals: [] };
   const hosts: ReplicaHost[] = [];
   const hasSnapshot = (group: number): boolean => (hosts[group]?.replica?.liveSnapshots ?? 0) > 0;
@@ -130,7 +130,7 @@ function auditPaceOf({ backend, options }: ClusterNodeOptions): AuditPace | null
   return new AuditPace(backend.clock, options.scrubBytesPerSecond);
 }
 
-/** Makes no folder in the place of one that may be put back. */
+/** Refuses before an empty state is created, so that the missing folder can still be put back. */
 function refuseMissingState({ directory }: ComputeTarget, journal?: RecoveredGroup): void {
   if (journal === undefined || journal.baseIndex === 0) return;
   const message =
@@ -184,7 +184,7 @@ async function openValues(
   return { fragments, values };
 }
 
-/** By group; null for one that has neither state nor snapshot here. */
+/** The state of each group; null for a group that has neither state nor snapshot here. */
 async function prepareShards(
   options: ClusterNodeOptions,
   identity: Identity,
@@ -250,7 +250,7 @@ function startLog(
   prepared: readonly (PreparedReplica | null)[],
 ) {
   const ring = new Uint8Array(new SharedArrayBuffer(options.ringBytes));
-  // A lane has one writer, and the logs of several nodes may each have their own thread.
+  // Each log gets its own arena: a counter has one writer, and each log may have its own thread.
   const metrics = new MetricsArena();
   defineMetrics(metrics);
   arena.include(metrics);

@@ -10,7 +10,7 @@ import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.js';
 
 /** Entries within this time share a mark, so a lag may be overstated by as much. */
 const markGapMs = 5;
-/** Marks of one group; beyond, every second one is dropped. */
+/** Marks of one group; above this number, every second mark is dropped. */
 const marksMax = 1_024;
 
 /** The time at which an entry was appended at the leader. */
@@ -24,7 +24,7 @@ interface MeteredGroup {
   marks: AppendMark[];
   /** The last known leader. */
   leader: number | null;
-  /** Since when there is none, after there was one. */
+  /** When the group lost its leader; null while it has a leader, and before its first. */
   leaderlessMs: number | null;
   changes: number;
 }
@@ -45,6 +45,7 @@ export interface ReplicationMeterDeps {
   readonly elected: (ms: number, isWinner: boolean) => void;
 }
 
+/** Invariant: only a leader has marks; they are in the order of time, and at most `marksMax`. */
 export class ReplicationMeter implements GroupObserver {
   readonly #deps: ReplicationMeterDeps;
   readonly #groups = new Map<number, MeteredGroup>();
@@ -59,7 +60,7 @@ export class ReplicationMeter implements GroupObserver {
     this.#deps.next.added(group, replica);
   }
 
-  /** The group is added again at once, and keeps its count. */
+  /** Keeps the group's count of changes, because a removed group is added again at once. */
   removed(group: number): void {
     this.#deps.next.removed(group);
   }
@@ -80,7 +81,7 @@ export class ReplicationMeter implements GroupObserver {
     if (last?.type === 'role') this.#become(metered, last.role, nowMs);
   }
 
-  /** Of the other members of the groups that this node leads. */
+  /** The lag of every other member of the groups that this node leads. */
   lags(nowMs: number): ReplicaLag[] {
     return [...this.#groups].flatMap(([group, metered]) => {
       const { replica, marks } = metered;
@@ -102,7 +103,7 @@ export class ReplicationMeter implements GroupObserver {
     });
   }
 
-  /** Of the groups that this node is a member of. */
+  /** The leadership of each group that this node is a member of. */
   leaders(): { group: number; hasLeader: boolean; isLeader: boolean; changes: number }[] {
     return [...this.#groups].flatMap(([group, { replica, changes }]) => {
       if (!replica.membership.members.some(({ node }) => node === this.#deps.node)) return [];
@@ -125,7 +126,7 @@ export class ReplicationMeter implements GroupObserver {
       if (former !== null) metered.leaderlessMs ??= nowMs;
       return;
     }
-    // The first leader after a start may have led for long, or have waited for nodes to start.
+    // The first leader after a start is no election to time: it may be old, or awaited other nodes.
     if (former !== null && (leader !== former || metered.leaderlessMs !== null)) {
       if (leader !== former) metered.changes++;
       this.#deps.elected(nowMs - (metered.leaderlessMs ?? nowMs), leader === this.#deps.node);
@@ -142,7 +143,7 @@ function mark(metered: MeteredGroup, index: number, atMs: number): void {
   metered.marks = metered.marks.filter((_, at) => at % 2 === 0);
 }
 
-/** Of one node, or of all nodes of an embedded cluster together. */
+/** The metrics of one node, or of all nodes of an embedded cluster together. */
 export function replicationFamilies(
   meters: readonly ReplicationMeter[],
   nowMs: number,

@@ -66,8 +66,8 @@ export function repairedLog(
 }
 
 /**
- * A log that continues after the state's applied index, which was committed. No other node has a
- * log up to there, so its chain of checksums restarts.
+ * An empty log that begins at the state's applied index, which was committed. It is chosen only if
+ * no node has a log up to there, so its chain of checksums can restart.
  */
 export function logAfterState(
   recovered: RecoveredGroup,

@@ -19,6 +19,7 @@ import {
   floorAbove,
   versionFloorKey,
 } from '../../storage/state/index.js';
+import { isShortOfSpace } from '../../storage/wal/index.js';
 import {
   type ChangePlace,
   commitsOf,
@@ -46,7 +47,6 @@ import {
   sourceOfStore,
   withoutLost,
 } from './restore-source.js';
-import { isShortOfSpace } from '../../storage/wal/index.js';
 
 /** Result of a backup. `written` and `deleted` count the differences to the earlier one. */
 export interface BackupReport extends MirrorProgress {
@@ -304,7 +304,8 @@ function unfinished(error: unknown, fileSystem: FileSystem, folder: string): unk
   }
   const next = `The next call goes on from here; ${givingUp(folder, 'to give up')}.`;
   // The full disk may also be the source's.
-  const isFull = error.code === 'THEMIS_DISK_FULL' && isShortOfSpace(fileSystem, workFolderOf(folder), 2);
+  const isFull =
+    error.code === 'THEMIS_DISK_FULL' && isShortOfSpace(fileSystem, workFolderOf(folder), 2);
   const message = isFull ? `The disk of ${folder} is full; make room on it.` : error.message;
   const cause = error.code === 'THEMIS_ABORTED' ? error.cause : error;
   return new ThemisError(error.code, `${message} ${next}`, cause);

@@ -90,7 +90,7 @@ export class ClusterStore extends RoutedStore {
       openWriters: sum(({ openWriters }) => openWriters),
       ringUsedBytes: sum(({ log }) => log.usedBytes),
       ringBytes: options.ringBytes,
-      // A snapshot that is read at several shards is held at each.
+      // A snapshot over several shards counts at each of them, so a sum would be too high.
       liveSnapshots: Math.max(0, ...leaders.map(({ liveSnapshots }) => liveSnapshots)),
       oldestSnapshot: this.leases.oldest,
       snapshotIndex: Math.min(...leaders.map(({ checkpoint }) => checkpoint.index), Infinity),

@@ -1,5 +1,5 @@
 /** The nodes of an embedded cluster, as its router, its status and its health see them. */
-import { messageOf, must } from '../../../runtime/base/index.js';
+import { assert, messageOf, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type {
   FragmentNode,
@@ -14,6 +14,7 @@ import { ShardLeader } from '../../router/index.js';
 import { type ClusterShape, nodeName } from '../stopped/cluster-folder.js';
 import type { LocalNode } from './local-node.js';
 
+/** Invariant: node n is at index n - 1, and is replaced only after `stopNodes`. */
 export class Cluster {
   /** The route to each group's leader, by number; 0 is the metadata shard. */
   readonly leaders: readonly ShardLeader[];
@@ -33,6 +34,7 @@ export class Cluster {
   }
 
   add(node: LocalNode): void {
+    assert(this.#members[node.number - 1] === null, 'a node of the cluster is added once');
     this.#members[node.number - 1] = node;
   }
 
@@ -57,7 +59,7 @@ export class Cluster {
     return this.numbers.flatMap((group) => this.hostsOf(group));
   }
 
-  /** A shard at every node that was opened, as routers call it. */
+  /** The shard's service at each node whose log is open. */
   servicesOf(shard: number): ShardService[] {
     return this.nodes.flatMap((node) => node?.serviceOf(shard) ?? []);
   }
@@ -116,7 +118,7 @@ export class Cluster {
     });
   }
 
-  /** The report of each node; one that does not run has the reason in its place. */
+  /** The report of each node, or the reason why the node does not run. */
   reports(): ReportedNode[] {
     return this.#members.map((member, at): ReportedNode => {
       const record = {

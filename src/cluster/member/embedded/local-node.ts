@@ -1,7 +1,7 @@
-/** One node of an embedded cluster: the node of `themis node`, and the stage of its start. */
+/** One node of an embedded cluster. It runs the code of `themis node`, and tracks its start. */
 
 import { type ConsensusTiming, consensusTiming } from '../../../protocols/consensus/index.js';
-import { Deferred } from '../../../runtime/base/index.js';
+import { assert, Deferred } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { NodeReport } from '../../../store/contract/index.js';
 import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../replica/index.js';
@@ -34,15 +34,16 @@ export interface LocalNodeDeps {
   readonly committed: NodeOwner['committed'];
 }
 
-/** Nodes of one process answer within a tick or two, so candidates seldom collide. */
+/** Short timeouts suffice, since the nodes of one process answer within a tick or two. */
 const timing: ConsensusTiming = {
   ...consensusTiming,
   electionMinMs: 5,
   electionMaxMs: 60,
-  // The nodes start together, so only one that opens late finds a leader, at its first heartbeat.
+  // A node that opens after the others waits one heartbeat, to find their leader before it runs.
   firstElectionMs: limits.heartbeatMs,
 };
 
+/** Invariants: it is started once, and sends no consensus message before it is admitted. */
 export class LocalNode implements NodeOwner {
   readonly number: number;
   stage: StartStage = { kind: 'opening' };
@@ -61,6 +62,7 @@ export class LocalNode implements NodeOwner {
 
   /** Resolves when the node listens, or has stopped. `prepare` writes its folder first. */
   async start(prepare: () => Promise<void>): Promise<void> {
+    assert(this.#running === null && this.stage.kind === 'opening', 'a node is started once');
     const { location, nodes, environment } = this.#deps;
     const listen = nodeName(this.number);
     const all = Array.from({ length: nodes }, (_, at) => nodeName(at + 1));
@@ -82,7 +84,7 @@ export class LocalNode implements NodeOwner {
     this.storage = engine.node;
     this.#reach({ kind: 'opened' });
     await Promise.race([this.#deps.admitted, this.#stopping.promise]);
-    // The ends that a damaged log hides are stored for the previous start only.
+    // The file `ends` is valid for one start, and a damaged log still needs it: renew it.
     if (!engine.node.areEndsKnown) engine.node.writeLogEnds();
     return engine;
   }

@@ -1,13 +1,14 @@
 /**
- * The nodes of an embedded cluster usually share one disk, and each log that closes takes what is
- * left of it as its reserve. So the space that one node needs to open, or the file `cluster`, may
- * lie in the folder of any node.
+ * Frees the reserve files of all nodes of an embedded cluster. The nodes usually share one disk,
+ * and each log that closes fills its reserve from the free space. So the space that one node needs
+ * to open, or that the file `cluster` needs, may be in the reserve of any other node.
  */
 import { SerialQueue } from '../../../runtime/base/index.js';
 import { isShortOfSpace, logDirectory } from '../../../storage/wal/index.js';
 import { isAway, NodeFolder, type NodeMachine } from '../../replica/index.js';
 import { nodeFolder } from '../stopped/cluster-folder.js';
 
+/** Invariant: after any reserve was released, the nodes open one after another. */
 export class NodeReserves {
   readonly #machine: NodeMachine;
   readonly #folders: readonly string[];
@@ -26,7 +27,7 @@ export class NodeReserves {
     return this.release(all.filter((one) => isShortOfSpace(fileSystem, one, all.length)));
   }
 
-  /** Releases them whatever is reported as free, as under a quota. No node may run. */
+  /** Releases the reserves even if free space is reported, as under a quota. No node may run. */
   async release(folders = this.#folders): Promise<void> {
     for (const directory of folders) {
       try {
@@ -40,7 +41,7 @@ export class NodeReserves {
     }
   }
 
-  /** Opens a node; on a full disk after the others, since a state takes space before it frees. */
+  /** On a full disk, opens one node at a time: an open needs space before it frees any. */
   inTurn<T>(open: () => Promise<T>): Promise<T> {
     return this.#turns === null ? open() : this.#turns.take(open);
   }

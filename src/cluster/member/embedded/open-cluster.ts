@@ -122,7 +122,7 @@ async function openAll(
   await store.whenServed();
   await whenSettled(cluster, backend.timers);
   if (!options.readOnly) await start.finishRecovery(store);
-  // Elections and unfinished transactions add entries to the copied logs that the real ones lack.
+  // A read-only copy logs entries that the real store lacks, so its watches get their own era.
   await store.watches.fixEra(options.readOnly ? 1 + backend.random.stream('era').u32() : null);
   // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
   store.health();
@@ -149,7 +149,7 @@ function findOrCreate(backend: Backend, options: ValidatedOptions): FoundCluster
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-/** `getSync` and `snapshot` cannot wait for the transactions that a crash has left open. */
+/** Waits for the transactions that a crash left open, since `getSync` and `snapshot` cannot. */
 async function whenSettled(cluster: Cluster, timers: Timers): Promise<void> {
   const isSettled = (group: number) => cluster.leaderOf(group)?.barriers.settle() !== false;
   for (let leftMs: number = limits.settleAtOpenMs; leftMs > 0; leftMs -= settlePollMs) {

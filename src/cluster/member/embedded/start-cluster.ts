@@ -8,7 +8,13 @@
  */
 
 import type { NodeMembership } from '../../../protocols/metadata/index.js';
-import { assert, Deferred, isThemisError, type ThemisError, Waiters } from '../../../runtime/base/index.js';
+import {
+  assert,
+  Deferred,
+  isThemisError,
+  type ThemisError,
+  Waiters,
+} from '../../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
 import { type Network, RunDeadline, systemFailure } from '../../../runtime/io/index.js';
@@ -182,7 +188,7 @@ export class ClusterStart {
     if (!isWritten(portsOf(backend), options.location, this.#manifest)) throw full;
   }
 
-  /** Step 1. Ends early when no majority of `voters` nodes remains. */
+  /** Step 1. Returns early when so many nodes fail that no majority of `voters` remains. */
   async #open({ present }: ReplicasSurvey, voters: number): Promise<StartAttempt> {
     const { backend, network } = this.#deps;
     await this.#writeBeforeNodes();
@@ -243,8 +249,8 @@ export class ClusterStart {
     await node.start(async () => {
       requireMovable(backend, directory, causeText(cause));
       // Without these files the next open finds the node lost, wherever the move is interrupted.
-      for (const name of [memberName, nodeFileName])
-        unlinkDurably(backend.fileSystem, directory, name);
+      unlinkDurably(backend.fileSystem, directory, memberName);
+      unlinkDurably(backend.fileSystem, directory, nodeFileName);
       setAside(backend, directory);
     });
     return node;
@@ -271,7 +277,7 @@ export class ClusterStart {
     return node;
   }
 
-  /** Gives a new node, or one of format 1, its file `node`. */
+  /** Writes the file `node` of a new node, or of a node in format 1. */
   async #store(membership: NodeMembership): Promise<void> {
     const { machine, options } = this.#deps;
     const directory = nodeFolder(options.location, membership.self.node);
@@ -286,7 +292,7 @@ export class ClusterStart {
     }
   }
 
-  /** Waits while a node with its data is at one of the stages, and a majority is left. */
+  /** Waits until every node that has its data is past these stages, or the majority is lost. */
   async #untilPast(
     nodes: readonly LocalNode[],
     voters: number,
@@ -304,7 +310,7 @@ export class ClusterStart {
     return 2 * nodes.filter((node) => missingOf(node).length === 0).length > voters;
   }
 
-  /** Throws THEMIS_DISK_FULL if nodes on full disks would complete a majority: they lost no data. */
+  /** Throws THEMIS_DISK_FULL if nodes on full disks would complete a majority. */
   #checkRoom(nodes: readonly LocalNode[], voters: number): void {
     const full = nodes.flatMap(({ stage }) => {
       const failure = stage.kind === 'stopped' ? systemFailure('Opening', stage.error) : null;
@@ -323,7 +329,7 @@ export class ClusterStart {
     }
   }
 
-  /** A node that takes longer keeps joining in the background. */
+  /** Waits up to `leaderWaitMs`; a node that takes longer keeps joining in the background. */
   async #untilJoined(nodes: readonly LocalNode[]): Promise<void> {
     const isBusy = ({ stage }: LocalNode) => stage.kind !== 'started' && stage.kind !== 'stopped';
     const { timers } = this.#deps.backend;

@@ -39,10 +39,10 @@ export interface PlaceDeps extends Omit<Runtime, 'hold'> {
   readonly gossip: Gossip;
   readonly journals: KnownJournals;
   readonly callsOf: (address: string) => MetadataCalls;
-  /** The number that this node's certificate names, if it names one. */
+  /** The node number in this node's certificate, or null. */
   readonly numberNamed: number | null;
   readonly openEngine: (membership: NodeMembership) => Promise<NodeEngine>;
-  /** An owner opens the engine, and has checked that its nodes can elect leaders. */
+  /** The node is part of an embedded cluster, which checks itself that elections are possible. */
   readonly isOwned: boolean;
   /** Called with the reason why the node cannot start yet. */
   readonly waits: (why: string) => void;
@@ -51,10 +51,16 @@ export interface PlaceDeps extends Omit<Runtime, 'hold'> {
   readonly isStopped: () => boolean;
 }
 
+/**
+ * Invariants: at most one engine is open, and it sends nothing before a majority has stored its
+ * start; each durable step is written before the next one is chosen.
+ */
 export class PlaceFinder {
   readonly #deps: PlaceDeps;
   readonly #plan: FoundingPlan | null;
+  /** Why the folder's data cannot be used, or null. */
   #damage: ThemisError | null = null;
+  /** Since when another process runs under this node's name (monotonic), or null. */
   #takenSinceMs: number | null = null;
   #hasJoined = false;
   /** Why the node waits for a leader among the others, or null. */
@@ -68,7 +74,7 @@ export class PlaceFinder {
   /** Resolves with an engine whose start the others have stored; it sends nothing yet. */
   async find(): Promise<NodeEngine> {
     const { gossip, record, isStopped } = this.#deps;
-    // A round with all nodes for each step would be most of the work of founding a large cluster.
+    // Most rounds ask only the awaited nodes: full rounds would slow a large cluster's bootstrap.
     const isAwaited = (answer: Introduction | undefined): boolean =>
       answer === undefined || (answer.membership === null && record.current !== null);
     let asksAll = true;
@@ -115,7 +121,7 @@ export class PlaceFinder {
     return { ...state, own: current, damage };
   }
 
-  /** False when the node must wait. */
+  /** Resolves with false when the node must wait before the next step. */
   async #perform(step: Exclude<HandshakeStep, { kind: 'start' }>): Promise<boolean> {
     const { record, folder, waits } = this.#deps;
     switch (step.kind) {
@@ -140,7 +146,7 @@ export class PlaceFinder {
         await record.update((own) => own && { ...own, phase: 'entering' });
         return true;
       case 'join': {
-        // A drive that damages new files at once would use up one incarnation after the other.
+        // Join only once: a drive that damages new files would cause an endless series of rejoins.
         const { damage } = this.#state();
         if (this.#hasJoined && damage !== null) throw damage;
         this.#deps.rejoins(step.why);
@@ -251,8 +257,9 @@ export class PlaceFinder {
   }
 
   /**
-   * Whether the node must not participate with this folder, or not yet. Its first record would make
-   * the loss of its log's end final, and no election needs a replica whose end is unknown.
+   * Whether the node must not participate with this folder, or not yet. A node whose log has lost
+   * its end waits for a leader: its first record would keep the missing files from being put back,
+   * and its vote could not help an election.
    */
   #holdsBack(engine: NodeEngine): boolean {
     const { record, folder, isOwned } = this.#deps;
@@ -270,7 +277,7 @@ export class PlaceFinder {
     const { self, groups } = record.membership;
     const known = journals.recordsOf(self);
     const records = engine.journalled(groups);
-    // The groups handle records that damage hides.
+    // A damaged log also has too few records, and consensus repairs that.
     if (records >= known || engine.isDamaged) return null;
     const message =
       `${folder.directory} is an older copy: its journals have had ${records} records, and those ` +
@@ -289,7 +296,7 @@ export class PlaceFinder {
   }
 }
 
-/** This copy lacks the running process's later records, even after that process exits. */
+/** The copy stays unusable after the running process exits, since it lacks the later records. */
 function copied(directory: string): ThemisError {
   const message = `${directory} is a copy of the folder of a running node.`;
   return new ThemisError('THEMIS_FOLDER_INVALID', message);

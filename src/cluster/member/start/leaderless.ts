@@ -1,4 +1,4 @@
-/** Tells the operator why a starting node finds no leaders, and what to do. */
+/** Explains to the operator why a starting node finds no leaders, and what to do. */
 
 import { isPresent } from '../../../protocols/metadata/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -29,7 +29,7 @@ export interface LeaderlessDeps {
   readonly clock: Clock;
 }
 
-/** Returns the current reason. It names causes once an election has had its time. */
+/** The returned function gives the current reason; it names causes only after `leaderWaitMs`. */
 export function whyLeaderless(deps: LeaderlessDeps): () => string {
   const sinceMs = deps.clock.monotonicMs();
   return () => {

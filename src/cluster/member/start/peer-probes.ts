@@ -1,9 +1,14 @@
 /** Two checks for which a starting node calls other nodes before it listens. */
 
-import { type Introduction, type MetadataCalls, type NodeMembership, isPresent } from '../../../protocols/metadata/index.js';
+import {
+  type Introduction,
+  isPresent,
+  type MetadataCalls,
+  type NodeMembership,
+} from '../../../protocols/metadata/index.js';
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { addressOf, otherNodes } from '../directory/known-nodes.js';
 import { isFenced } from '../directory/handshake.js';
+import { addressOf, otherNodes } from '../directory/known-nodes.js';
 
 /**
  * Throws THEMIS_PORT_UNAVAILABLE if the advertised address leads to another node. The directory
@@ -25,11 +30,8 @@ export async function refuseTakenAddress(
   throw new ThemisError('THEMIS_PORT_UNAVAILABLE', message);
 }
 
-/** Null if no node answers. The node learns nothing, and so lists no one at the address `from`. */
-async function askNameless(
-  calls: MetadataCalls,
-  from: string,
-): Promise<Introduction | null> {
+/** Introduces itself without a membership, so that the peer stores nothing. Null for no answer. */
+async function askNameless(calls: MetadataCalls, from: string): Promise<Introduction | null> {
   try {
     const nameless = { membership: null, plan: null, heard: [], led: [], fragments: 0 };
     return await calls.introduce({ ...nameless, address: from, zone: 'default' });
@@ -39,7 +41,7 @@ async function askNameless(
   }
 }
 
-/** The number of the node that answered, unless it has no claim to the address. */
+/** The number of the node that answered; null if that node has no claim to the address. */
 function holderOf(
   address: string,
   own: NodeMembership | null,
@@ -53,7 +55,7 @@ function holderOf(
   if (known?.self.node === node) return null;
   const records = [...other.nodes, ...(known?.nodes ?? [])].filter((one) => one.node === node);
   if (records.some(({ state, isFenced }) => state === 'LEFT' || isFenced)) return null;
-  // It has moved, too, and a name or a forwarded port may follow late.
+  // The other node has moved too, and a DNS name or a forwarded port may still lead to it.
   const isElsewhere = answer.address !== address;
   return isElsewhere && known !== null && addressOf(known, node) !== answer.address ? null : node;
 }

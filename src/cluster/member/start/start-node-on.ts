@@ -1,5 +1,5 @@
 /**
- * The process of a node, and what it owns:
+ * Checks a node's folder and addresses, and starts its process, which owns:
  *
  *   folder     locked; stores the node's identity
  *   links      serves other nodes and clients; answers `introduce` as soon as it listens
@@ -73,7 +73,7 @@ function checkSpare({ spare, peers = [] }: NodeOptions, address: string): void {
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-/** Null if others can call the node at `listen`; for a wildcard, the address of the last start. */
+/** The address to advertise for a wildcard `listen`: that of the last start. Otherwise null. */
 function addressBehind(listen: string, last: string | undefined): string | null {
   const own = hostPortOf(listen);
   if (own === null || !isWildcard(own.host)) return null;

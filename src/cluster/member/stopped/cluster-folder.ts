@@ -83,7 +83,7 @@ export function initialManifest(
   };
 }
 
-/** Also the node's address. */
+/** The name of a node's folder, which is also its address. */
 export function nodeName(node: number): string {
   return `node-${node}`;
 }
@@ -92,7 +92,7 @@ export function nodeFolder(location: string, node: number): string {
   return `${location}/${nodeName(node)}`;
 }
 
-/** Whether an open that may write would migrate the folder, of a plain store or with replicas. */
+/** Whether an open that writes would migrate this store, with or without replicas. */
 export function needsMigration(fileSystem: FileSystem, location: string): boolean {
   try {
     const nodes = fileSystem
@@ -129,7 +129,7 @@ export function readCluster(ports: ClusterPorts, location: string): ClusterManif
   };
 }
 
-/** Whether the file holds this manifest, in the current format. */
+/** Whether the file `cluster` holds this manifest, in the current format. */
 export function isWritten(ports: ClusterPorts, location: string, wanted: ClusterManifest): boolean {
   const isCurrent = readBlock(ports, `${location}/${clusterName}`, clusterFormat) !== null;
   return isCurrent && isDeepStrictEqual(readCluster(ports, location), wanted);

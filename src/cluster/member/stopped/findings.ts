@@ -1,4 +1,4 @@
-/** The results of a survey and a recovery as data, and their sentences for `health()` and errors. */
+/** The results of a survey and a recovery as data, and their sentences for users. */
 
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { damageText } from '../../../store/core/index.js';

@@ -1,6 +1,6 @@
 /**
  * Reads the folders of stopped nodes, without opening a log, and finds which are usable. The
- * handshake applies the same rules, but it writes, and a refusal must leave the folders as they are.
+ * handshake applies the same rules, but it writes, and a refusal must change no folder.
  *
  * A store with replicas knows where its nodes lie, and continues without the unusable ones. For
  * nodes of processes an operator names the folders, so an unusable one is an error.
@@ -76,7 +76,7 @@ export function findCluster(ports: ClusterPorts, location: string): FoundCluster
       'read. Restore one of them from a backup; if no open has ever succeeded, move the folder away.';
     throw new ThemisError('THEMIS_FOLDER_INVALID', message);
   }
-  // The file `cluster` is written after the nodes' files, and may be an older copy.
+  // The file `cluster` may still say `creating`: it is written last, and may be an older copy.
   const complete = memberships.filter(({ clusterId, phase }) => {
     return clusterId === known.clusterId && phase === 'member';
   });
@@ -85,7 +85,8 @@ export function findCluster(ports: ClusterPorts, location: string): FoundCluster
 }
 
 /**
- * Changes nothing but damaged copies in superblocks. Throws THEMIS_FOLDER_FOREIGN and
+ * Changes nothing, except that it repairs damaged copies in superblocks.
+ * Throws THEMIS_FOLDER_FOREIGN and
  * THEMIS_FORMAT_NEWER, and the errors of a drive while the cluster is being created.
  */
 export function surveyReplicas(
@@ -203,7 +204,7 @@ function checkOwner(
   );
 }
 
-/** Throws THEMIS_FOLDER_INVALID and THEMIS_FOLDER_FOREIGN unless all are usable, and of one cluster. */
+/** Throws THEMIS_FOLDER_INVALID and THEMIS_FOLDER_FOREIGN unless all are usable together. */
 export function surveyFolders(
   machine: NodeMachine,
   directories: readonly string[],

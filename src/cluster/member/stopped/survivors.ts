@@ -1,4 +1,4 @@
-/** Runs the stopped nodes that are left of a cluster as one store in this process, without sockets. */
+/** Runs the surviving nodes of a cluster as one store in this process, without sockets. */
 
 import {
   type ClusterDirectory,
@@ -37,7 +37,7 @@ export interface SurvivorsPlan {
   readonly isResumed: boolean;
 }
 
-/** Invariant: `open`, then `force` or `apply` of the nodes, then `serve`; each at most once. */
+/** Invariant: `open`, then `nodes.force` or `nodes.apply`, then `serve` are called once each. */
 export class Survivors {
   readonly nodes: StoppedNodes;
   readonly #machine: NodeMachine;
@@ -137,8 +137,8 @@ export class Survivors {
     checkReplicas(known, (group) => (groups[group] ?? null) !== null);
     // A node that has left a group may keep entries that an earlier recovery discarded.
     const fork = findFork(logs.nodes, (node, group) => hasReplica(logs.backend, node, group));
-    const voters = newestOf(folders).nodes.filter(isPresent);
-    const hasMajority = 2 * absentNodes(voters, folders).length < voters.length;
+    const members = newestOf(folders).nodes.filter(isPresent);
+    const hasMajority = 2 * absentNodes(members, folders).length < members.length;
     const plan = planFor({
       request: 'command',
       absent: hasMajority ? 'minority' : 'majority away',
@@ -147,10 +147,9 @@ export class Survivors {
       isForked: fork !== null,
       groups,
     });
-    if (plan.kind === 'start')
-      return { folders, groups, isResumed, needsRecovery: false, forced: [] };
-    if (plan.kind === 'recover')
-      return { folders, groups, isResumed, needsRecovery: true, forced: plan.forced };
+    const found = { folders, groups, isResumed };
+    if (plan.kind === 'start') return { ...found, needsRecovery: false, forced: [] };
+    if (plan.kind === 'recover') return { ...found, needsRecovery: true, forced: plan.forced };
     throw forkedLogs(must(fork, 'a command is refused only for a fork'), (node) => {
       return `${folders.find(({ membership }) => membership.self.node === node)?.directory}`;
     });

@@ -76,10 +76,8 @@ export function checkFolderAt(
   const decision = decisionAt(door, found);
   if (decision === 'refuse') throw refusalOf(door, fileSystem, path, found);
   if (decision === 'use' && errorIfExists) {
-    throw invalidFolder(
-      path,
-      'already exists, and errorIfExists is true. Choose another location.',
-    );
+    const what = 'already exists, and errorIfExists is true';
+    throw invalidFolder(path, `${what}. Choose another location.`);
   }
   if (decision === 'create' && !createIfMissing) {
     const what = 'does not exist as a database, and createIfMissing is false';
