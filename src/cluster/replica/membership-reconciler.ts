@@ -10,7 +10,7 @@ import {
   type MembershipChange,
   memberOf,
 } from '../../protocols/consensus/index.js';
-import { assert, isThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, Deferred, isThemisError, Waiters } from '../../runtime/base/index.js';
 import { type TimerHandle, type Timers, within } from '../../runtime/io/index.js';
 import type { ReplicaNode } from './shards/replica-node.js';
 
@@ -54,7 +54,10 @@ export class MembershipReconciler {
     if (changes.length === 0) return;
     const change = changes[(this.#refused.get(group) ?? 0) % changes.length];
     if (change === undefined) return;
-    this.#changing.set(group, this.#change(leader, group, change));
+    // Listed first, because proposing the change calls this method again before it returns.
+    const ended = new Deferred<void>();
+    this.#changing.set(group, ended.promise);
+    void this.#change(leader, group, change).finally(ended.resolve);
   }
 
   /** Whether a change of the group's members is not committed yet. */
