@@ -1,4 +1,4 @@
-/** Checks on package-lock.json: `npm ci` must work on every platform, from any registry. */
+/** Checks on the manifests: `npm ci` must work everywhere, and the package has one version. */
 import type { Tree } from './tree.js';
 
 interface LockedPackage {
@@ -41,4 +41,25 @@ function isLocked(packages: Readonly<Record<string, LockedPackage>>, from: strin
     if (packages[`${at === '' ? '' : `${at}/`}node_modules/${name}`] !== undefined) return true;
     if (at === '') return false;
   }
+}
+
+/** Code reads the version from package.json. These files cannot; each pattern captures their copy. */
+const versionCopies: Readonly<Record<string, RegExp>> = {
+  'CHANGELOG.md': /^# Changelog\n+## (.+)/g,
+  'README.md': /themis-engine-(\d\S*)\.tgz/g,
+  'deploy/Dockerfile': /\bthemis:(\d\S*)/g,
+  'deploy/README.md': /\bthemis:(\d\S*)/g,
+  'deploy/helm/Chart.yaml': /^(?:version|appVersion): (.+)/gm,
+  'deploy/helm/values.yaml': /\bthemis:(\d\S*)/g,
+  'docs/INSTALL.md': /themis-engine-(\d\S*)\.tgz/g,
+  'package-lock.json': /"themis-engine",\s+"version": "(.+)"/g,
+};
+
+export function checkVersion(tree: Tree): string[] {
+  const { version } = JSON.parse(tree.get('package.json')?.text ?? '{}') as LockedPackage;
+  return Object.entries(versionCopies).flatMap(([path, pattern]) => {
+    const copies = [...(tree.get(path)?.text ?? '').matchAll(pattern)].map((match) => match[1]);
+    const wrong = copies.filter((copy) => copy !== version);
+    return wrong.map((copy) => `${path}: has version ${copy}, and package.json ${version}`);
+  });
 }

@@ -18,7 +18,7 @@ import {
   checkThroughIndex,
   checkUnusedExports,
 } from './check-imports.js';
-import { checkLock } from './check-lock.js';
+import { checkLock, checkVersion } from './check-lock.js';
 import { checkKernelIncludes, checkNativeSources } from './check-native.js';
 import { checkBanned, checkFallbacks, checkHeaders, checkIndexes } from './check-text.js';
 import { checkCommentOpenings, checkTypeNames } from './check-words.js';
@@ -409,6 +409,17 @@ rejects(
   'package-lock.json: gone, which the package needs, is not locked',
   'package-lock.json: win, which node_modules/a needs, is not locked',
   'package-lock.json: node_modules/c names its registry',
+);
+
+rejects(
+  checkVersion,
+  'a copy of the version that was not raised',
+  {
+    'package.json': '{ "version": "2.0.0" }',
+    'CHANGELOG.md': '# Changelog\n\n## 2.0.0\n\n## 1.0.0\n',
+    'deploy/helm/Chart.yaml': 'apiVersion: v2\nversion: 2.0.0\nappVersion: 1.0.0\n',
+  },
+  'deploy/helm/Chart.yaml: has version 1.0.0, and package.json 2.0.0',
 );
 
 test('an exception excuses its subject, and one that excuses nothing is found', () => {

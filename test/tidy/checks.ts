@@ -16,7 +16,7 @@ import {
   checkThroughIndex,
   checkUnusedExports,
 } from './check-imports.js';
-import { checkLock } from './check-lock.js';
+import { checkLock, checkVersion } from './check-lock.js';
 import { checkKernelIncludes, checkNativeSources } from './check-native.js';
 import { checkBanned, checkFallbacks, checkHeaders, checkIndexes } from './check-text.js';
 import { checkCommentOpenings, checkTypeNames } from './check-words.js';
@@ -60,6 +60,7 @@ export const checks: readonly Check[] = [
   { says: 'every listed format is drawn in the file it names', run: checkFormats },
   { says: 'the package holds what an installed engine needs', run: checkPackageFiles },
   { says: 'the lock file is whole and names no registry', run: checkLock },
+  { says: 'files that repeat the version agree with package.json', run: checkVersion },
 ];
 
 /** Problems without the excused ones; an exception that excuses nothing is a problem itself. */

@@ -61,8 +61,10 @@ export interface Health {
 }
 
 export interface NodeHealth extends NodeRecord {
-  /** Null for a silent node, and for one whose build is too old to report it. */
+  /** Null for a silent node, and in `health()` for a node of 0.1.0b. */
   readonly version: string | null;
+  /** The version, but `0.1.0b` or `0.1.0c` for the releases that share 0.1.0. Absent if silent. */
+  readonly release?: string;
   /** The first that applies, from `silent` on. `expired`: its certificate. */
   readonly condition:
     | 'silent'

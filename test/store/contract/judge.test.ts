@@ -64,6 +64,21 @@ const gives: Change = {
 
 type Row = [ReturnType<typeof judge>, verdict: string, mayFail: number, mayStop: number[], RegExp];
 
+test('each node has the name of its release, also where two releases share a version', () => {
+  const health = healthOf(5, {
+    1: { version: '0.2.0', phase: 'ready' },
+    2: { version: '0.1.0', phase: 'ready' },
+    // `themis cluster status` adds the version that the report of node 4 lacks.
+    3: { version: '0.1.0' },
+    5: null,
+  });
+  const releases = health.nodes.map(({ release }) => release);
+  assert.equal(releases, ['0.2.0', '0.1.0c', '0.1.0b', '0.1.0b', undefined]);
+  const streams = { stdout: new Capture(80), stderr: new Capture(80), env: {} };
+  const text = clusterText(health, createTerminal(streams, false));
+  assert.equal(text.match(/(?<= )0\.\d\.0\w?/g), releases.slice(0, 4));
+});
+
 test('the new shard of a split gives no finding until it has slots', () => {
   const both = (commit: number): Change => ({
     groups: [0, 1, 2].map((group) => {

@@ -9,6 +9,7 @@ import type {
   ReplicaHealth,
   ReportedNode,
 } from '../health-report.js';
+import type { NodeReport } from '../node-report.js';
 import { parityOf, withoutParity } from './blob-findings.js';
 import { usedGroups } from './group-health.js';
 import {
@@ -43,6 +44,7 @@ export function judgeNodes(
     return {
       ...record,
       version: report?.version ?? null,
+      ...(report !== null && { release: releaseName(report) }),
       ...conditionOf(reported, used, cluster.embedded === undefined ? 'answer' : 'run'),
       leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
       holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
@@ -54,6 +56,12 @@ export function judgeNodes(
           : valuesAtRisk(valueNeeds[0]?.need, survey, parity)),
     };
   });
+}
+
+/** Two releases with nodes have the version 0.1.0. Only the later one reports its phase. */
+function releaseName({ version = '0.1.0', phase }: NodeReport): string {
+  if (version !== '0.1.0') return version;
+  return phase === undefined ? '0.1.0b' : '0.1.0c';
 }
 
 /**

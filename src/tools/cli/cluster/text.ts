@@ -35,7 +35,7 @@ function nodeTable({ nodes }: Health): string {
     node.address,
     node.zone,
     stateText(node),
-    node.version ?? '-',
+    node.release ?? node.version ?? '-',
     String(node.leads.length),
     String(node.holds.length),
   ]);

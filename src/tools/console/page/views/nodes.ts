@@ -34,7 +34,7 @@ export function NodesView({ health, about }: ViewProps): VNode {
     ['Zone', ({ zone }) => el('span.zone', zone || '–')],
     ['Node', ({ node, address }) => [el('strong', `Node ${node}`), el('code.under', address)]],
     ['State', (node) => badge(...nodeStanding(node))],
-    ['Version', ({ version }) => version ?? '–'],
+    ['Version', ({ release, version }) => release ?? version ?? '–'],
     ['Shards', ({ node }) => replicasOfNode(health, node), 'wrap'],
     ['Disk', (node) => diskMeter(usageOf(node))],
     ['Busy', (node) => percent(usageOf(node)?.busy), 'number'],
