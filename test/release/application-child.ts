@@ -4,9 +4,11 @@
  *   node application-child.js <entry module of the build>
  */
 import assert from 'node:assert/strict';
+import { availableParallelism, loadavg } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
+import type { Commit } from '../../src/api/database/watch.js';
 import type * as Api from '../../src/index.js';
 import {
   type Database,
@@ -16,7 +18,7 @@ import {
   type Versions,
   verifyContents,
 } from './contents.js';
-import { type Ledger, Load, verifyLedger } from './load.js';
+import { codeOf, type Ledger, Load, verifyLedger, writeBulk } from './load.js';
 
 export type Steps = typeof steps;
 
@@ -31,6 +33,7 @@ const themis: typeof Api = await import(pathToFileURL(process.argv[2] ?? '').hre
 const encoding = { valueEncoding: 'buffer' } as const;
 let db: Database;
 let load: Load;
+let lease: Api.Lease;
 
 const steps = {
   async open(folder: string, options: Api.ThemisOptions): Promise<void> {
@@ -40,11 +43,11 @@ const steps = {
     db = await themis.connect<string, Buffer>(endpoints, { ...options, ...encoding });
   },
   close: () => db.close(),
-  fill: () => fill(db),
+  fill: () => despiteBusyHost(() => fill(db)),
   startSagas: () => startSagas(db),
   finishSagas: () => finishSagas(db),
-  async startLoad(name: string, leadersChange = false): Promise<void> {
-    load = new Load(db, name, leadersChange);
+  async startLoad(name: string, allowsUnknown = false): Promise<void> {
+    load = new Load(db, name, allowsUnknown);
   },
   async advanceLoad(count: number): Promise<Ledger> {
     await load.advance(count);
@@ -52,20 +55,54 @@ const steps = {
   },
   stopLoad: () => load.stop(),
   repeatedCommits: async () => load.repeated,
+  writeBulk: (name: string) => writeBulk(db, name),
   async verify(versions: Versions | null, ledger: Ledger): Promise<void> {
-    await verifyContents(db, versions);
-    await verifyLedger(db, ledger);
+    await despiteBusyHost(() => verifyContents(db, versions));
+    await despiteBusyHost(() => verifyLedger(db, ledger));
   },
   async backup(folder: string): Promise<void> {
-    await db.backup(folder);
+    await despiteBusyHost(() => db.backup(folder));
+  },
+  /** Waits until the archive has every write that was acknowledged before this step. */
+  async awaitArchive(): Promise<void> {
+    const calledMs = Date.now();
+    while (((await db.info()).archive?.archivedMs ?? 0) <= calledMs) await delay(50);
+  },
+  /** Returns the token. */
+  async takeLease(name: string, ttlMs: number): Promise<number> {
+    lease = await db.lease(name, { ttlMs });
+    return lease.token;
+  },
+  /** Rejects if the lease was lost since `takeLease`. */
+  async writeUnderLease(): Promise<void> {
+    await db.put('leased', Buffer.from(lease.name), { lease });
+  },
+  async writeUnderToken(name: string, token: number): Promise<void> {
+    await db.put('leased', Buffer.from(name), { lease: { name, token } });
+  },
+  /** Writes the key, and returns a position of a watch just before that write. */
+  async writeAfterPosition(key: string): Promise<string> {
+    const watch = db.watch({ gte: key, lte: key });
+    const position = await watch.started();
+    await watch.close();
+    await db.put(key, Buffer.from('seen'));
+    return position;
+  },
+  async resumeWatch(key: string, since: string): Promise<void> {
+    const watch = db.watch({ gte: key, lte: key, since });
+    assertPut(await watch.next(), key);
+    await watch.close();
   },
   async restore(backup: string, folder: string, store: Api.ThemisOptions): Promise<void> {
     await themis.restore(backup, folder, { store });
   },
   /** A watch delivers the writes that follow its snapshot. */
   async watch(key: string): Promise<void> {
-    const snapshot = db.snapshot();
-    await db.get(key, { snapshot });
+    const snapshot = await despiteBusyHost(async () => {
+      const taken = db.snapshot();
+      await db.get(key, { snapshot: taken });
+      return taken;
+    });
     const watch = db.watch({ gte: key, lte: key, since: snapshot });
     await db.put(key, Buffer.from('seen'));
     // The first write is in the log already; the watch waits for the others.
@@ -73,10 +110,7 @@ const steps = {
       const next = watch.next();
       for (let reads = 0; reads < 5 * round; reads++) await db.get(key);
       if (round > 0) await db.put(key, Buffer.from('seen'));
-      assert.deepEqual(
-        (await next).value?.changes.map((change) => [change.type, change.key]),
-        [['put', key]],
-      );
+      assertPut(await next, key);
     }
     await watch.close();
     await snapshot.close();
@@ -102,9 +136,34 @@ const steps = {
   },
   /** Waits until all replicas vote, large values have all fragments and no transaction is open. */
   async settle(shards: number | null): Promise<void> {
-    while (!(await isSettled(shards))) await delay(50);
+    while (!(await despiteBusyHost(() => isSettled(shards)))) await delay(50);
   },
 };
+
+function assertPut(next: IteratorResult<Commit<string, Buffer>, undefined>, key: string): void {
+  const changes = next.value?.changes.map((change) => [change.type, change.key]);
+  assert.deepEqual(changes, [['put', key]]);
+}
+
+/** Repeats work that failed only because the host is busy. The step's timeout bounds this. */
+async function despiteBusyHost<T>(work: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!isOfBusyHost(error)) throw error;
+      console.error(`Repeated after: ${error}`);
+    }
+  }
+}
+
+function isOfBusyHost(error: unknown): boolean {
+  // Shards pause for 50 ms at most while a client of 0.1.0b takes a snapshot.
+  if (inspect(error).includes('to take a version of every shard')) return true;
+  // Nodes that get too little processor time miss heartbeats, and their shards lose their leaders.
+  const [runnable = 0] = loadavg();
+  return codeOf(error) === 'THEMIS_UNAVAILABLE' && runnable > 2 * availableParallelism();
+}
 
 async function isSettled(shards: number | null): Promise<boolean> {
   if (shards !== null) {

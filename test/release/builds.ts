@@ -1,12 +1,43 @@
-/** The two builds under test: this checkout, and the release, built from its commit. */
+/** The builds under test: this checkout, and the earlier releases, each built from its commit. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { childEnvironment } from '../runner/execute.js';
 
-export interface Build {
+/** `coordinator`: nodes commit for their clients, and finish those commits before they stop. */
+type Feature = 'archive' | 'coordinator' | 'drain' | 'leases' | 'sagas in backups';
+
+export interface Release {
+  /** As in docs/UPGRADES.md. */
   readonly name: string;
+  readonly commit: string;
+  readonly lacks: readonly Feature[];
+}
+
+export const releases: readonly Release[] = [
+  {
+    name: '0.1.0b',
+    commit: '01a06ffdcb74c6408a3355f14ed076d401b8eda3',
+    lacks: ['archive', 'coordinator', 'drain', 'leases', 'sagas in backups'],
+  },
+  { name: '0.1.0c', commit: 'dcc745e3c666522e1b40ddc54b69f1b5893da2e2', lacks: [] },
+];
+
+export function has({ lacks }: Pick<Release, 'lacks'>, feature: Feature): boolean {
+  return !lacks.includes(feature);
+}
+
+export interface Build extends Pick<Release, 'name' | 'lacks'> {
   /** The module that `import 'themis-engine'` loads. */
   readonly entry: string;
   /** The program of the `themis` command. */
@@ -18,36 +49,38 @@ export interface Builds {
   readonly current: Build;
 }
 
-const releaseCommit = '01a06ffdcb74c6408a3355f14ed076d401b8eda3';
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** `checkout` names a built checkout of the release; without it, one is built and cached. */
-export function findBuilds(checkout: string | undefined): Builds {
-  const folder = checkout === undefined ? buildRelease() : verifyCheckout(resolve(checkout));
-  return { release: buildIn('release', folder), current: buildIn('current', repository) };
+/** Builds the release below `cache`, unless an earlier run has. Throws RangeError if it cannot. */
+export function findBuilds(release: Release, cache = join(repository, 'build')): Builds {
+  const folder = join(cache, `release-${release.name}`);
+  if (!isBuilt(folder)) build(release, folder);
+  const { version } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
+  return {
+    release: buildIn(folder, release),
+    current: buildIn(repository, { name: version, lacks: [] }),
+  };
 }
 
-function buildIn(name: string, folder: string): Build {
+function buildIn(folder: string, { name, lacks }: Pick<Release, 'name' | 'lacks'>): Build {
   const bundle = join(folder, 'dist', 'bundle');
   const entry = join(bundle, 'index.js');
   if (!existsSync(entry)) throw new RangeError(`${folder} is not built: run "npm ci" there.`);
-  return { name, entry, command: join(bundle, 'admin', 'cli', 'main.js') };
+  return { name, lacks, entry, command: join(bundle, 'admin', 'cli', 'main.js') };
 }
 
-function verifyCheckout(folder: string): string {
-  const head = spawnSync('git', ['-C', folder, 'rev-parse', 'HEAD'], { encoding: 'utf8' });
-  if (head.status === 0 && head.stdout.trim() === releaseCommit) return folder;
-  throw new RangeError(`--release: ${folder} is not a checkout of ${releaseCommit}.`);
+/** A build that links to this checkout's packages is outdated once one of them is upgraded. */
+function isBuilt(folder: string): boolean {
+  if (!existsSync(join(folder, '.built'))) return false;
+  const packages = join(folder, 'node_modules');
+  return !lstatSync(packages).isSymbolicLink() || (existsSync(packages) && locksAgree(folder));
 }
 
-function buildRelease(): string {
-  const folder = join(repository, 'build', `release-${releaseCommit.slice(0, 7)}`);
-  const builtMarker = join(folder, '.built');
-  if (existsSync(builtMarker)) return folder;
-  if (spawnSync('git', ['-C', repository, 'cat-file', '-e', releaseCommit]).status !== 0) {
-    throw new RangeError(`The history lacks ${releaseCommit}: run "git fetch --unshallow".`);
+function build({ name, commit }: Release, folder: string): void {
+  if (spawnSync('git', ['-C', repository, 'cat-file', '-e', commit]).status !== 0) {
+    throw new RangeError(`The history lacks ${commit}: run "git fetch --unshallow".`);
   }
-  console.log(`Building the release in ${folder}; later runs reuse it.`);
+  console.log(`Building ${name} in ${folder}; later runs reuse it.`);
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   const archive = join(folder, 'source.tar');
@@ -55,10 +88,36 @@ function buildRelease(): string {
     const env = childEnvironment(process.env);
     execFileSync(program, words, { cwd: folder, env, stdio: ['ignore', 'inherit', 'inherit'] });
   };
-  run('git', '-C', repository, 'archive', '--output', archive, releaseCommit);
+  // Its tests would double the time of the compiler.
+  run('git', '-C', repository, 'archive', '--output', archive, commit, ':!test');
   run('tar', '-xf', archive);
   rmSync(archive);
-  run('npm', 'ci', '--no-audit', '--no-fund');
-  writeFileSync(builtMarker, '');
-  return folder;
+  if (locksAgree(folder)) {
+    symlinkSync(realpathSync(join(repository, 'node_modules')), join(folder, 'node_modules'));
+    // Builds the release's own addon, too: the tables of LevelDB differ between addons.
+    run('npm', 'run', 'prepare');
+  } else {
+    run('npm', 'ci', '--no-audit', '--no-fund');
+  }
+  writeFileSync(join(folder, '.built'), '');
+}
+
+interface LockedPackage {
+  readonly version: string;
+  readonly dev?: boolean;
+  readonly devDependencies?: Readonly<Record<string, string>>;
+}
+
+/** Whether this checkout has the release's versions of its run-time packages and of its tools. */
+function locksAgree(folder: string): boolean {
+  const [theirs, ours] = [lockedIn(folder), lockedIn(repository)];
+  const tools = Object.keys(theirs['']?.devDependencies ?? {}).map((one) => `node_modules/${one}`);
+  return Object.entries(theirs).every(([path, { version, dev = false }]) => {
+    const isNeeded = dev ? tools.includes(path) : path !== '';
+    return !isNeeded || ours[path]?.version === version;
+  });
+}
+
+function lockedIn(folder: string): Readonly<Record<string, LockedPackage>> {
+  return JSON.parse(readFileSync(join(folder, 'package-lock.json'), 'utf8')).packages;
 }

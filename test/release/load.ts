@@ -15,11 +15,15 @@ type Kind = (typeof kinds)[number];
 /** Enough keys for most operations to write three shards, the minimum of three-phase commit. */
 const keysPerBatch = 6;
 
+/** 12 MB in all: three times the size from which the snapshots of a state are links. */
+const bulk = { batches: 256, valueBytes: 8_000 };
+
 function entriesOf(writer: string, operation: number): [string, Buffer][] {
   const length = writer.endsWith('/put') ? 1 : keysPerBatch;
+  const valueBytes = writer.endsWith('/{bulk}') ? bulk.valueBytes : 100;
   return Array.from({ length }, (_, i) => {
     const key = `${writer}/${operation}/${i}`;
-    return [key, bytesOf(key, 100)];
+    return [key, bytesOf(key, valueBytes)];
   });
 }
 
@@ -44,6 +48,15 @@ async function perform(db: Database, kind: Kind, writer: string, operation: numb
   );
 }
 
+/** Fills the state of one shard with incompressible values. `name` as for a Load. */
+export async function writeBulk(db: Database, name: string): Promise<Ledger> {
+  const writer = `load/${name}/{bulk}`;
+  for (let operation = 0; operation < bulk.batches; operation++) {
+    await perform(db, '{batch}', writer, operation);
+  }
+  return { [writer]: bulk.batches };
+}
+
 /**
  * A commit over several shards may end with an unknown outcome when its leader hands over
  * (docs/CLIENT.md). A write within one shard never may.
@@ -55,7 +68,7 @@ function isUnknownCommit(kind: Kind, error: unknown): boolean {
 export class Load {
   /** Commits over several shards whose outcome was unknown, and that were repeated. */
   repeated = 0;
-  readonly #leadersChange: boolean;
+  readonly #allowsUnknown: boolean;
   readonly #acknowledged = new Map<string, number>();
   readonly #failures: string[] = [];
   readonly #writers: readonly Promise<void>[];
@@ -63,8 +76,8 @@ export class Load {
   #isStopped = false;
 
   /** `name` must differ from that of every earlier load on the same store. */
-  constructor(db: Database, name: string, leadersChange: boolean) {
-    this.#leadersChange = leadersChange;
+  constructor(db: Database, name: string, allowsUnknown: boolean) {
+    this.#allowsUnknown = allowsUnknown;
     this.#writers = kinds.map((kind) => this.#write(db, kind, `load/${name}/${kind}`));
   }
 
@@ -113,13 +126,13 @@ export class Load {
       await perform(db, kind, writer, operation);
       return true;
     } catch (error) {
-      if (this.#leadersChange && isUnknownCommit(kind, error)) return false;
+      if (this.#allowsUnknown && isUnknownCommit(kind, error)) return false;
       throw error;
     }
   }
 }
 
-function codeOf(error: unknown): string {
+export function codeOf(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : '';
 }
 

@@ -1,14 +1,16 @@
 /**
- * `npm run test:release [-- words --release folder]`: the current build against the last release,
- * in real processes. Words choose the scenarios whose names contain all of them.
+ * `npm run test:release [-- words --builds folder]`: the current build against earlier releases,
+ * in real processes. Words choose the scenarios whose names contain all of them. The builds of the
+ * releases are kept in the folder, by default `build/`.
  *
  * Exit code 0: at least one scenario ran and none failed. 1: otherwise. 2: no release to test with.
  */
 import { rmSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { totalLine } from '../runner/report.js';
-import { type Builds, findBuilds } from './builds.js';
+import { type Builds, findBuilds, releases } from './builds.js';
 import { nodeScenarios } from './node-scenarios.js';
 import { killAll } from './processes.js';
 import { type Scenario, storeScenarios } from './store-scenarios.js';
@@ -30,19 +32,25 @@ async function passes(name: string, scenario: Scenario, builds: Builds): Promise
   }
 }
 
-// Listeners of `exit` end the processes and remove the folders.
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
+// A listener of `exit` removes the folders, which fails while a process writes to them.
+for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+  process.once(signal, () => void killAll().finally(() => process.exit(1)));
+}
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { release: { type: 'string' } },
+  options: { builds: { type: 'string' } },
 });
 try {
-  const builds = findBuilds(values.release);
+  const cache = values.builds === undefined ? undefined : resolve(values.builds);
   const totals = { passed: 0, failed: 0, skipped: 0 };
-  for (const [name, scenario] of Object.entries({ ...storeScenarios, ...nodeScenarios })) {
-    if (!positionals.every((word) => name.includes(word))) continue;
-    totals[(await passes(name, scenario, builds)) ? 'passed' : 'failed']++;
+  for (const release of releases) {
+    const scenarios = { ...storeScenarios(release), ...nodeScenarios(release) };
+    for (const [title, scenario] of Object.entries(scenarios)) {
+      const name = `${release.name} ${title}`;
+      if (!positionals.every((word) => name.includes(word))) continue;
+      totals[(await passes(name, scenario, findBuilds(release, cache))) ? 'passed' : 'failed']++;
+    }
   }
   console.log(totalLine(totals));
   process.exitCode = totals.failed === 0 && totals.passed > 0 ? 0 : 1;

@@ -1,10 +1,18 @@
 /** Clusters of `themis node` processes in which the release and the current build meet. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import type { ConnectOptions } from '../../src/index.js';
-import type { Build, Builds } from './builds.js';
+import type { ConnectOptions, NodeHealth } from '../../src/index.js';
+import { type Build, type Builds, has, type Release } from './builds.js';
 import { Application, command, NodeProcess } from './processes.js';
-import { operationsPerPhase, type Scenario, verifyCopy, write } from './store-scenarios.js';
+import {
+  operationsPerPhase,
+  type Scenarios,
+  smallLog,
+  verifyArchive,
+  verifyCopy,
+  write,
+  writeUntilLinked,
+} from './store-scenarios.js';
 
 type Transport = 'tls' | 'insecure';
 
@@ -17,7 +25,15 @@ interface Cluster {
 
 const shards = 4;
 
-export const nodeScenarios: Readonly<Record<string, Scenario>> = {
+export function nodeScenarios(release: Release): Scenarios {
+  return {
+    ...everyRelease,
+    ...(!has(release, 'coordinator') && withoutCoordinator),
+    ...(has(release, 'drain') && withDrain),
+  };
+}
+
+const everyRelease: Scenarios = {
   'nodes: folders and a backup of the release, after a split': upgradeFolders,
   'client: of the release, at current nodes, with TLS': async ({ release, current }, root) => {
     await useCluster(await found(current, root, 'tls'), release);
@@ -31,13 +47,21 @@ export const nodeScenarios: Readonly<Record<string, Scenario>> = {
   'client: current, at nodes of the release, insecure': async ({ release, current }, root) => {
     await useCluster(await found(release, root, 'insecure'), current);
   },
+  'upgrade: node by node under load': upgradeNodeByNode,
+};
+
+const withoutCoordinator: Scenarios = {
   'client: current, at nodes of the release with small segments': async (builds, root) => {
     const cluster = await found(builds.release, root, 'insecure', ['--segment-bytes', '1048576']);
     await (await cluster.connect(builds.current)).run('exceedSegment');
   },
-  'upgrade: node by node under load': upgradeNodeByNode,
 };
 
+const withDrain: Scenarios = {
+  'upgrade: nodes catch up by snapshots of the other build': catchUpBySnapshots,
+};
+
+/** Each start of a node gets the flags. */
 async function found(
   build: Build,
   root: string,
@@ -49,10 +73,10 @@ async function found(
   if (isSecure) await command(build, 'cert', 'init', '--certs', certificates);
   const security = isSecure ? ['--certs', certificates] : ['--insecure'];
   const options: ConnectOptions = isSecure ? { certificates } : { insecure: true };
-  const nodes = await NodeProcess.three(root);
+  const nodes = await NodeProcess.three(root, flags);
   const endpoints = nodes.map(({ address }) => address);
   const founding = ['--peers', endpoints.join(','), '--shards', String(shards), ...security];
-  await Promise.all(nodes.map((node) => node.found(build, [...founding, ...flags])));
+  await Promise.all(nodes.map((node) => node.found(build, founding)));
   return {
     nodes,
     flags: ['--endpoints', endpoints.join(','), ...security],
@@ -99,33 +123,109 @@ async function upgradeFolders({ release, current }: Builds, root: string): Promi
   const restorer = new Application(current);
   await restorer.run('restore', backup, join(root, 'restored'), {});
   await verifyCopy(restorer, join(root, 'restored'), backupLedger);
+  if (has(release, 'sagas in backups')) await restorer.run('finishSagas');
+
+  for (const node of cluster.nodes) {
+    await node.kill();
+    await assert.rejects(node.restart(release), /THEMIS_FORMAT_NEWER/);
+  }
+}
+
+async function nodesOf(cluster: Cluster, current: Build): Promise<readonly NodeHealth[]> {
+  return JSON.parse(await command(current, 'cluster', 'status', ...cluster.flags, '--json')).nodes;
+}
+
+/** `themis cluster status` names the release of each node. */
+async function verifyReleases(cluster: Cluster, current: Build, names: readonly string[]) {
+  // On a busy host a node can miss the deadline of a report, and then has no release.
+  let nodes = await nodesOf(cluster, current);
+  for (let retry = 0; retry < 5 && nodes.some(({ release }) => release === undefined); retry++) {
+    nodes = await nodesOf(cluster, current);
+  }
+  assert.deepEqual(
+    nodes.map(({ release }) => release),
+    names,
+  );
 }
 
 /**
- * The steps of docs/UPGRADES.md, while a client of each build writes. No call may fail, but a
- * draining node of the release can leave the outcome of a commit over several shards unknown.
+ * The steps of docs/UPGRADES.md, while a client of each build writes and holds a lease, and the
+ * nodes ship an archive. No call may fail. Only a release without a coordinator may leave the
+ * outcome of a commit over several shards unknown.
  */
 async function upgradeNodeByNode({ release, current }: Builds, root: string): Promise<void> {
-  const cluster = await found(release, root, 'tls');
-  const old = await cluster.connect(release);
-  const clients = [old, await cluster.connect(current)];
+  const archive = has(release, 'archive') ? join(root, 'archive') : null;
+  const cluster = await found(release, root, 'tls', archive === null ? [] : ['--archive', archive]);
+  const [old, upgraded] = [await cluster.connect(release), await cluster.connect(current)];
+  const clients = [old, upgraded];
+  const holders = has(release, 'leases') ? clients : [];
+  const allowsUnknown = !has(release, 'coordinator');
   const versions = await old.run('fill');
-  await Promise.all(clients.map((client, i) => client.run('startLoad', `client-${i}`, true)));
-  const advance = () => {
-    return Promise.all(clients.map((client) => client.run('advanceLoad', operationsPerPhase)));
+  await old.run('startSagas');
+  await Promise.all(holders.map((client, i) => client.run('takeLease', `job-${i}`, 60_000)));
+  await Promise.all(clients.map((one, i) => one.run('startLoad', `client-${i}`, allowsUnknown)));
+  const advance = async (): Promise<void> => {
+    await Promise.all(clients.map((client) => client.run('advanceLoad', operationsPerPhase)));
+    await Promise.all(holders.map((client) => client.run('writeUnderLease')));
   };
   await advance();
-  for (const node of cluster.nodes) {
-    await node.drain();
+  const names = cluster.nodes.map(() => release.name);
+  for (const [at, node] of cluster.nodes.entries()) {
+    await node.stop();
     await advance();
     await node.restart(current);
     await advance();
+    names[at] = current.name;
+    await verifyReleases(cluster, current, names);
   }
   const ledgers = await Promise.all(clients.map((client) => client.run('stopLoad')));
-  for (const client of clients) await client.run('verify', versions, Object.assign({}, ...ledgers));
+  const ledger = Object.assign({}, ...ledgers);
+  for (const client of clients) await client.run('verify', versions, ledger);
   await old.run('settle', shards);
+  if (archive !== null) {
+    await upgraded.run('awaitArchive');
+    await verifyArchive(current, [archive], join(root, 'restored'), ledger);
+  }
+  if (!allowsUnknown) return;
   const repeated = await Promise.all(clients.map((client) => client.run('repeatedCommits')));
   console.log(
     `Commits with an unknown outcome, release and current client: ${repeated.join(', ')}`,
   );
+}
+
+/**
+ * A node is away until the others have truncated their logs, installs their snapshot, and then
+ * serves all reads: first a current node among those of the release, then the reverse. The current
+ * nodes have linked snapshots by then, which the release cannot read.
+ */
+async function catchUpBySnapshots({ release, current }: Builds, root: string): Promise<void> {
+  const cluster = await found(release, root, 'insecure', [
+    ...['--segment-bytes', String(smallLog.segmentBytes)],
+    ...['--snapshot-log-bytes', String(smallLog.snapshotLogBytes)],
+  ]);
+  const [first, second, third] = cluster.nodes;
+  assert.ok(first !== undefined && second !== undefined && third !== undefined);
+  const client = await cluster.connect(current);
+  const versions = await client.run('fill');
+  const ledger = {};
+  const verifyAt = async (node: number): Promise<void> => {
+    await client.run('settle', shards);
+    for (const other of [1, 2, 3].filter((one) => one !== node)) {
+      await command(current, 'node', 'drain', String(other), ...cluster.flags);
+    }
+    await client.run('verify', versions, ledger);
+  };
+
+  await first.stop();
+  Object.assign(ledger, await client.run('writeBulk', 'release'));
+  await first.restart(current);
+  await verifyAt(1);
+
+  // A drained node leads again after a restart.
+  await second.kill();
+  await second.restart(current);
+  await third.kill();
+  Object.assign(ledger, await writeUntilLinked(client, first.folder));
+  await third.restart(release);
+  await verifyAt(3);
 }

@@ -13,6 +13,7 @@ import type { Build } from './builds.js';
 const applicationProgram = fileURLToPath(new URL('./application-child.js', import.meta.url));
 /** A step that takes longer hangs. */
 const stepTimeoutMs = 120_000;
+/** Of the output that an error quotes. */
 const outputCharsMax = 4_000;
 const running = new Set<Child>();
 
@@ -39,7 +40,7 @@ class Child {
     });
     for (const stream of [this.process.stdout, this.process.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => {
-        this.#output = (this.#output + text).slice(-outputCharsMax);
+        this.#output += text;
       });
     }
     running.add(this);
@@ -78,7 +79,7 @@ class Child {
   }
 
   error(step: string, reason: string): Error {
-    return new Error(`${this.#name}, ${step}: ${reason}\n${this.#output}`);
+    return new Error(`${this.#name}, ${step}: ${reason}\n${this.#output.slice(-outputCharsMax)}`);
   }
 }
 
@@ -121,23 +122,25 @@ export async function command(build: Build, ...words: readonly string[]): Promis
 
 export class NodeProcess {
   readonly address: string;
+  readonly folder: string;
   readonly #http: string;
-  readonly #folder: string;
+  readonly #flags: readonly string[];
   #child: Child | null = null;
 
-  /** Three nodes that have not started yet. */
-  static async three(root: string): Promise<NodeProcess[]> {
+  /** Three nodes that have not started yet. They get the flags at every start. */
+  static async three(root: string, flags: readonly string[]): Promise<NodeProcess[]> {
     const addresses = await freeAddresses(6);
     return [1, 2, 3].map((number) => {
       const [address = '', http = ''] = addresses.splice(0, 2);
-      return new NodeProcess(join(root, `n${number}`), address, http);
+      return new NodeProcess(join(root, `n${number}`), address, http, flags);
     });
   }
 
-  private constructor(folder: string, address: string, http: string) {
-    this.#folder = folder;
+  private constructor(folder: string, address: string, http: string, flags: readonly string[]) {
+    this.folder = folder;
     this.address = address;
     this.#http = http;
+    this.#flags = flags;
   }
 
   /** The first start; resolves when the node is ready. */
@@ -150,8 +153,13 @@ export class NodeProcess {
     return this.#start(build, []);
   }
 
-  async drain(): Promise<void> {
-    assert.equal(await this.#child?.end('SIGTERM'), 0, this.#child?.output);
+  /** Waits until the cluster can do without the node, and stops it with SIGTERM. */
+  async stop(): Promise<void> {
+    const child = this.#child;
+    assert.ok(child !== null);
+    await this.#awaitPage(child, 'readyz?maintenance');
+    const code = await child.end('SIGTERM');
+    if (code !== 0) throw child.error('stop', `exit code ${code}`);
   }
 
   async kill(): Promise<void> {
@@ -159,17 +167,21 @@ export class NodeProcess {
   }
 
   async #start(build: Build, flags: readonly string[]): Promise<void> {
-    const words = [build.command, 'node', '--dir', this.#folder, ...flags];
+    const words = [build.command, 'node', '--dir', this.folder, ...this.#flags, ...flags];
     const child = new Child(`${build.name} node ${this.address}`, words);
     this.#child = child;
-    const poll = async (): Promise<void> => {
-      while (running.has(child) && !(await this.#isReady())) await delay(100);
-    };
-    await child.whileRunning('start', poll());
+    await this.#awaitPage(child, 'readyz');
   }
 
-  #isReady(): Promise<boolean> {
-    return fetch(`http://${this.#http}/readyz`).then(
+  #awaitPage(child: Child, page: string): Promise<void> {
+    const poll = async (): Promise<void> => {
+      while (running.has(child) && !(await this.#isOk(page))) await delay(100);
+    };
+    return child.whileRunning(page, poll());
+  }
+
+  #isOk(page: string): Promise<boolean> {
+    return fetch(`http://${this.#http}/${page}`).then(
       (response) => response.text().then(() => response.ok),
       () => false,
     );

@@ -1,23 +1,27 @@
-/** Stores and backups that the release wrote until `kill -9` open whole in the current build. */
+/** Stores, backups and archives that a release wrote until `kill -9` open whole in this build. */
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ThemisOptions } from '../../src/index.js';
-import type { Build, Builds } from './builds.js';
+import { type Build, type Builds, has, type Release } from './builds.js';
+import { bytesOf } from './contents.js';
 import type { Ledger } from './load.js';
 import { Application, command } from './processes.js';
 
 /** `root` is an empty folder. A scenario rejects when it fails; its caller ends the processes. */
 export type Scenario = (builds: Builds, root: string) => Promise<void>;
+export type Scenarios = Readonly<Record<string, Scenario>>;
 
 /** Operations of each writer between two events of a scenario. */
 export const operationsPerPhase = 10;
 
 /** A small log, so that the stores have snapshots and several segments. */
-const smallLog = { segmentBytes: 2 ** 20, snapshotLogBytes: 2 ** 17 };
+export const smallLog = { segmentBytes: 2 ** 20, snapshotLogBytes: 2 ** 17 };
 
 interface StoreCase {
   readonly options: (root: string) => ThemisOptions;
+  /** The release writes a state of which the current build takes linked snapshots. */
+  readonly isLarge?: boolean;
   /** Nodes whose folders are deleted while the release has the store closed. */
   readonly lostEarlier?: readonly number[];
   /** A node whose folder is deleted between the kill and the upgrade. */
@@ -36,10 +40,16 @@ const cases: Readonly<Record<string, StoreCase>> = {
       redundancyByPrefix: { 'fixed/mirrored/': 'MIRROR:2' },
     }),
   },
+  'plain, with a large state': { options: () => smallLog, isLarge: true },
   'one replica': { options: () => ({ replicas: 1 }) },
   'three replicas': { options: () => ({ replicas: 3 }), lostLater: 1 },
   'three replicas, four shards, with snapshots': {
     options: () => ({ ...smallLog, replicas: 3, shards: 4 }),
+  },
+  'three replicas, with a large state': {
+    options: () => ({ ...smallLog, replicas: 3 }),
+    isLarge: true,
+    lostLater: 2,
   },
   'three replicas, one of them replaced': {
     options: () => ({ replicas: 3, shards: 2 }),
@@ -49,7 +59,15 @@ const cases: Readonly<Record<string, StoreCase>> = {
   'three replicas, one of them lost': { options: () => ({ replicas: 3 }), lostAtUpgrade: 1 },
 };
 
-export const storeScenarios: Readonly<Record<string, Scenario>> = {
+export function storeScenarios(release: Release): Scenarios {
+  return {
+    ...everyRelease,
+    ...(has(release, 'leases') && withLeases),
+    ...(has(release, 'archive') && withArchive),
+  };
+}
+
+const everyRelease: Scenarios = {
   ...Object.fromEntries(
     Object.entries(cases).map(([name, store]): [string, Scenario] => [
       `store: ${name}`,
@@ -70,6 +88,22 @@ export const storeScenarios: Readonly<Record<string, Scenario>> = {
   },
 };
 
+const withLeases: Scenarios = {
+  'lease and watch: of a plain store': (builds, root) => upgradeLeaseAndWatch(builds, root, {}),
+  'lease and watch: of two shards': (builds, root) => {
+    return upgradeLeaseAndWatch(builds, root, { replicas: 3, shards: 2 });
+  },
+};
+
+const withArchive: Scenarios = {
+  'archive: of a plain store': (builds, root) => upgradeArchive(builds, root, {}),
+  'archive: of four shards, encrypted': (builds, root) => {
+    const archiveKeyFile = join(root, 'archive.key');
+    writeFileSync(archiveKeyFile, bytesOf('key', 32), { mode: 0o600 });
+    return upgradeArchive(builds, root, { replicas: 3, shards: 4, archiveKeyFile });
+  },
+};
+
 async function upgradeStore({ release, current }: Builds, root: string, store: StoreCase) {
   const folder = join(root, 'store');
   const options = store.options(root);
@@ -85,9 +119,10 @@ async function upgradeStore({ release, current }: Builds, root: string, store: S
     await old.run('open', folder, options);
     await old.run('settle', shards);
   }
+  const bulk = store.isLarge === true ? await old.run('writeBulk', 'release') : {};
   await old.run('startSagas');
   await old.run('startLoad', 'release');
-  const ledger = await old.run('advanceLoad', operationsPerPhase);
+  const ledger = { ...bulk, ...(await old.run('advanceLoad', operationsPerPhase)) };
   await old.kill();
   if (store.lostAtUpgrade !== undefined) lose(store.lostAtUpgrade);
 
@@ -96,6 +131,7 @@ async function upgradeStore({ release, current }: Builds, root: string, store: S
   await upgraded.run('verify', versions, ledger);
   await upgraded.run('finishSagas');
   const written = await write(upgraded, 'current');
+  if (store.isLarge === true) Object.assign(written, await writeUntilLinked(upgraded, folder));
   await upgraded.run('settle', shards);
   await upgraded.run('close');
   if (store.lostLater !== undefined) lose(store.lostLater);
@@ -111,15 +147,32 @@ export async function write(application: Application, name: string): Promise<Led
   return application.run('stopLoad');
 }
 
-/**
- * The release takes a backup under load; the current build restores it and continues it. Backups
- * of the release contain no sagas.
- */
+/** Writes until the current build has taken a linked snapshot somewhere below the folder. */
+export async function writeUntilLinked(application: Application, folder: string): Promise<Ledger> {
+  const ledger = {};
+  for (let round = 0; round < 5; round++) {
+    Object.assign(ledger, await application.run('writeBulk', `linking-${round}`));
+    if (hasLinkedSnapshot(folder)) return ledger;
+  }
+  assert.fail(`${folder} has no linked snapshot`);
+}
+
+/** Does not enter the folders of snapshots, which vanish while the store runs. */
+function hasLinkedSnapshot(folder: string): boolean {
+  return readdirSync(folder, { withFileTypes: true }).some((entry) => {
+    if (entry.name.endsWith('.linked')) return true;
+    const isLasting = entry.isDirectory() && !entry.name.includes('.');
+    return isLasting && hasLinkedSnapshot(join(folder, entry.name));
+  });
+}
+
+/** The release takes a backup under load; the current build restores it and continues it. */
 async function upgradeBackup({ release, current }: Builds, root: string, options: ThemisOptions) {
   const [folder, backup] = [join(root, 'store'), join(root, 'backup')];
   const old = new Application(release);
   await old.run('open', folder, options);
   await old.run('fill');
+  await old.run('startSagas');
   await old.run('startLoad', 'release');
   const ledger = await old.run('advanceLoad', operationsPerPhase);
   await old.run('backup', backup);
@@ -129,6 +182,7 @@ async function upgradeBackup({ release, current }: Builds, root: string, options
   const upgraded = new Application(current);
   await upgraded.run('restore', backup, join(root, 'restored'), options);
   await verifyCopy(upgraded, join(root, 'restored'), ledger);
+  if (has(release, 'sagas in backups')) await upgraded.run('finishSagas');
   await upgraded.run('close');
 
   await upgraded.run('open', folder, {});
@@ -142,6 +196,69 @@ async function upgradeBackup({ release, current }: Builds, root: string, options
 export async function verifyCopy(application: Application, folder: string, ledger: Ledger) {
   await application.run('open', folder, { createIfMissing: false });
   await application.run('verify', null, ledger);
+}
+
+/** The current build restores the archive of the release, and continues it without a gap. */
+async function upgradeArchive({ release, current }: Builds, root: string, store: ThemisOptions) {
+  const [folder, archive] = [join(root, 'store'), join(root, 'archive')];
+  const options = { ...store, archive };
+  const { archiveKeyFile } = store;
+  const words = [archive, ...(archiveKeyFile ? ['--archive-key-file', archiveKeyFile] : [])];
+  const old = new Application(release);
+  await old.run('open', folder, options);
+  await old.run('fill');
+  await old.run('startSagas');
+  await old.run('startLoad', 'release');
+  const ledger = await old.run('advanceLoad', operationsPerPhase);
+  await old.run('awaitArchive');
+  await old.kill();
+  await verifyArchive(current, words, join(root, 'before'), ledger);
+
+  const upgraded = new Application(current);
+  await upgraded.run('open', folder, options);
+  const written = await write(upgraded, 'current');
+  await upgraded.run('awaitArchive');
+  await upgraded.run('close');
+  await verifyArchive(current, words, join(root, 'after'), { ...ledger, ...written });
+  await command(release, 'archive', 'verify', ...words);
+}
+
+/** The archive that `words` name has one span, and restores into `copy` with all its contents. */
+export async function verifyArchive(
+  build: Build,
+  words: readonly string[],
+  copy: string,
+  ledger: Ledger,
+): Promise<void> {
+  const { spans } = JSON.parse(await command(build, 'archive', 'verify', ...words, '--json'));
+  assert.equal(spans.length, 1, `the archive has a gap: ${JSON.stringify(spans)}`);
+  await command(build, 'restore', ...words, '--dir', copy, '--copy');
+  const application = new Application(build);
+  await verifyCopy(application, copy, ledger);
+  await application.run('finishSagas');
+  await application.run('close');
+}
+
+/** Tokens of a lease go on rising, and a saved position of a watch stays valid. */
+async function upgradeLeaseAndWatch(
+  { release, current }: Builds,
+  root: string,
+  options: ThemisOptions,
+) {
+  const folder = join(root, 'store');
+  const ttlMs = 2_000;
+  const old = new Application(release);
+  await old.run('open', folder, options);
+  const token = await old.run('takeLease', 'job', ttlMs);
+  const position = await old.run('writeAfterPosition', 'watched');
+  await old.kill();
+
+  const upgraded = new Application(current);
+  await upgraded.run('open', folder, {});
+  await upgraded.run('resumeWatch', 'watched', position);
+  assert.ok((await upgraded.run('takeLease', 'job', ttlMs)) > token);
+  await assert.rejects(upgraded.run('writeUnderToken', 'job', token), /THEMIS_FENCED/);
+  await upgraded.run('close');
 }
 
 async function readWithoutMigration(

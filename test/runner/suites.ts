@@ -174,7 +174,7 @@ export function allSuites(histories: string | undefined): Suite[] {
     single('fuzz', 120, ['network/rpc/bare-server.test.js'], fuzz),
     single('scale', 240, ['simulation/nodes/scale.js'], scale),
     single('native', 90, [], { command: ['sh', '-c', nativeTests] }, { needs: [compiler] }),
-    single('release', 600, ['release/main.js'], alone, { needs: [needs.history] }),
+    single('release', 1_500, ['release/main.js'], alone, { needs: [needs.history] }),
     single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
     single('console', 240, ['tools/console/browser.js'], alone, { needs: [needs.chromium] }),
     single('s3', 60, ['store/backup/archive/bucket.test.js'], weed, { needs: [needs.seaweed] }),
