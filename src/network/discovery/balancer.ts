@@ -13,7 +13,7 @@ import { zoneAware } from './zone-aware.js';
 
 export interface BalancerOptions {
   readonly name: BalancerName;
-  /** Peers in this zone come first; null for clients without a zone. */
+  /** Peers in this zone are preferred; null for clients without a zone. */
   readonly zone: string | null;
   readonly clock: Clock;
   readonly random: RandomStream;
@@ -39,7 +39,7 @@ export class Balancer implements PeerChoice {
     this.#strategy = zone === null ? strategy : zoneAware(zone, strategy);
   }
 
-  /** Peers that remain keep their statistics. */
+  /** Replaces the endpoints. Peers that are still listed keep their statistics. */
   update(endpoints: readonly Endpoint[]): void {
     this.#peers = endpoints.map((endpoint) => {
       const known = this.#byAddress.get(endpoint.address);

@@ -1,7 +1,4 @@
-/**
- * Keeps a list of endpoints up to date. The last known ones stay when a lookup fails or finds
- * nothing: nodes that answered a moment ago are a better guess than none.
- */
+/** Keeps a list of endpoints up to date. A failed or empty lookup leaves the list unchanged. */
 import { ThemisError, untilAborted } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
@@ -91,7 +88,7 @@ export class Discovery {
   }
 }
 
-/** One lookup, of limited time; rejects with the reason why there are no endpoints. */
+/** Runs one lookup, with a timeout. Rejects if it fails or finds no endpoint. */
 export async function lookUp(
   resolver: Resolver,
   timers: Timers,

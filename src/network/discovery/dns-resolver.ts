@@ -22,8 +22,8 @@ export function hostResolver(names: NameLookup, host: string, port: number): Res
 }
 
 /**
- * One endpoint for each SRV record that names one: the target "." says that there is no service.
- * Priorities and weights are ignored: the balancer chooses.
+ * One endpoint for each SRV record, except the target ".", which means "no service". Priorities and
+ * weights are ignored: the balancer chooses.
  */
 export function serviceResolver(deps: ServiceDeps, service: string): Resolver {
   return {
@@ -43,7 +43,7 @@ interface ServiceDeps {
   readonly files: BackgroundFiles;
 }
 
-/** Node applies the search domains of the system to the names of hosts only. */
+/** Also tries the system's search domains, which Node.js applies only to host lookups, not SRV. */
 async function searchService({ names, files }: ServiceDeps, service: string) {
   try {
     return await names.services(service);
@@ -64,7 +64,7 @@ function isAbsent(error: unknown): boolean {
   return codeOf(error) === 'ENOTFOUND' || codeOf(error) === 'ENODATA';
 }
 
-/** None if the file cannot be read. Its last `search` or `domain` counts. */
+/** The domains of the last `search` or `domain` line of resolv.conf; none if it is unreadable. */
 async function searchDomains(files: BackgroundFiles): Promise<string[]> {
   const bytes = await files
     .read('/etc/resolv.conf', limits.endpointsFileBytesMax)

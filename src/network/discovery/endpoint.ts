@@ -9,14 +9,14 @@ export interface Endpoint {
 
 /** Returns all current endpoints. If it rejects, the last known ones stay in use. */
 export interface Resolver {
-  /** The servers that it asks, for messages. */
+  /** Describes the servers that this resolver queries, for error messages. */
   readonly source?: string;
   resolve(signal: AbortSignal): Promise<readonly Endpoint[]>;
   /** Resolves when the endpoints may have changed; rejects when the watch fails. */
   changed?(signal: AbortSignal): Promise<void>;
 }
 
-/** An address that a call can be sent to: port 0 is for listening only. */
+/** Whether the address is a valid host:port to connect to. Port 0 is valid only for listening. */
 export function isReachable(address: string): boolean {
   const port = hostPortOf(address)?.port ?? 0;
   return port > 0;

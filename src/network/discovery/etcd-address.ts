@@ -18,13 +18,13 @@ type EtcdParameters = Partial<Record<(typeof parameterNames)[number], string>>;
 export interface EtcdAddress extends Readonly<EtcdParameters> {
   /** Such as `http://127.0.0.1:2379`. */
   readonly hosts: readonly string[];
-  /** Nodes are listed at the keys below it: `<prefix>/<address>`. */
+  /** Each node is listed under the key `<prefix>/<address>`. */
   readonly prefix: string;
 }
 
 export interface EtcdSecrets {
   readonly login: { readonly name: string; readonly password: string } | null;
-  /** Undefined: the CAs of the system, and no certificate. */
+  /** If undefined, TLS uses the system's CAs and no client certificate. */
   readonly secureContext: SecureContext | undefined;
 }
 
@@ -79,7 +79,7 @@ export async function readEtcdSecrets(
   const { user: name } = address;
   const login = name === undefined ? null : { name, password: password.replace(/\r?\n$/, '') };
   if (ca === undefined && cert === undefined) return { login, secureContext: undefined };
-  // TLS ignores a CA that it cannot read, and an empty text.
+  // Check here: TLS would silently ignore an unreadable CA or an empty file.
   const texts = [ca, cert, key];
   const wrong = texts.findIndex((text) => text?.includes('-----BEGIN ') === false);
   if (wrong >= 0) throw invalid(`names ${paths[wrong + 1]}, which is not in PEM`);

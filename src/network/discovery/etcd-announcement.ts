@@ -64,7 +64,10 @@ export class EtcdAnnouncement {
     await this.#call('/v3/kv/put', { key, value: base64(zone ?? ''), lease: this.#lease });
   }
 
-  /** A lease outlives the deletion of its key. A put at each renewal would wake all clients. */
+  /**
+   * Checks for the key, which can be deleted while its lease lives. A put at each renewal would
+   * instead wake all watching clients.
+   */
   async #isListed(key: string): Promise<boolean> {
     const entries = member(await this.#call('/v3/kv/range', { key }), 'kvs');
     return Array.isArray(entries) && member(entries[0], 'lease') === this.#lease;

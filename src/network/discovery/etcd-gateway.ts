@@ -36,15 +36,16 @@ export class EtcdGateway {
     this.#address = address;
   }
 
-  /** The first value of the answer. */
+  /** Sends a request, and returns the first JSON value of the response. */
   async call(path: string, body: object, signal: AbortSignal): Promise<unknown> {
     for await (const value of this.stream(path, body, signal)) return value;
     return undefined;
   }
 
   /**
-   * The values of the member that answers first; at least one. Several members may get the request.
-   * Throws THEMIS_CONFIG_INVALID if etcd refuses it, and THEMIS_UNAVAILABLE if no member answers.
+   * Yields the JSON values, at least one, of the member that answers first. The request may be sent
+   * to several members. Throws THEMIS_CONFIG_INVALID if etcd refuses it, and THEMIS_UNAVAILABLE if
+   * no member answers.
    */
   async *stream(path: string, body: object, signal: AbortSignal): AsyncGenerator<unknown> {
     // Read for each call, so that the files can be replaced.
@@ -115,7 +116,7 @@ export class EtcdGateway {
       try {
         return await post(request.path, request.body, kept);
       } catch (error) {
-        // An etcd that was restored from a backup does not refuse a later token: it never answers.
+        // Drop the token after any error: an etcd restored from a backup hangs on a newer token.
         if (this.#token === kept) this.#token = undefined;
         // Tokens expire, and a member that restarts drops them.
         if (login === null || !isRefusal(error)) throw error;
@@ -132,7 +133,7 @@ async function tokenOf({ first, rest }: EtcdAnswer): Promise<string> {
   return String(member(first, 'token'));
 }
 
-/** As etcd's own client: users are rolled out before authentication is turned on. */
+/** Continues without a token if authentication is still disabled, as etcd's own client does. */
 function withoutAuthentication(error: unknown): undefined {
   if (!messageOf(error).includes('authentication is not enabled')) throw error;
   return undefined;
@@ -162,7 +163,7 @@ export function base64(text: string): string {
   return Buffer.from(text).toString('base64');
 }
 
-/** A member of a JSON value, or undefined: answers are checked where they are used. */
+/** A property of a JSON value, or undefined. The caller checks its type. */
 export function member(value: unknown, name: string): unknown {
   return typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined;
 }

@@ -22,7 +22,7 @@ export function etcdResolver(deps: EtcdDeps, address: EtcdAddress): Resolver {
         if (!Number.isSafeInteger(at) || !Array.isArray(entries)) throw unexpected();
         if (key === range.key) revision = at;
         const page = entries.map((entry) => entryOf(entry, prefix));
-        // Other keys may lie below the prefix, such as those of a cluster with a longer one.
+        // Skip other keys below the prefix, such as those of a cluster with a longer prefix.
         for (const { address, zone } of page)
           if (isReachable(address)) endpoints.push({ address, zone });
         const last = page.at(-1);
@@ -41,7 +41,7 @@ export function etcdResolver(deps: EtcdDeps, address: EtcdAddress): Resolver {
           isCreated = true;
         }
       } catch (error) {
-        // The member is lost: a lookup finds another one, which the next watch uses.
+        // The etcd member was lost. Resolving triggers a lookup, which finds another member.
         if (!isCreated) throw error;
       }
     },

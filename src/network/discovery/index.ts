@@ -1,12 +1,12 @@
 /**
- * discovery: where nodes are, and which one is asked.
+ * discovery: finds the addresses of nodes, and chooses a node for each call.
  *
  *   resolverOf   a resolver for what a user wrote: addresses, a file, the DNS, etcd
  *   Discovery    keeps the endpoints of a resolver up to date
  *   Balancer     chooses one of them for each call, by one strategy
  *   EtcdAnnouncement   lists a node in etcd while it runs
  *
- * Invariant: a lookup that fails takes no endpoint away.
+ * Invariant: a failed lookup removes no endpoint.
  * May import: base, config, io, resilience.
  */
 export { Balancer } from './balancer.js';

@@ -1,9 +1,9 @@
-/** The peer with the lowest score of queue and latency. */
+/** Chooses the peer with the lowest weighted score of queue length and latency. */
 import type { PeerView } from './peer-view.js';
 import { cheapest, type Strategy } from './strategy.js';
 
 const weights = { queue: 0.4, slowest: 0.3 };
-/** Calls in flight, and milliseconds, that count as full load. */
+/** The queue length and the latency that count as full load. */
 const full = { queue: 200, slowestMs: 200 };
 
 export function leastLoaded(): Strategy {

@@ -1,4 +1,4 @@
-/** A peer as one client sees it. */
+/** One client's load and latency statistics of a peer. */
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { type CallOutcome, LatencyWindow } from '../resilience/index.js';
@@ -10,7 +10,7 @@ export class PeerView {
   readonly address: string;
   readonly zone: string | null;
   inFlight = 0;
-  /** The number of its newest call among those of its balancer; 0 before the first. */
+  /** Serial number of the balancer's latest call to this peer; 0 before the first call. */
   lastCall = 0;
   readonly #clock: Clock;
   readonly #latencies = new LatencyWindow(slowest, 0);
@@ -40,7 +40,7 @@ export class PeerView {
     const costMs = outcome === 'failure' ? Math.max(tookMs, limits.failureCostMs) : tookMs;
     this.#latencies.observe(costMs);
     const usualMs = this.latencyMs;
-    // Rises at once, falls slowly.
+    // Peak EWMA: rises at once, and falls slowly.
     this.#latencyMs = costMs > usualMs ? costMs : usualMs + (costMs - usualMs) / 8;
     this.#observedMs = this.#clock.monotonicMs();
   }

@@ -2,7 +2,7 @@
  * Parses the addresses that users give for a cluster:
  *
  *   host:port                          a node; several make a list
- *   file:/etc/themis/nodes             a file with one a line
+ *   file:/etc/themis/nodes             a file with one address per line
  *   dns:themis.example.org:7100        all addresses of a host
  *   srv:_themis._tcp.example.org       all hosts of a service
  *   etcd:10.0.0.1:2379,10.0.0.2:2379/themis    keys below a prefix (etcd-address.ts)
@@ -27,7 +27,7 @@ export interface ResolverDeps extends EtcdDeps {
   readonly names: NameLookup;
 }
 
-/** Throws THEMIS_CONFIG_INVALID for anything else. */
+/** Throws THEMIS_CONFIG_INVALID unless `places` has one of the forms above. */
 export function resolverOf(places: readonly string[], deps: ResolverDeps): Resolver {
   const [first = ''] = places;
   if (places.length === 1 && !isReachable(first)) return resolverOfSource(first, deps);
@@ -37,7 +37,7 @@ export function resolverOf(places: readonly string[], deps: ResolverDeps): Resol
   return { resolve: async () => endpoints };
 }
 
-/** The addresses that the places stand for now, for a command that asks once. */
+/** Resolves `places` once, for commands that need no updates. */
 export async function addressesAt(
   places: readonly string[],
   files: BackgroundFiles,

@@ -1,10 +1,10 @@
-/** How one of several peers is chosen. */
+/** The interface of load-balancing strategies. */
 import type { PeerView } from './peer-view.js';
 
 /** `peers` is never empty. */
 export type Strategy = (peers: readonly PeerView[]) => PeerView;
 
-/** The peer with the lowest cost; the first of equals. */
+/** The peer with the lowest cost; on a tie, the first. */
 export function cheapest(peers: readonly PeerView[], costOf: (peer: PeerView) => number): PeerView {
   let best = peers[0] as PeerView;
   let lowest = costOf(best);

@@ -1,6 +1,6 @@
 /**
- * One attempt of a call: it settles by its deadline, whatever the peer does. Time in which this
- * process does not run is added.
+ * One attempt of a call. It settles by its deadline, even if the peer never answers. A pause of
+ * this process extends the deadline.
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { RunDeadline, type Timers } from '../../runtime/io/index.js';

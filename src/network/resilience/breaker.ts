@@ -1,8 +1,8 @@
 /**
  * A circuit breaker, as a pure step function:
  *
- *   closed      calls go through. Five failures within a minute open it; each success takes one
- *               back, so that a few failures among thousands of calls cut off no healthy peer.
+ *   closed      calls go through. Five failures within a minute open it; each success cancels
+ *               one failure, so that rare failures do not cut off a healthy peer.
  *   open        calls are refused for 30 seconds.
  *   half-open   one probe at a time. Two successes close the breaker, a failure opens it again.
  *
@@ -45,7 +45,7 @@ export function admit(state: BreakerState, nowMs: number, isLastResort: boolean)
   }
 }
 
-/** The state after an admitted call. Only its probe moves a breaker that is not closed. */
+/** The state after a call has ended. An open or half-open breaker reacts only to its probe. */
 export function settle(
   state: BreakerState,
   admission: Admission,

@@ -26,7 +26,7 @@ export class Breakers {
     return this.#states.get(peer)?.kind === 'open';
   }
 
-  /** Every call that is not refused is settled once. */
+  /** Unless the result is `refused`, the caller must call `settle` exactly once. */
   admit(peer: string, isLastResort: boolean): Admission {
     if (this.#states.size === 0) return 'call';
     const before = this.#states.get(peer);

@@ -66,7 +66,7 @@ export class CallPolicy {
     return Math.ceil((pauseMs * (1 + this.#random.float())) / 2);
   }
 
-  /** A limit for one queue of calls. `busy` is called when a call enters it while it is empty. */
+  /** Creates the overload limit of one queue. `busy` is called when the queue stops being empty. */
   newLimit(name: string, busy: () => void): LoadLimit {
     const { clock, metrics } = this;
     return new LoadLimit({

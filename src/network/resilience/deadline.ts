@@ -14,7 +14,7 @@ export class Deadline {
     return new Deadline(clock, clock.monotonicMs() + delayMs);
   }
 
-  /** Milliseconds until then, never below 0. */
+  /** Remaining time, never below 0. */
   get leftMs(): number {
     return Math.max(0, this.#atMs - this.#clock.monotonicMs());
   }

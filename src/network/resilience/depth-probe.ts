@@ -1,28 +1,28 @@
 /**
- * Tells a long way from a long queue. Calls that still wait long under a limit either queue at a
- * slow peer or travel over a link that has become slower. Twice as many of them wait twice as long
- * in the first case, and no longer in the second.
+ * Distinguishes network latency from queueing, when calls stay slow under a load limit. The probe
+ * doubles the calls in flight: in a queue they then wait twice as long, and on a slow link no
+ * longer than before.
  */
 import { limits } from '../../runtime/config/index.js';
 
-/** A wait that grows by this factor is that of a queue. */
+/** A wait that grows by this factor indicates a queue. */
 const risenFactor = 1.25;
 
-/** The call that filled the queue. */
+/** The call that is being timed, which was the last to fit into the queue. */
 interface FillingCall {
   readonly beganMs: number;
   readonly depth: number;
-  /** Answers until its own. */
+  /** Answers that remain until this call's answer. */
   left: number;
 }
 
 export class DepthProbe {
-  /** Calls that the queue takes at least. */
+  /** The minimum number of calls in flight that the load limit admits. */
   depth: number = limits.overloadedCallsMin;
   #timed: FillingCall | null = null;
   #waitMs = Number.POSITIVE_INFINITY;
 
-  /** The time of an answer, if more calls were let in because of it; else 0. */
+  /** The measured latency if the probe has attributed it to the link; otherwise 0. */
   get wayMs(): number {
     return this.depth > limits.overloadedCallsMin ? this.#waitMs : 0;
   }
@@ -31,17 +31,17 @@ export class DepthProbe {
     return this.#timed !== null;
   }
 
-  /** A call has filled the queue. */
+  /** Starts timing the call that has filled the queue. */
   time(nowMs: number, depth: number): void {
     this.#timed = { beganMs: nowMs, depth, left: depth };
   }
 
-  /** Counts an answer. True for that of the timed call: `judge` follows. */
+  /** Counts an answer. Returns true for the timed call's answer; then call `judge`. */
   answered(): boolean {
     return this.#timed !== null && --this.#timed.left === 0;
   }
 
-  /** A wait of up to `expectedMs` needs no explanation. */
+  /** Sets the next depth from the timed wait. A wait of up to `expectedMs` resets the depth. */
   judge(nowMs: number, expectedMs: number): void {
     if (this.#timed === null) return;
     const { beganMs, depth } = this.#timed;

@@ -14,7 +14,7 @@ export interface Hedge<T> {
   readonly sendSecond: (isRepeated: boolean) => Sent<T> | null;
   /** The interval at which `sendSecond` is repeated while it gives null. */
   readonly repeatMs: number;
-  /** Called once if a second one was sent. */
+  /** Called once with the result, if a second request was sent. */
   readonly ended: (winner: 'first' | 'second' | 'none') => void;
 }
 
@@ -50,7 +50,7 @@ export function hedge<T>(timers: Timers, hedged: Hedge<T>) {
       underWay++;
       second.answer.then((answer) => won('second', answer), failed);
     };
-    // The second timer gives way to answers that arrived while the event loop was busy.
+    // Wait one more timer turn, for an answer that arrived while the event loop was busy.
     let timer: TimerHandle = timers.after(Math.ceil(delayMs), () => {
       timer = timers.after(1, () => begin());
     });

@@ -1,7 +1,7 @@
 /** A percentile of the newest latencies. */
 import { limits } from '../../runtime/config/index.js';
 
-/** Latencies between two sorts. */
+/** The percentile is recomputed after this many samples. */
 const refreshEvery = 32;
 
 export class LatencyWindow {

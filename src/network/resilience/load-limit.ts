@@ -1,8 +1,8 @@
 /**
- * Refuses calls to a peer past its saturation, before they cost it anything. A queue is unlimited
- * until it has kept growing for half a second: bursts and deep pipelines pass. From then on it
- * takes as many calls as the peer answers within a short wait (Little's law), until a second has
- * passed without a refusal. If calls wait long even so, a DepthProbe finds out whether more fit.
+ * Sheds load at the caller when a peer is saturated. A queue has no limit until it has kept growing
+ * for half a second, so bursts and deep pipelines pass. From then on it admits as many calls as the
+ * peer answers within a short wait (Little's law), until a second passes without a refusal. If
+ * calls stay slow under that limit, a DepthProbe checks whether the link is the cause.
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -12,10 +12,13 @@ import { DepthProbe } from './depth-probe.js';
 import { QueueTrend } from './queue-trend.js';
 
 export interface LoadLimitDeps {
-  /** The calls of the queue, for messages: `Writes to shard 1`. */
+  /** Describes the queue's calls in messages, such as `Writes to shard 1`. */
   readonly name: string;
   readonly clock: Clock;
-  /** All queues of the caller: a fixed number of calls gathers in the slowest, which is no growth. */
+  /**
+   * The trend over all of the caller's queues. A fixed number of calls may collect in the slowest
+   * queue, which must not count as overload.
+   */
   readonly all: QueueTrend;
   readonly refusals: Counter;
   /** Called when a call enters the empty queue. */
@@ -25,26 +28,26 @@ export interface LoadLimitDeps {
 interface Overload {
   /** Answers per millisecond, smoothed. */
   readonly capacity: number;
-  /** Calls that are answered within the allowed wait. */
+  /** The limit: the number of calls that the peer answers within the allowed wait. */
   readonly calls: number;
   readonly probe: DepthProbe;
   /**
-   * Shared by the refusals of an interval. A stack trace costs more than a call; so do a throw, and
-   * a rejection that has no handler yet.
+   * One rejected promise for all refusals of an interval. A stack trace, a throw or an unhandled
+   * rejection would each cost more than the refused call.
    */
   readonly refusal: Promise<never>;
 }
 
-/** Weight of a slower answer in the usual time. */
+/** Weight of a slower sample in the moving average `usualMs`. A faster sample counts at once. */
 const riseShare = 1 / 16;
 /**
- * Weights of an interval's rate in the capacity. A lower limit means smaller batches and so a lower
- * rate, which must not lower the limit again at once.
+ * Weights of an interval's rate in the moving average of the capacity. A lower limit causes smaller
+ * batches and so a lower rate, which must not lower the limit again at once.
  */
 const capacityShares = { higher: 1 / 8, lower: 1 / 64 };
-/** The step by which the ordinary wait follows that of an interval: it settles at their median. */
+/** Factor by which `#ordinaryMs` moves toward each interval's wait; it converges to the median. */
 const ordinaryStep = 1.05;
-/** An overloaded queue may wait so many ordinary waits: longer batches cost a peer less per call. */
+/** The allowed wait under overload, as a multiple of `#ordinaryMs`: larger batches are cheaper. */
 const ordinaryWaits = 2.5;
 
 export class LoadLimit {
@@ -56,7 +59,7 @@ export class LoadLimit {
   /** When a call entered the empty queue; null after the next answer. */
   #busyMs: number | null = null;
   #usualMs: number | null = null;
-  /** The wait under the load before an overload. */
+  /** The median wait while the queue is not overloaded. */
   #ordinaryMs: number | null = null;
 
   constructor(deps: LoadLimitDeps) {
@@ -72,14 +75,14 @@ export class LoadLimit {
     return this.#own.answers;
   }
 
-  /** The time of an answer when no other call waits, in milliseconds. */
+  /** The latency of a call that finds the queue empty. */
   get usualMs(): number {
     return this.#usualMs ?? 0;
   }
 
   /**
-   * The result of a further call, rejected with THEMIS_OVERLOADED; null if it may begin. Without
-   * `mayRefuse` the queue is only judged.
+   * Returns null if another call may begin, and otherwise a promise rejected with
+   * THEMIS_OVERLOADED. With `mayRefuse` false, it only updates the state and returns null.
    */
   refusal(mayRefuse = true): Promise<never> | null {
     // Only answers change the verdict, so the calls of one burst share a reading of the clock.
@@ -106,18 +109,19 @@ export class LoadLimit {
       overload.probe.time(clock.monotonicMs(), open);
     }
     if (open > 1) return;
-    // Under overload a whole batch enters the empty queue, and its time would raise the limit.
+    // Take no sample under overload: a whole batch enters the empty queue, and its latency would
+    // raise the limit.
     this.#busyMs = this.#overload === null ? clock.monotonicMs() : null;
     busy();
   }
 
-  /** Follows each `began`. */
+  /** Must be called once for each `began`. */
   ended(): void {
     this.#deps.all.ended();
     this.#own.ended();
     if (this.#overload?.probe.answered()) {
       const { probe, calls } = this.#overload;
-      // While the capacity sets the limit, it shortens a wait that is a little too long.
+      // While the capacity sets the limit, that limit corrects a slightly long wait by itself.
       const expectedMs = calls > probe.depth ? this.#longMs : this.#allowedMs;
       probe.judge(this.#deps.clock.monotonicMs(), expectedMs);
     }
@@ -152,7 +156,7 @@ export class LoadLimit {
     const isSaturated = isGrowing && all.isGrowing;
     const lasts = this.#overload !== null && nowMs - this.#refusedMs < limits.overloadEndsMs;
     const wayMs = lasts ? 0 : (this.#overload?.probe.wayMs ?? 0);
-    // A queue on a long way is never empty, so nothing else measures it.
+    // Over a slow link the queue is never empty, so only the probe measures the latency.
     if (wayMs > this.usualMs) this.#usualMs = wayMs;
     if (!isSaturated && !lasts) {
       this.#overload = null;

@@ -24,7 +24,7 @@ import { SilentPeers } from './silent-peers.js';
 
 /** A read that is slower than this quantile is also sent to a second peer. */
 const hedgeShare = 0.95;
-/** A peer is silent after so many times that quantile. */
+/** A peer counts as silent after this multiple of that quantile. */
 const silenceFactor = 4;
 
 /** The peers that can answer a call, and how one of them is chosen. */
@@ -32,7 +32,7 @@ export interface PeerChoice {
   /** A peer that is not among `avoided`, or null when there is none. */
   choose(avoided: ReadonlySet<string>): string | null;
   began(peer: string): void;
-  /** Follows each `began`. */
+  /** Called once for each `began`. */
   ended(peer: string, tookMs: number, outcome: CallOutcome): void;
 }
 
@@ -129,7 +129,7 @@ export class PeerCalls {
     return this.#send(call, tried, false);
   }
 
-  /** Sends to an untried peer. With `mayRepeat`, failing that to a silent or a tried one. */
+  /** Sends to an untried peer. If there is none, `mayRepeat` also allows a silent or tried peer. */
   #send<T>(call: PeerCall<T>, tried: Set<string>, mayRepeat: boolean): SentTo<T> | null {
     const { peers } = call;
     const sendBy = (avoided: Set<string>, isLastResort: boolean): SentTo<T> | null => {
@@ -162,7 +162,7 @@ export class PeerCalls {
     const end = (outcome: CallOutcome): void => {
       const nowMs = this.#policy.clock.monotonicMs();
       const tookMs = nowMs - beganMs;
-      // A read that lost to its hedge counts until then: a peer that hangs must not delay hedges.
+      // Measure an overtaken read only until its hedge won, or a hung peer would delay all hedges.
       const isMeasured = outcome === 'success' || attempt.isAborted;
       if (isMeasured) this.#readLatency.observe((lostMs ?? nowMs) - beganMs);
       this.#silent.ended(peer, nowMs, outcome === 'success');

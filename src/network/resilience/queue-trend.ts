@@ -1,17 +1,17 @@
 /**
- * Tracks whether a long queue of calls keeps growing although calls are answered. A fixed number of
- * callers that await their calls makes it grow once, and so does an election.
+ * Tracks whether a long queue of calls keeps growing although calls are answered. A single jump
+ * does not count: an election causes one, and so do callers that each await their call.
  */
 import { limits } from '../../runtime/config/index.js';
 
-/** A queue that is long already must grow by this factor, and then by it again. */
+/** A long queue counts as growing once it has grown by `stepFactor`, `steps` times. */
 const stepFactor = 1.5;
 const steps = 2;
 
-/** Since the queue became long. */
+/** The growth of the queue since it became long. */
 interface LongQueue {
   readonly sinceMs: number;
-  /** Its length after the last step. */
+  /** The queue's length at the last growth step. */
   length: number;
   steps: number;
 }
@@ -23,16 +23,16 @@ export class QueueTrend {
   answers = 0;
   /** Answers per millisecond in the last interval. */
   rate = 0;
-  /** The mean wait in the last interval, by Little's law, in milliseconds; null if it was long. */
+  /** The mean wait in the last interval, by Little's law; null if the queue was long. */
   waitMs: number | null = null;
   #long: LongQueue | null = null;
   #beganMs = Number.NEGATIVE_INFINITY;
   #answersBefore = 0;
-  /** In the current interval. */
+  /** This field and the next three describe the current interval. */
   #wasEmpty = true;
   #most = 0;
   #calls = 0;
-  /** Open calls that those calls found, summed. */
+  /** The sum of the queue lengths that arriving calls found. */
   #ahead = 0;
 
   get isGrowing(): boolean {
@@ -53,8 +53,9 @@ export class QueueTrend {
   }
 
   /**
-   * True if an interval has ended. One lasts until an answer: a saturated peer answers in ever
-   * larger batches, and a missing one not at all. A queue is long from a wait of `longMs` on.
+   * Ends the current interval if it is due, and returns whether it did. An interval lasts at least
+   * until an answer, because a saturated peer answers in ever larger batches. A queue counts as
+   * long if its wait exceeds `longMs`.
    */
   advance(nowMs: number, longMs: number): boolean {
     const tookMs = nowMs - this.#beganMs;

@@ -7,7 +7,7 @@ import type { Clock } from '../../runtime/io/index.js';
 
 const slotMs = limits.retryWindowMs / limits.retryWindowSlots;
 
-/** Calls that share a reading of the clock; at worst they leave the window early. */
+/** The clock is read once per this many calls. At worst, calls leave the window early. */
 const callsPerReading = 16;
 
 interface Slot {

@@ -1,7 +1,7 @@
 /**
- * A node's queue of calls from many clients, each of which sends too little to notice an overload
- * by itself. It refuses like a LoadLimit, with two exceptions that keep a fixed number of calls
- * from being refused: a few clients judge their own queues, and so does one that sends a burst.
+ * Sheds load at a node whose clients each send too little to notice the overload. It refuses calls
+ * like a LoadLimit, but never if there are only a few clients, and never the calls of a burst. Such
+ * clients detect overload with their own LoadLimit.
  */
 import { KiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -20,10 +20,10 @@ export class SharedLoad {
 /** The calls of one client in a shared queue. */
 export class LoadShare {
   readonly #load: SharedLoad;
-  /** Of its open calls: one each, and one for each KiB. */
+  /** Weight of the client's open calls: 1 for each call, plus 1 for each KiB. */
   #weight = 0;
   #counted = 0;
-  /** Until all of its calls are answered. */
+  /** The client is sending a burst. Stays true until all of its calls are answered. */
   #isBurst = false;
 
   constructor(load: SharedLoad) {

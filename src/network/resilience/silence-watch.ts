@@ -3,9 +3,9 @@ import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { LoadLimit } from './load-limit.js';
 
-/** A peer is late after so many of its usual answers. */
+/** A peer counts as silent only after this multiple of its usual latency. */
 const usualAnswers = 4;
-/** Turns that a busy event loop may need to send a call and read its answer. */
+/** Late checks that are ignored: a busy event loop needs several turns to send and receive. */
 const busyLooksMax = 4;
 
 type WatchedQueue = Pick<LoadLimit, 'open' | 'answers' | 'usualMs'>;
@@ -19,10 +19,10 @@ export class SilenceWatch {
   #silentMs = 0;
   #reportedMs = 0;
   #lookedMs = 0;
-  /** Looks of this silence that came late, because this process did not run. */
+  /** Checks during this silence that ran late, because this process was busy or paused. */
   #busyLooks = 0;
 
-  /** `silent` is called again while the silence lasts, after an election's time ever more rarely. */
+  /** `silent` is called repeatedly during a silence, with backoff after `leaderElectionMs`. */
   constructor(time: Timing, queues: readonly WatchedQueue[], silent: (silentMs: number) => void) {
     this.#time = time;
     this.#queues = queues;

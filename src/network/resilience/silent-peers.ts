@@ -3,7 +3,7 @@ import { must } from '../../runtime/base/index.js';
 
 interface Awaited {
   calls: number;
-  /** When it last answered, or got the first of its open calls. */
+  /** Time of the peer's last answer, or of its oldest open call if that is later. */
   heardMs: number;
 }
 
@@ -22,7 +22,7 @@ export class SilentPeers {
     if (--awaited.calls === 0) this.#awaited.delete(peer);
   }
 
-  /** Those that have been silent since this time at least. */
+  /** Returns the peers that have been silent since `atMs` or longer. */
   since(atMs: number): Set<string> {
     const silent = new Set<string>();
     for (const [peer, { heardMs }] of this.#awaited) if (heardMs <= atMs) silent.add(peer);

@@ -1,9 +1,10 @@
 /**
- * TLS by a folder of certificates: version 1.3 alone, with a certificate of both sides. New
- * connections follow replaced files; open ones end when their peer is no longer acceptable.
+ * Mutual TLS 1.3 with a folder of certificates. New connections use replaced files, and open
+ * connections are closed when their peer is no longer acceptable.
  *
- * A resumed session is judged like a new one: each side keeps the chain of the full handshake, and
- * admits it again. Any change of the files ends all tickets, so that OpenSSL judges again, too.
+ * A resumed session is checked like a new one: each side stores the chain of the full handshake and
+ * verifies it again. Any change of the files invalidates all session tickets, so that OpenSSL
+ * verifies the chain again, too.
  */
 import { X509Certificate } from 'node:crypto';
 import {
@@ -37,7 +38,7 @@ export type Certificates = Pick<
   'material' | 'identify' | 'admit' | 'isKnown' | 'onChange'
 >;
 
-/** For one connection to a node. */
+/** The TLS options of one connection to a node. */
 export type DialledTls = Pick<
   ConnectionOptions,
   'secureContext' | 'checkServerIdentity' | 'session'
@@ -49,7 +50,7 @@ interface NodeTicket {
   readonly chain: Chain;
 }
 
-/** For connections to nodes, until the certificates change. */
+/** The TLS context and session tickets for calls to nodes. Replaced when certificates change. */
 export class ClientTls {
   readonly #certificates: Certificates;
   readonly #context: SecureContext;
@@ -137,10 +138,7 @@ export function serverTls(certificates: Certificates): TlsOptions {
   };
 }
 
-/**
- * Makes a server's new connections use the current certificates. Returns a function that
- * unsubscribes.
- */
+/** Makes a server's new connections use current certificates; returns an unsubscribe function. */
 export function followCertificates(
   certificates: Certificates,
   server: Pick<Server, 'setSecureContext'>,
@@ -153,9 +151,9 @@ export function followCertificates(
 }
 
 /**
- * The peer of a connection whose handshake has ended. `end` is called, with the reason, when its
- * certificate is no longer acceptable. A stranger's socket is destroyed at once. A refused peer of
- * a known CA keeps its connection for a moment, and each call fails with the reason.
+ * Authenticates the client of a connection after its handshake. `end` is called when its
+ * certificate is no longer acceptable. The socket of a client from an unknown CA is destroyed at
+ * once. A refused client from a known CA stays connected briefly, so that its calls get the reason.
  */
 export function certifiedPeer(
   socket: ByteSocket,
@@ -181,7 +179,7 @@ export function certifiedPeer(
     };
   } catch (error) {
     const refusal = new ThemisError('THEMIS_UNAUTHENTICATED', messageOf(error), error);
-    // The next connection is judged by the files as they are then.
+    // Close soon, so that the client reconnects and is checked against the current files.
     const timer = timers.after(limits.certificatePollMs, () => end(refusal));
     socket.once('close', () => timer.cancel());
     return {
@@ -208,7 +206,7 @@ function admitClient(socket: ByteSocket, certificates: Certificates, lost: PeerL
     : presentedByClient(socket);
   if (presented === null) throw stranger(socket);
   if (!socket.authorized && !certificates.isKnown(presented)) throw stranger(socket);
-  // Also of a refused client, which has a ticket as well.
+  // Store the chain of a refused client too: it also has a session ticket.
   chains.add(presented, socket.authorized);
   if (!socket.authorized) {
     // Throws a more exact reason, if it has one.
@@ -225,13 +223,19 @@ function stranger(socket: ByteSocket): ThemisError {
   return new ThemisError('THEMIS_UNAUTHENTICATED', 'The client has no certificate of a known CA.');
 }
 
-/** Node calls a resumed session without any certificate `authorized`; that has null here. */
+/**
+ * The stored chain of a resumed session. Null if the client has no certificate, although Node.js
+ * reports such a session as `authorized`.
+ */
 function resumedBy(socket: TLSSocket, chains: ResumedChains): Chain | null {
   const own = socket.getPeerX509Certificate();
   return own === undefined ? null : chains.of(own, socket.authorized);
 }
 
-/** Null for none. Not for a client's socket: `getPeerX509Certificate` empties the chain there. */
+/**
+ * The client's chain, or null. Server side only: on a client's socket, `getPeerX509Certificate`
+ * empties the chain.
+ */
 function presentedByClient(socket: TLSSocket): Chain | null {
   const peer: PeerCertificate | null = socket.getPeerCertificate(true);
   if (peer?.raw === undefined) return null;

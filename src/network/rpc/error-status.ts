@@ -20,7 +20,7 @@ import { statusCodes, statusNameOf } from './status-codes.js';
 /** The trailer of gRPC that has the google.rpc.Status. */
 export const detailsHeader = 'grpc-status-details-bin';
 const domain = 'themis';
-/** Clients refuse long headers, and a message is in them twice: escaped, and in base64. */
+/** Clients refuse long headers, and the message is sent twice: escaped, and in base64. */
 const messageBytesMax = 1024;
 const typePrefix = 'type.googleapis.com/google.rpc.';
 
@@ -58,7 +58,7 @@ function durationOf(ms: number): { seconds: number; nanos: number } {
   return { seconds: Math.floor(whole / 1000), nanos: (whole % 1000) * 1_000_000 };
 }
 
-/** Codes for failures that carry none of ours: of gRPC itself, of a proxy, of another server. */
+/** Error codes for statuses without Themis details: from gRPC itself, a proxy or another server. */
 const codesOfStatus: Readonly<Partial<Record<StatusName, ErrorCode>>> = {
   CANCELLED: 'THEMIS_ABORTED',
   DEADLINE_EXCEEDED: 'THEMIS_DEADLINE_EXCEEDED',

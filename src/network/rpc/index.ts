@@ -1,7 +1,7 @@
 /**
  * rpc: the gRPC edge. The services of protos/themis/v1, served and called.
  *
- *   bare/        `themis/1`, the carrier between our own processes; grpc-js is the other one
+ *   bare/        `themis/1`, the transport between Themis processes; all others use grpc-js
  *   RpcServer    runs methods; shardingService() and others make them of handlers
  *   RpcClient    makes channels, each to one peer: calls, and sessions that carry frames
  *   GrpcNetwork  packets between nodes
@@ -9,7 +9,7 @@
  * Invariants:
  * - Errors cross the network with their code. A call ends exactly once, by its deadline at the
  *   latest.
- * - Handlers and callers do not know their carrier. grpc-js is loaded by `import()` alone.
+ * - Handlers and callers do not depend on the transport. grpc-js is loaded by `import()` alone.
  * - Received data is bounded before it is buffered.
  *
  * May import: base, config, io, telemetry, kernel, resilience, security, discovery.

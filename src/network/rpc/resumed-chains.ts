@@ -10,7 +10,7 @@ export class ResumedChains {
   readonly #chains = new Map<string, Chain>();
   readonly #listeners = new Set<() => void>();
 
-  /** `isAuthorized`: the verdict of TLS, which a ticket keeps. */
+  /** `isAuthorized`: whether TLS accepted the chain. A session ticket preserves that result. */
   add(chain: Chain, isAuthorized: boolean): void {
     const key = keyOf(chain[0], isAuthorized);
     if (this.#chains.size >= limits.resumedPeersMax && !this.#chains.has(key)) {
@@ -24,7 +24,10 @@ export class ResumedChains {
     return this.#chains.get(keyOf(own, isAuthorized)) ?? null;
   }
 
-  /** Calls back when all were dropped: no ticket may be accepted any more. Returns the undo. */
+  /**
+   * Calls back when all chains are dropped, which must invalidate all session tickets. Returns a
+   * function that unsubscribes.
+   */
   onCleared(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -5,13 +5,13 @@ import type { Right } from '../security/index.js';
 export interface Peer {
   /** host:port, for messages. */
   readonly address: string;
-  /** Of its certificate, for messages; null in plaintext. */
+  /** The identity in the peer's certificate, for messages; null in plaintext. */
   readonly name: string | null;
   /** Throws THEMIS_UNAUTHENTICATED, or THEMIS_PERMISSION_DENIED for a method beyond its roles. */
   authorize(method: string, right?: Right | null): void;
 }
 
-/** Decides which of a node's places a connection may take. */
+/** The class of a caller, which decides the connection limit that applies to it. */
 export type CallerStanding = 'node' | 'operator' | 'client';
 
 /** Describes a peer, for messages. */
@@ -24,7 +24,7 @@ export type CallHeaders = { readonly ':path': string } & Readonly<
   Record<string, string | undefined>
 >;
 
-/** A node names its start in this header. */
+/** The header in which a calling node sends its number, incarnation and boot count. */
 export const startHeader = 'themis-start';
 
 export interface ServerStream {
@@ -57,7 +57,7 @@ export interface ServerStreamListener {
 
 /** How a call ended, as the client gets it. */
 export interface CallStatus {
-  /** Of gRPC; 0 is success. */
+  /** The gRPC status code; 0 is success. */
   readonly code: number;
   readonly message: string;
   /** An encoded google.rpc.Status, or null. */

@@ -16,7 +16,7 @@ export interface AuditEntry {
   /** host:port */
   readonly from: string;
   readonly what: string;
-  /** The fields of a gRPC call; one that lacks its role is refused before they are read. */
+  /** The request of a gRPC call. Absent if the caller lacks the role, since it is never decoded. */
   readonly request?: unknown;
   /** The name of gRPC's status: `OK`, `PERMISSION_DENIED`, ... */
   readonly outcome: string;
@@ -28,7 +28,7 @@ export interface AuditLogOptions {
   readonly clock: Clock;
 }
 
-/** Characters that JSON leaves as they are: control characters of terminals, and of direction. */
+/** Characters that JSON does not escape: terminal controls and bidirectional text controls. */
 const unsafe = /[\u007f-\u009f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]/g;
 
 export class AuditLog {
@@ -61,7 +61,7 @@ export class AuditLog {
     this.#writing ??= this.#write();
   }
 
-  /** Sentences for the health of this process; empty while every entry was written. */
+  /** Problems for the health report; empty while every entry was written. */
   findings(): string[] {
     const { path } = this.#options;
     const findings: string[] = [];
@@ -129,7 +129,7 @@ export class AuditLog {
     return number === 0 ? path : `${path}.${number}`;
   }
 
-  /** rename(2) from a name to itself changes nothing. */
+  /** Tests for existence by renaming a file to itself, which changes nothing. */
   async #isThere(path: string): Promise<boolean> {
     try {
       await this.#options.files.rename(path, path);

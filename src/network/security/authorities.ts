@@ -32,9 +32,9 @@ export class Authorities {
   }
 
   /**
-   * For the option `ca` of TLS. OpenSSL prefers these to the certificates that a peer sends, and
-   * tries no second chain, so it gets only CAs whose own chain is valid now. It ends a chain at an
-   * intermediate only if that is marked.
+   * The CAs in PEM, for the TLS option `ca`. OpenSSL prefers them to the certificates that a peer
+   * sends, and tries no second chain, so only CAs with a currently valid chain are included. An
+   * intermediate anchor is marked as trusted, or OpenSSL would not end a chain at it.
    */
   pemAt(nowMs: number): string {
     const valid = this.certificates.filter((one) => isValidAt(one, nowMs));
@@ -59,8 +59,8 @@ export class Authorities {
   }
 
   /**
-   * First the chain that prefers the CAs of the file, as TLS does; then each chain that outlasts
-   * the one before. A revocation in any of them counts.
+   * All relevant chains: first the chain that TLS would choose, which prefers the CAs of the file,
+   * then each chain that expires later than the previous one. A revocation in any of them counts.
    */
   chainsOf([own, ...others]: Chain, nowMs: number): Chain[] {
     const byEnd = (a: X509Certificate, b: X509Certificate): number => endOf(b) - endOf(a);
@@ -80,8 +80,8 @@ export class Authorities {
   }
 
   /**
-   * Advice if OpenSSL may take a CA of the file for an issuer in the chain that has the same name
-   * and another key; null otherwise. It chooses by name and key identifier, not by signature.
+   * Returns advice if the file has a CA with the same name as an issuer in the chain but another
+   * key; otherwise null. OpenSSL could confuse them: it matches by name and key identifier.
    */
   ambiguityIn(chain: Chain, nowMs: number): string | null {
     const valid = this.certificates.filter((one) => isValidAt(one, nowMs));

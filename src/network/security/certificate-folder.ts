@@ -8,7 +8,7 @@
  *   reported.
  * - A broken file does not hold back the others: revocations count at once, and changes of the CAs,
  *   the identities, or the certificate with its key one poll later.
- * - The chain and the CAs that TLS gets follow the clock, as if the folder were read anew.
+ * - The chain and the CAs for TLS are chosen again whenever a CA becomes valid or expires.
  */
 import { isThemisError, messageOf, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -36,7 +36,7 @@ export interface CertificateFolderOptions extends FolderPlace, Timing {}
 
 export interface AdmittedPeer {
   readonly identity: CertificateIdentity;
-  /** Once the chain has expired, calls `lost` before the poll and throws THEMIS_UNAUTHENTICATED. */
+  /** If the chain has expired, calls `lost` at once and throws THEMIS_UNAUTHENTICATED. */
   readonly checkExpiry: () => void;
   readonly release: () => void;
 }
@@ -44,11 +44,11 @@ export interface AdmittedPeer {
 interface Adopted {
   readonly trust: Trust;
   readonly material: Material;
-  /** The contents that both were read from; null if they are of different reads. */
+  /** The file contents behind `trust` and `material`; null if they come from different reads. */
   readonly contents: string | null;
 }
 
-/** Earlier contents of `ca.crt` whose peers still get a reason with their refusal. */
+/** Former versions of `ca.crt` that are kept, so that their peers learn why they are refused. */
 const formerAuthoritiesMax = 4;
 
 export class CertificateFolder {
@@ -57,14 +57,14 @@ export class CertificateFolder {
   readonly #listeners = new Set<() => void>();
   readonly #peers = new PeerWatch((presented) => this.identify(presented));
   readonly #timer: TimerHandle;
-  /** Set while a CA begins or ends before the next poll. */
+  /** Set while a CA becomes valid or expires before the next poll. */
   #dateTimer: TimerHandle | null = null;
   #isClosed = false;
   #adopted: Adopted;
   #formerAuthorities: readonly Authorities[] = [];
   /** The node that the certificate must name, once this process has a node number. */
   #nodeNumber: number | null = null;
-  /** Why the last read was refused; files that are replaced one by one mismatch for a moment. */
+  /** Why the last read failed. Reported only if it repeats: files may be replaced one by one. */
   #refusedOnce: string | null = null;
   #failures: ReadonlySet<string> = new Set();
   #reading: Promise<void> | null = null;
@@ -87,7 +87,7 @@ export class CertificateFolder {
     this.#adopted = adopted;
     this.#check(adopted.material);
     this.#timer = options.timers.every(limits.certificatePollMs, () => {
-      // Not after the read: a file system that hangs must not keep expired peers connected.
+      // Check before the read, so that a hung file system cannot keep expired peers connected.
       this.#followClock();
       this.#peers.checkExpired(options.clock.wallMs());
       void this.refresh();
@@ -144,7 +144,7 @@ export class CertificateFolder {
     };
   }
 
-  /** Whether a CA signed the certificates that this process trusts or trusted recently. */
+  /** Whether the certificates come from a CA that this process trusts, or trusted recently. */
   isKnown(presented: Chain): boolean {
     const nowMs = this.#options.clock.wallMs();
     const all = [this.#adopted.trust.authorities, ...this.#formerAuthorities];
@@ -157,7 +157,7 @@ export class CertificateFolder {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Until the certificate in use, or a CA above it, expires; negative after that. */
+  /** Seconds until the certificate in use, or a CA above it, expires; negative after that. */
   expirySeconds(): number {
     return (this.material.expiresMs - this.#options.clock.wallMs()) / 1000;
   }
@@ -212,7 +212,7 @@ export class CertificateFolder {
     this.#followClock();
   }
 
-  /** Chooses the chain and the CAs for TLS again when a CA begins or ends. */
+  /** Chooses the chain and the CAs for TLS again when a CA becomes valid or expires. */
   #followClock(): void {
     if (this.#isClosed) return;
     const { clock, timers } = this.#options;
@@ -271,7 +271,7 @@ export class CertificateFolder {
     return refusals;
   }
 
-  /** Null if the folder has the certificate that is in use. */
+  /** Reads the folder's certificate and key; null if that certificate is already in use. */
   async #renewed(trust: Trust): Promise<Material | null> {
     const { kind, clock, path } = this.#options;
     const own = await readOwnFiles(this.#options);

@@ -6,8 +6,8 @@ import { type Authorities, type Chain, endOf, subjectText } from './authorities.
 export const renewalAdvice = 'put the renewed CA into that file, or change to another CA';
 
 /**
- * For the chain of this process, and for the CAs of `ca.crt` in the chains of connected peers.
- * Other CAs may expire unnoticed: nothing known depends on them.
+ * Covers this process's chain, and the CAs of `ca.crt` that connected peers use. No known
+ * certificate depends on the other CAs.
  */
 export function expiryFindings(
   own: { readonly path: string; readonly chain: Chain; readonly listed: Chain },
@@ -31,7 +31,7 @@ export function expiryFindings(
   return [...ofOwn, ...new Set(ofIssuers)];
 }
 
-/** Coarse, because each new text is a new event. */
+/** Rounded coarsely, because each change of the text is logged as a new event. */
 function timeLeft(ms: number): string {
   const hours = Math.floor(ms / 3_600_000);
   if (hours >= 48) return `${Math.floor(hours / 24)} days`;

@@ -14,7 +14,7 @@ export interface FolderPlace {
   readonly files: Pick<BackgroundFiles, 'read'>;
 }
 
-/** The first of these with a `.crt` is used. cert-manager and Kubernetes secrets write `tls`. */
+/** File names without extension; the first with a `.crt` is used. Kubernetes secrets use `tls`. */
 const stems: Readonly<Record<HolderKind, readonly [string, ...string[]]>> = {
   node: ['node', 'tls'],
   client: ['client', 'tls'],
@@ -55,7 +55,7 @@ async function optionalFile(place: FolderPlace, name: string): Promise<TextFile 
   const bytesMax = limits.certificateFileBytesMax;
   const tooLong = `is longer than ${bytesMax / MiB} MiB, which is the limit; shorten it`;
   const bytes = await bytesOf(place, path, bytesMax, tooLong);
-  // An ASN.1 sequence with a long length; these two bytes are no text.
+  // Detect DER by the start of an ASN.1 sequence with a long length, which no text has.
   if (bytes?.[0] === 0x30 && (bytes[1] === 0x81 || bytes[1] === 0x82)) {
     const command = name.endsWith('.key') ? 'pkey' : 'x509';
     throw invalidFile({ path }, `is in DER; convert it to PEM (openssl ${command} -inform der)`);

@@ -26,7 +26,7 @@ export type CertificateIdentity =
       readonly roles: ReadonlySet<Role>;
     };
 
-/** Names of clusters and clients. */
+/** Valid names of clusters and clients. */
 const namePattern = /^[a-z0-9](?:[a-z0-9._-]{0,61}[a-z0-9])?$/;
 
 /** One name as Node prints them: `URI:urn:a, DNS:b`; unusual values are quoted as in JSON. */
@@ -76,7 +76,7 @@ export function identityText(identity: CertificateIdentity): string {
   return `node ${rangesText([...identity.numbers])} of ${identity.cluster}`;
 }
 
-/** `1-3, 7` */
+/** Formats numbers as ranges, such as `1-3, 7`. */
 function rangesText(numbers: readonly number[]): string {
   const ranges: [first: number, last: number][] = [];
   for (const number of numbers.toSorted((a, b) => a - b)) {
@@ -87,7 +87,10 @@ function rangesText(numbers: readonly number[]): string {
   return ranges.map(([first, last]) => (first === last ? first : `${first}-${last}`)).join(', ');
 }
 
-/** None if Node prints them in an unknown form: a name must never be read from inside another. */
+/**
+ * The subject alternative names. Returns none if Node.js prints them in an unknown form, so that a
+ * name embedded in another is never trusted.
+ */
 export function subjectNamesOf({ subjectAltName: text = '' }: X509Certificate): {
   readonly uris: readonly string[];
   readonly hosts: readonly string[];

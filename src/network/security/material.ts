@@ -43,9 +43,9 @@ export interface Material {
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
-  /** Of the certificate's file. */
+  /** Path of the certificate's file. */
   readonly path: string;
-  /** The certificates of that file. */
+  /** All certificates in the file at `path`. */
   readonly listed: Chain;
   readonly chain: Chain;
   /** The CAs whose revocation makes peers refuse the certificate. */
@@ -54,7 +54,7 @@ export interface Material {
   readonly authorities: readonly X509Certificate[];
   /** Advice on `ca.crt`, if TLS can mistake one of its CAs for an issuer in the chain. */
   readonly ambiguity: string | null;
-  /** The dates, in milliseconds since 1970, between which no certificate begins or ends. */
+  /** The period, in milliseconds since 1970, in which no CA becomes valid or expires. */
   readonly sinceMs: number;
   readonly untilMs: number;
   readonly identity: CertificateIdentity;
@@ -115,7 +115,7 @@ export async function readMaterial(
   throw invalidFile(certificate, `is refused by TLS: ${refusal}; issue another`);
 }
 
-/** The same certificate with other CAs, or at another time. It keeps its chain if none is valid. */
+/** Recomputes the chain for other CAs or another time. Keeps the old chain if none is valid. */
 export function materialAt(material: Material, authorities: Authorities, nowMs: number): Material {
   const { listed } = material;
   const chains = authorities.chainsOf(listed, nowMs);
@@ -148,7 +148,7 @@ function trustParts(listed: Chain, chain: Chain, authorities: Authorities, nowMs
   };
 }
 
-/** Complete: a server resets every setting that a new context lacks, and its keys for tickets. */
+/** Returns all TLS options: `setSecureContext` resets any omitted option, and the ticket keys. */
 export function tlsContextOf({
   ca,
   certificate,

@@ -30,7 +30,7 @@ export function checkPeer(presented: Chain, rules: PeerRules): VerifiedPeer {
   };
   const about = (link: X509Certificate, what: string): string =>
     link === certificate ? what : `depends on the CA ${subjectText(link)}, which ${what}`;
-  // TLS completes a chain with the intermediates that it has; so does this.
+  // Like TLS, complete the peer's chain with this process's own intermediates.
   const chains = trust.authorities.chainsOf([...presented, ...own.chain.slice(1)], nowMs);
   const chain = chains.at(-1);
   if (chain === undefined) {

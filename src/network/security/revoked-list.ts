@@ -1,9 +1,8 @@
 /**
  * The file `revoked`: serial numbers of certificates, one a line, in hexadecimal as openssl prints
- * them. Two CAs may use the same serial number, so a line may be a SHA-256 fingerprint instead.
- * A SHA-1 thumbprint looks like a serial number, and would otherwise revoke nothing.
- * A line may also stand for the key of a CA (`keyEntryOf`).
- * Text behind `#` is a comment.
+ * them. Two CAs may use the same serial number, so a line may be a SHA-256 fingerprint instead. A
+ * SHA-1 thumbprint is matched too, because it cannot be distinguished from a serial number. A line
+ * may also stand for the key of a CA (`keyEntryOf`). Text behind `#` is a comment.
  *
  * A company's list has hundreds of thousands of lines, so it is parsed in slices, one a tick.
  */
@@ -34,7 +33,7 @@ export class RevokedList {
   /** Null until there was a file. */
   #bytes: Uint8Array | null = null;
   #newest = new EntrySet();
-  /** The entries of the update before. */
+  /** The entries of the previous update, which still count: see `update`. */
   #previous = this.#newest;
   #malformed: ThemisError | null = null;
   #gone: ThemisError | null = null;
@@ -43,7 +42,7 @@ export class RevokedList {
     this.#timers = timers;
   }
 
-  /** Why the last update was not taken whole; null if it was. */
+  /** Why the last update was not applied completely; null if it was. */
   get failure(): ThemisError | null {
     return this.#gone ?? this.#malformed;
   }
@@ -94,7 +93,7 @@ export class RevokedList {
     return isNews(oldest) || isNews(this.#newest);
   }
 
-  /** A line that is no entry is a failure: a typo must not leave a certificate valid unnoticed. */
+  /** A malformed line is a failure: a typo must not leave a certificate valid unnoticed. */
   async #parse(path: string, bytes: Uint8Array) {
     const nextTick = () => new Promise<void>((resolve) => this.#timers.defer(resolve));
     const builder = new EntrySetBuilder();
@@ -119,8 +118,8 @@ export class RevokedList {
 }
 
 /**
- * The SHA-256 hash of the public key, cut to the length of a serial number: version 0.1 refuses a
- * file with longer entries.
+ * The SHA-256 hash of the public key, cut to the length of a serial number: 0.1.0b refuses a file
+ * with longer entries.
  */
 export function keyEntryOf({ publicKey }: X509Certificate): string {
   const key = publicKey.export({ type: 'spki', format: 'der' });

@@ -1,13 +1,13 @@
-/** Tells by the first bytes of a connection what its other end speaks. */
+/** Detects the protocol of a connection from its first bytes. */
 import type { ByteSocket } from '../../../runtime/io/index.js';
 import { greeting } from './records.js';
 
-/** A client of HTTP/2 begins with it (RFC 9113, 3.4). */
+/** The first bytes of every HTTP/2 client (RFC 9113, 3.4). */
 const http2Preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
 export type Spoken = 'bare' | 'http2' | 'other';
 
-/** Calls back once, with all bytes that came; of `bare`, with those after the greeting. */
+/** Calls `decided` once, with the bytes read so far. For `bare`, the greeting is removed. */
 export function readFirstBytes(
   socket: ByteSocket,
   decided: (spoken: Spoken, bytes: Buffer) => void,

@@ -1,10 +1,10 @@
-/** Cuts the bytes of a socket into records. Those that arrive whole are not copied. */
+/** Splits the bytes of a socket into records. A record that arrives in one chunk is not copied. */
 import { headBytes } from './records.js';
 
 export interface RecordTaker {
   /**
-   * Called before memory is taken for a body. False skips the record; an error ends `push`.
-   * `isWhole`: the body has arrived, and needs no memory of its own.
+   * Called before a body is allocated. Returning false skips the record; throwing aborts `push`.
+   * `isWhole`: the body has arrived completely, and needs no allocation.
    */
   admit(kind: number, length: number, isWhole: boolean): boolean;
   take(kind: number, body: Buffer): void;
@@ -12,14 +12,14 @@ export interface RecordTaker {
 
 interface PartialRecord {
   readonly kind: number;
-  /** Has room for all of it, so that small pieces take no memory of their own. Null: skipped. */
+  /** Allocated at full size, so that small chunks are not retained. Null for a skipped record. */
   readonly body: Buffer | null;
   missingBytes: number;
 }
 
 export class RecordReader {
   readonly #taker: RecordTaker;
-  /** The beginning of a head. */
+  /** The bytes of an incomplete record header. */
   #head: Buffer | null = null;
   #partial: PartialRecord | null = null;
 
@@ -48,7 +48,7 @@ export class RecordReader {
     if (at < bytes.length) this.#head = Buffer.from(bytes.subarray(at));
   }
 
-  /** Returns how many bytes belonged to the record. */
+  /** Adds bytes to an incomplete record; returns how many it used. */
   #fill(partial: PartialRecord, bytes: Buffer): number {
     const { kind, body, missingBytes } = partial;
     const used = Math.min(missingBytes, bytes.length);

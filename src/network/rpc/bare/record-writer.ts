@@ -3,7 +3,7 @@ import { limits } from '../../../runtime/config/index.js';
 import type { ByteSocket, Timers } from '../../../runtime/io/index.js';
 import { headBytes } from './records.js';
 
-/** Longer bodies are written from where they are. */
+/** Longer bodies are passed to the socket without a copy. */
 const copiedBytesMax = 2048;
 const empty = new Uint8Array(0);
 
@@ -22,7 +22,7 @@ export class RecordWriter {
     return this.#socket.writableLength < limits.rpcWaitingBytesMax;
   }
 
-  /** The body must not change any more. */
+  /** The caller must not modify `body` afterwards. */
   write(kind: number, body: Uint8Array = empty): void {
     const socket = this.#socket;
     if (!this.#isCorked) {

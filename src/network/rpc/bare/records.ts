@@ -10,9 +10,9 @@ import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { CallHeaders, CallStatus } from '../server-stream.js';
 
-/** Its name in the handshake of TLS (ALPN). */
+/** The protocol's name in TLS negotiation (ALPN). */
 export const bareProtocol = 'themis/1';
-/** The empty line makes a server of HTTP/1 answer, too. */
+/** Ends with an empty line, so that an HTTP/1 server replies instead of waiting for more. */
 export const greeting = Buffer.from(`${bareProtocol}\r\n\r\n`);
 export const headBytes = 5;
 
@@ -29,9 +29,9 @@ export const recordKinds = {
   cancel: 5,
   /** Server: ends the call. The body is gRPC's code in a byte, and a google.rpc.Status. */
   status: 6,
-  /** Both: a sign of life. The server answers the client's. */
+  /** Both: a heartbeat. The server answers each heartbeat of the client. */
   beat: 7,
-  /** Server: ends the connection, with a body like `status`. It has not begun an open call. */
+  /** Server: closes the connection, with a body like `status`. A pending call was not executed. */
   farewell: 8,
 } as const;
 

@@ -1,4 +1,4 @@
-/** The answers of a call in their order, received only as fast as they are taken. */
+/** The responses of a call, in order. The connection is paused until the caller reads them. */
 import { Waiters } from '../../../runtime/base/index.js';
 import type { FrameListener } from '../../../runtime/io/index.js';
 import type { ClientCall } from './client-call.js';

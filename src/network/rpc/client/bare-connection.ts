@@ -1,4 +1,4 @@
-/** The client's end of a connection that speaks `themis/1`. Idle, it keeps no process alive. */
+/** The client's end of a `themis/1` connection. While idle, it does not keep the process alive. */
 import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
@@ -26,16 +26,16 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
   readonly #owner: ConnectionOwner;
   readonly #reader = new RecordReader(this);
   readonly #writer: RecordWriter;
-  /** Until its status has come, even if it was cancelled. */
+  /** The current call. It stays set until its status arrives, even after it was cancelled. */
   #call: ClientCall | null = null;
-  /** From a beat until something comes. */
+  /** The timeout that runs from sending a heartbeat until any bytes arrive. */
   #silence: RunDeadline | null = null;
-  /** Consecutive looks that sent no beat, since no call waited. */
+  /** Consecutive keepalive checks that sent no heartbeat because the connection was idle. */
   #restingLooks = 0;
   #isPaused = false;
   #isClosed = false;
 
-  /** Both ends of the socket have greeted. */
+  /** The greetings must already have been exchanged. */
   constructor(socket: ByteSocket, address: string, timers: Timers, owner: ConnectionOwner) {
     this.#socket = socket;
     this.#address = address;
@@ -147,7 +147,7 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
     if (this.#writer.hasRoom) this.#writer.write(recordKinds.beat);
   }
 
-  /** A busy process needs several turns of its event loop to send a beat and read the answer. */
+  /** Starts the heartbeat timeout. It ignores time in which this process is too busy to read. */
   #awaitSign(): void {
     const bytes = encryptedBytesRead(this.#socket);
     const judge = (): void => {
@@ -155,7 +155,7 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
       if (encryptedBytesRead(this.#socket) > bytes) this.#awaitSign();
       else this.close(silentFor(limits.rpcKeepaliveMs));
     };
-    // Deferred: a process that was suspended first reads what came meanwhile.
+    // Deferred, so that a process that was suspended first reads the bytes that have arrived.
     const passed = (): void => this.#timers.defer(judge);
     const silence: RunDeadline = new RunDeadline(this.#timers, limits.rpcKeepaliveMs, passed);
     this.#silence = silence;

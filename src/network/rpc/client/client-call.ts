@@ -1,9 +1,9 @@
 /**
- * The client's end of a call, on either carrier. It ends once, with the server's status or with
- * the failure that prevented one.
+ * The client's end of a call, over `themis/1` or gRPC. It ends once, with the server's status or
+ * with the failure that prevented one.
  *
- * Invariant: a call that the server cannot have begun fails with THEMIS_UNAVAILABLE, and one that
- * was sent whole with THEMIS_OUTCOME_UNKNOWN.
+ * Invariant: a call that the server cannot have begun fails with THEMIS_UNAVAILABLE, and a call
+ * that was sent completely fails with THEMIS_OUTCOME_UNKNOWN.
  */
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -31,7 +31,7 @@ export interface ClientConnection {
 export interface ConnectionOwner {
   /** The connection is established, or its call has ended. */
   free(connection: ClientConnection, isRefused?: boolean): void;
-  /** The last callback. `cause`: null when the server closed it. */
+  /** The last callback for this connection. `cause` is null if the server closed it. */
   closed(connection: ClientConnection, cause: unknown): void;
 }
 
@@ -97,7 +97,7 @@ export class ClientCall implements FramePort {
     this.#pause(false);
   }
 
-  /** Sends no more messages; the server's may go on. */
+  /** Half-closes the call: the client sends nothing more, but the server still may. */
   end(): void {
     if (this.#isHalfClosed) return;
     this.#isHalfClosed = true;
@@ -126,7 +126,7 @@ export class ClientCall implements FramePort {
     if (this.#state.kind === 'open') this.listener.drained();
   }
 
-  /** Null: the call succeeded. */
+  /** Ends the call. `error` is null if it succeeded. */
   finish(error: Error | null): void {
     if (this.#state.kind === 'ended') return;
     this.#state = { kind: 'ended' };
@@ -135,8 +135,8 @@ export class ClientCall implements FramePort {
   }
 
   /**
-   * Ends the call without a status. A server runs a request once it has arrived whole; on a
-   * streaming call, senders track the effects of their own messages.
+   * Fails the call after its connection was lost. The outcome is unknown if the whole request was
+   * sent, because the server may have run it. On a stream, the sender tracks its own messages.
    */
   lose(address: string, cause: unknown): void {
     const code = this.#isHalfClosed ? 'THEMIS_OUTCOME_UNKNOWN' : 'THEMIS_UNAVAILABLE';
@@ -155,7 +155,7 @@ export function reasonOf(cause: unknown): string {
   return cause === null ? 'the server closed it' : messageOf(cause).replace(/\.$/, '');
 }
 
-/** The call may have done what it was to do. */
+/** The error for an undecodable response. The server may have executed the call. */
 export function unreadable(error: unknown): ThemisError {
   const message = `The server's answer cannot be read: ${messageOf(error)}`;
   return new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, error);

@@ -34,7 +34,10 @@ export async function clusterOf(channel: RpcChannel, signal?: AbortSignal): Prom
   throw new ThemisError('THEMIS_UNAVAILABLE', `${channel.address} does not know its cluster yet.`);
 }
 
-/** `isSole`: it may be a load balancer, which leads each new connection to another node. */
+/**
+ * Asks one address for its cluster. `isSole`: this is the only address, and may be a load balancer,
+ * so failures are retried on new connections.
+ */
 export async function clusterAt(
   client: RpcClient,
   address: string,

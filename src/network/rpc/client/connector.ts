@@ -1,6 +1,6 @@
 /**
- * Makes one connection: on the bare socket if the server offers `themis/1`, otherwise through
- * grpc-js. TLS tells which in its handshake; in plaintext the server's first bytes do.
+ * Opens one connection: with `themis/1` if the server offers it, otherwise through grpc-js. With
+ * TLS, ALPN selects the protocol; in plaintext, the server's first bytes do.
  *
  * Each step (TCP, TLS, greeting) has its own time limit, and shows how long a round trip takes.
  */
@@ -30,9 +30,9 @@ export interface ConnectorOptions {
 }
 
 export interface ConnectorListener extends ConnectionOwner {
-  /** Called in place of all else: there is no connection, and nothing was sent. */
+  /** Called instead of `free` and `closed` if connecting failed. Nothing was sent. */
   failed(error: ThemisError): void;
-  /** After each step, with the time of the longest so far, rounded down to `rpcStepUnitMs`. */
+  /** Called after each step with the longest step so far, rounded down to `rpcStepUnitMs`. */
   measured?(stepMs: number): void;
 }
 
@@ -46,7 +46,10 @@ export function isCertificateRefused(error: Error | null): boolean {
   return refusedHandshakes.has(error) || isThemisError(error, 'THEMIS_UNAUTHENTICATED');
 }
 
-/** For a node's operator. The same refusal gives the same sentence, so it is logged once. */
+/**
+ * Describes a certificate refusal for the log; null for other errors. The text is stable, so that
+ * repeats can be suppressed.
+ */
 export function refusalOf(address: string, error: unknown): string | null {
   if (!isThemisError(error) || !isCertificateRefused(error)) return null;
   const end = refusedHandshakes.get(error);
@@ -77,7 +80,7 @@ export class Connector implements ConnectionOwner {
     this.#listener = listener;
     const socket = tls?.connect(address, (one) => dial(address, one)) ?? dial(address, null);
     this.#socket = socket;
-    // After the dial, which may throw.
+    // Start the timer only after the dial, which may throw.
     this.#timer = timers.every(limits.rpcStepUnitMs, () => {
       this.#stepMs += limits.rpcStepUnitMs;
       if (this.#stepMs >= limits.rpcConnectMs) this.giveUp(silentFor(limits.rpcConnectMs));
@@ -88,7 +91,7 @@ export class Connector implements ConnectionOwner {
       if (this.#phase !== 'asking') return;
       const isUnverified = socket instanceof TLSSocket && !!socket.authorizationError;
       if (isUnverified || isCertificateRefused(cause)) this.giveUp(cause, 'client');
-      // A server closes the connection of a stranger after the handshake, without a reason.
+      // A server silently closes the connection after the handshake if it does not know our CA.
       else this.giveUp(cause, isSecured ? 'server' : null);
     };
     socket.on('error', lost);
@@ -98,7 +101,7 @@ export class Connector implements ConnectionOwner {
       socket.once('secureConnect', () => {
         isSecured = true;
         this.#stepped();
-        // A refused node: the error follows.
+        // This process refused the node's certificate; an `error` event follows.
         if (socket.destroyed) return;
         if (socket.alpnProtocol === bareProtocol) this.#greet();
         else if (socket.alpnProtocol === 'h2') this.#changeToGrpc();
@@ -107,7 +110,7 @@ export class Connector implements ConnectionOwner {
     }
   }
 
-  /** Does nothing once there is a connection. */
+  /** Aborts the attempt to connect. Does nothing once the connection is established. */
   giveUp(cause: unknown, refusing: RefusingEnd | null = null): void {
     if (!this.#settle('failed')) return;
     this.#socket.destroy();
@@ -159,7 +162,7 @@ export class Connector implements ConnectionOwner {
     });
   }
 
-  /** grpc-js opens a socket of its own. */
+  /** Falls back to grpc-js, which opens a new socket of its own. */
   #changeToGrpc(): void {
     const { address, timers } = this.#options;
     const { remoteAddress: host = '', remotePort: port } = this.#socket;
@@ -190,11 +193,11 @@ export class Connector implements ConnectionOwner {
   }
 }
 
-/** OpenSSL's words for a certificate of a CA that is not known here. */
+/** OpenSSL's error codes for a certificate from an unknown CA. */
 const foreignIssuer =
   /^(?:SELF_SIGNED_CERT|DEPTH_ZERO_SELF_SIGNED|UNABLE_TO_(?:GET_ISSUER|VERIFY))/;
 
-/** OpenSSL's words for an answer in plaintext. */
+/** OpenSSL's error codes for a server that answers in plaintext. */
 const notTls = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
 
 const strangerAdvice = '; its ca.crt may lack the CA of the certificate that it was shown';

@@ -1,4 +1,4 @@
-/** Opens a socket to a node: plaintext, or TLS that offers both carriers. */
+/** Opens a socket to a node: plaintext, or TLS that offers both `themis/1` and HTTP/2. */
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { hostPortOf, must } from '../../../runtime/base/index.js';
@@ -22,7 +22,7 @@ export function encrypt(socket: Socket, address: string, tls: DialledTls): TLSSo
   return connectTls({ socket, host, ...tls, ...nameOf(host), ALPNProtocols: ['h2'] });
 }
 
-/** Routers pass TLS on by this name (SNI), which cannot be an IP address or end with a dot. */
+/** The server name (SNI) by which proxies route TLS. SNI allows no IP address or final dot. */
 function nameOf(host: string): { readonly servername?: string } {
   return isIP(host) === 0 ? { servername: host.replace(/\.$/, '') } : {};
 }

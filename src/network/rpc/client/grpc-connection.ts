@@ -1,4 +1,4 @@
-/** A connection through grpc-js, to a server that offers HTTP/2 only: a released node, a proxy. */
+/** A connection through grpc-js, to a server that offers only HTTP/2: 0.1.0b, or a proxy. */
 import type { Socket } from 'node:net';
 import {
   CallCredentials,
@@ -25,7 +25,7 @@ import {
 export interface GrpcConnectionOptions {
   /** host:port, as the caller named it. */
   readonly address: string;
-  /** The same with the IP address that answered: grpc-js then resolves no name. */
+  /** `address` with the IP address that answered, so that grpc-js needs no DNS lookup. */
   readonly target: string;
   readonly isEncrypted: boolean;
   /** Resolves with the socket, or with TLS over it. */
@@ -42,9 +42,9 @@ const brokenCodes: ReadonlySet<number> = new Set([
   statusCodes.UNAVAILABLE,
 ]);
 
-/** The pause between pings, and the time for the answer to one. */
+/** The interval between pings plus the time allowed for a reply. */
 const silentMsMax = limits.rpcKeepaliveMs + limits.rpcConnectMs;
-/** Silence is counted in looks, so that time in which the process did not run does not count. */
+/** Silence is counted in timer ticks, so that a pause of this process does not count. */
 const lookMs = silentMsMax / 12;
 
 type GrpcCall = ClientDuplexStream<Uint8Array, Buffer>;
@@ -75,7 +75,8 @@ export class GrpcClientConnection implements ClientConnection {
       'grpc.enable_retries': 0,
       'grpc.use_local_subchannel_pool': 1,
       'grpc.keepalive_time_ms': limits.rpcKeepaliveMs,
-      // See #watch: grpc-js would count the time in which this process is busy.
+      // Effectively off, because grpc-js would count the time that this process is busy. See
+      // #watch.
       'grpc.keepalive_timeout_ms': limits.callTimeoutMsMax,
       'grpc.max_receive_message_length': limits.rpcMessageBytesMax,
       'grpc-node.flow_control_window': limits.rpcWindowBytes,
@@ -96,7 +97,7 @@ export class GrpcClientConnection implements ClientConnection {
     stream.on('error', () => undefined); // `status` follows.
     stream.on('status', (status: StatusObject) => {
       looks.cancel();
-      // Messages that wait come first, even if the caller has paused.
+      // Deliver the buffered messages before the status, even if the caller has paused.
       this.#open = null;
       stream.on('end', () => this.#ended(call, status)).resume();
     });
@@ -136,7 +137,10 @@ export class GrpcClientConnection implements ClientConnection {
     });
   }
 
-  /** One channel of grpc-js is one connection: the next one asks for `themis/1` again. */
+  /**
+   * Follows the channel's state. A lost channel is not reconnected, so that the next connection
+   * tries `themis/1` again.
+   */
   #follow(): void {
     if (this.#phase === 'retired') return;
     const channel = this.#client.getChannel();
@@ -152,7 +156,7 @@ export class GrpcClientConnection implements ClientConnection {
     this.#options.owner.free(this);
   }
 
-  /** An open call goes on. */
+  /** Accepts no new calls. An open call continues. */
   #retire(): void {
     if (this.#phase === 'retired') return;
     this.#phase = 'retired';
@@ -175,7 +179,7 @@ export class GrpcClientConnection implements ClientConnection {
   }
 }
 
-/** Leaves TLS to our dialer, which checks and follows certificates alike for both carriers. */
+/** Leaves TLS to our own dialer, so that certificates are checked as they are for `themis/1`. */
 class OwnCredentials extends ChannelCredentials {
   readonly #isEncrypted: boolean;
   readonly #secure: GrpcConnectionOptions['secure'];

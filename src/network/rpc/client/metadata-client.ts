@@ -1,4 +1,4 @@
-/** MetadataService of another node. */
+/** A client of another node's MetadataService. */
 
 import type {
   ClusterChange,
@@ -24,7 +24,10 @@ export class MetadataClient implements MetadataCalls {
     this.#channel = channel;
   }
 
-  /** A start waits for every peer, so one that hangs gets no time for a slow link. */
+  /**
+   * A node's start waits for this call to every peer. So the timeout includes connecting, unless
+   * the link is already known to be slow.
+   */
   introduce(own: Introduction): Promise<Introduction> {
     const followsLink = this.#channel.roundTripMs > 0;
     const options = { ...inTime, followsLink, keepsConnecting: true };

@@ -16,7 +16,7 @@ import { ClientCall, type ClientConnection, unreadable } from './client-call.js'
 import { Connector, type ConnectorOptions } from './connector.js';
 
 export interface RpcChannelOptions extends ConnectorOptions {
-  /** Another object after certificates or revocations changed; null for plaintext. */
+  /** Returns a new object after certificates or revocations have changed; null for plaintext. */
   readonly tls: () => ClientTls | null;
   readonly keepsRefused: boolean;
 }
@@ -24,9 +24,9 @@ export interface RpcChannelOptions extends ConnectorOptions {
 export interface CallOptions {
   /** The caller's remaining time. */
   readonly timeoutMs: number;
-  /** The time is the server's: it begins once there is a connection, and a round trip is added. */
+  /** Start the timeout only once connected, and extend it by the link's round-trip time. */
   readonly followsLink?: boolean;
-  /** A connection that is late for this call is still made, for the next one. */
+  /** Keep connecting after this call has timed out, so that the next call finds a connection. */
   readonly keepsConnecting?: boolean;
   /** Cancels the call. */
   readonly signal?: AbortSignal | undefined;
@@ -59,7 +59,7 @@ export class RpcChannel {
     return this.#options.address;
   }
 
-  /** By the longest step of the newest connection; 0 over a short link. */
+  /** Estimated from the longest step of the latest connect; 0 on a fast link. */
   get roundTripMs(): number {
     return this.#roundTripMs;
   }
@@ -103,13 +103,13 @@ export class RpcChannel {
     }
   }
 
-  /** A connection for frames. It ends with an error when the peer cannot be reached. */
+  /** Opens a session, which carries frames. It ends with an error if the peer is unreachable. */
   openSession(start?: string): FramePort {
     const { methods } = ShardingServiceDefinition;
     return new FrameMessages(this.openStream(ShardingServiceDefinition, methods.session, start));
   }
 
-  /** A call that carries encoded messages both ways. `start`: of the node that calls. */
+  /** Opens a bidirectional stream of messages. `start` identifies the calling node's process. */
   openStream(
     service: ServiceDefinition,
     { name }: { readonly name: string },
@@ -139,7 +139,7 @@ export class RpcChannel {
     for (const connection of idle) connection.close();
   }
 
-  /** The same, and calls that have no connection yet fail: a silent peer would delay the exit. */
+  /** Like `close`, and also fails calls that are still connecting, which would delay the exit. */
   end(): void {
     this.close();
     for (const connector of [...this.#connecting]) connector.giveUp('the client was closed');
@@ -181,7 +181,7 @@ export class RpcChannel {
     }
     let measuredMs: number | null = null;
     const connector = new Connector(this.#options, tls, {
-      // Until the last step it only rises: a forward answers the first one itself.
+      // Only raise the estimate until connected: a port forwarder answers the first step itself.
       measured: (stepMs) => {
         measuredMs = Math.min(stepMs, limits.rpcKeepaliveMs);
         this.#roundTripMs = Math.max(this.#roundTripMs, measuredMs);
@@ -197,7 +197,7 @@ export class RpcChannel {
       },
       closed: (connection, cause) => {
         idle.delete(connection);
-        // Idle connections seldom ask for a sign of life, and share the fate of one that fails.
+        // Close the idle connections too: they rarely send heartbeats, and have probably failed.
         if (cause !== null) for (const other of [...idle]) other.close();
       },
       failed: (error) => {

@@ -10,8 +10,8 @@ export interface RpcClientOptions {
   readonly certificates: Certificates | null;
   readonly timers: Timers;
   /**
-   * Further calls take a connection whose server has refused the certificate, which saves their
-   * handshakes. Not for those who may call a load balancer: its next node may accept them.
+   * Reuse a connection whose server has refused our certificate, which saves handshakes. Leave this
+   * off if the address may be a load balancer, whose next node may accept the certificate.
    */
   readonly keepsRefused?: boolean;
   /** Default: sockets of this machine. */
@@ -31,7 +31,7 @@ export class RpcClient {
     });
   }
 
-  /** Calls `listener` after certificates or revocations changed. Returns its undo. */
+  /** Subscribes to changes of certificates or revocations; returns an unsubscribe function. */
   onCertificatesChange(listener: () => void): () => void {
     return this.#options.certificates?.onChange(listener) ?? (() => undefined);
   }
@@ -43,7 +43,7 @@ export class RpcClient {
     return channel;
   }
 
-  /** To add to a wait for a new session's first answer, by the slowest shared channel. */
+  /** Extra time to allow for a new session's first answer, based on the slowest shared channel. */
   get slackMs(): number {
     const times = [...this.#shared.values()].map(({ roundTripMs }) => roundTripMs);
     return limits.sessionRoundTrips * Math.max(0, ...times);

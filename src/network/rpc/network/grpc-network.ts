@@ -15,11 +15,11 @@ import { PeerStream } from './peer-stream.js';
 export interface GrpcNetworkOptions {
   readonly client: RpcClient;
   readonly timers: Timers;
-  /** Called once this node takes part. */
+  /** Called when this node begins to take part in consensus. */
   readonly places: () => NodePlaces;
   /**
-   * While this node's certificate has expired, no packet passes. Links of an earlier certificate
-   * would let it lead shards that it cannot serve, since it gets no new connection.
+   * While this node's certificate is expired, all packets are dropped. Otherwise older links could
+   * keep it the leader of shards that no client can connect to.
    */
   readonly isExpired: () => boolean;
 }
@@ -32,7 +32,7 @@ export class GrpcNetwork implements Network {
     this.#options = options;
   }
 
-  /** For the server of this node: where the packets of the others arrive. */
+  /** The server methods through which the packets of other nodes arrive. */
   get methods(): Method[] {
     return consensusService((packets, sender) => this.#transport?.receive(packets, sender));
   }

@@ -27,10 +27,10 @@ export class PeerStream {
   #state: PeerStreamState = { kind: 'closed' };
   #packets: Uint8Array[] = [];
   #packetBytes = 0;
-  /** After the next refusal of a certificate. */
+  /** Delay before reconnecting after the next refusal of a certificate; doubles each time. */
   #refusedPauseMs: number = limits.rpcReconnectMs;
 
-  /** `start`: of this node, as text. */
+  /** `start` identifies this node's process: see services/node-start.ts. */
   constructor(channel: RpcChannel, timers: Timers, start: string) {
     this.#channel = channel;
     this.#timers = timers;
@@ -110,7 +110,7 @@ export class PeerStream {
     }
   }
 
-  /** As many packets as a message should have, and one at least. */
+  /** Takes the packets for one message: up to `frameBytesMax` bytes, and at least one packet. */
   #take(): Uint8Array[] {
     let count = 0;
     let bytes = 0;

@@ -2,7 +2,8 @@
  * The server's end of a connection that speaks `themis/1`.
  *
  * Invariants:
- * - A client that breaks the rules, stays silent or lets answers pile up is told so and cut off.
+ * - A client that violates the protocol, stays silent or does not read its answers gets an error
+ *   and is disconnected.
  * - Records of a call that has ended are skipped unread.
  */
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
@@ -29,7 +30,7 @@ import {
   unheard,
 } from './server-connection.js';
 
-/** Silence is counted in looks, so that time in a suspended process does not count. */
+/** Silence is counted in calls of `look`, so that a pause of this process does not count. */
 const silentLooksMax = (2 * limits.callerIdleMs) / limits.rpcKeepaliveMs;
 
 export class BareServerConnection implements ServerConnection, RecordTaker {
@@ -42,11 +43,11 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
   #isHalfClosed = false;
   #isPaused = false;
   #silentLooks = 0;
-  /** At the last look. */
+  /** Encrypted bytes received up to the last keepalive check. */
   #encryptedBytes = 0;
-  /** Since the last look. */
+  /** Whether anything was written since the last keepalive check. */
   #hasWritten = false;
-  /** Reserved for the record that has not arrived whole. */
+  /** Memory that is reserved for an incomplete record. */
   #partialBytes = 0;
 
   constructor(socket: ByteSocket, deps: ServerConnectionDeps) {
@@ -85,7 +86,7 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
     this.#stream?.listener.failed(reason);
     this.#write(recordKinds.farewell, statusBody(statusOf(reason)));
     this.#phase = 'ended';
-    // Input is read and dropped meanwhile: a reset could overtake the reason.
+    // Keep reading and dropping input: a TCP reset could make the client miss the reason.
     this.#socket.end();
     cutOffSoon(this.#socket, this.#deps.timers);
   }
@@ -94,7 +95,7 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
     const encryptedBytes = encryptedBytesRead(this.#socket);
     if (encryptedBytes > this.#encryptedBytes) this.#silentLooks = 0;
     this.#encryptedBytes = encryptedBytes;
-    // The client's beats wait behind data that is not read, or that travels slowly.
+    // Send a heartbeat unasked: the client's own may be stuck behind unread or slow data.
     if (!this.#hasWritten && (this.#isPaused || this.#silentLooks === 0)) this.#beat();
     this.#hasWritten = false;
     if (this.#isPaused || ++this.#silentLooks <= silentLooksMax) return;
@@ -188,7 +189,7 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
     return this.#writer.hasRoom;
   }
 
-  /** Output that waits is a sign of life already. */
+  /** Sends a heartbeat, unless queued output already serves as one. */
   #beat(): void {
     if (this.#socket.writableLength === 0) this.#write(recordKinds.beat);
   }

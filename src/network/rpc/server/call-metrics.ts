@@ -16,7 +16,7 @@ interface MethodMetrics {
   readonly started: Counter;
   readonly received: Counter;
   readonly sent: Counter;
-  /** By the number of the code. */
+  /** Indexed by gRPC status code. */
   readonly handled: readonly (Counter | undefined)[];
   readonly seconds: Histogram;
 }

@@ -32,13 +32,13 @@ export class CallRunner {
   readonly #interceptors: readonly Interceptor[];
   readonly #clock: Clock;
   readonly #deps: ServerCallDeps;
-  /** Calls that end by themselves, or by a deadline. One timer scans them: one each costs more. */
+  /** Finite calls and calls with a deadline. One shared timer is cheaper than one per call. */
   readonly #ending = new Roster<ServerCall>();
   readonly #timers: Timers;
-  /** Runs while there are such calls. */
+  /** Runs while `#ending` is not empty. */
   #timer: TimerHandle | null = null;
   readonly #finished = new Waiters();
-  /** Why such calls are refused; null while they are taken. */
+  /** The error for new finite calls during a shutdown; null while they are accepted. */
   #refusal: Error | null = null;
   #open = 0;
 
@@ -65,7 +65,7 @@ export class CallRunner {
     this.#timer?.cancel();
   }
 
-  /** Refuses further calls that end by themselves, and resolves when the open ones have ended. */
+  /** Refuses new finite calls (unary and list), and resolves when none is open. */
   async refuse(reason: Error): Promise<void> {
     this.#refusal = reason;
     while (this.#finiteCalls().length > 0) await this.#finished.wait();
@@ -87,7 +87,7 @@ export class CallRunner {
       stream.finish(statusOf(error));
       return;
     }
-    // Streams may last for ever.
+    // Only unary calls have a maximum timeout; streams may last indefinitely.
     if (method.kind === 'unary') timeoutMs = Math.min(timeoutMs, limits.rpcTimeoutMs);
     const call = new ServerCall(stream, timeoutMs, this.#deps);
     this.#open++;

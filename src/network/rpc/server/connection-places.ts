@@ -1,11 +1,11 @@
 /**
- * Bounds the connections of a listener. A connection gets its place at its first call, which shows
- * whether a node, an operator or a client has made it.
+ * Limits the connections of a listener. A connection is admitted at its first call, which shows
+ * whether it comes from a node, an operator or a client.
  *
  * Invariants:
- * - No more sockets stay open than the bound: the oldest one without a place goes for a new one.
- * - Clients cannot take the places of operators, nor operators those of nodes.
- * - A connection that has a place keeps it.
+ * - Open sockets never exceed the limit: a new socket evicts the oldest that is not yet admitted.
+ * - Clients cannot use the capacity reserved for operators, nor operators that for nodes.
+ * - An admitted connection is never evicted.
  */
 import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -20,10 +20,10 @@ import { type CallerStanding, type CallHeaders, startHeader } from '../server-st
 export class ConnectionPlaces {
   readonly #bounds: ConnectionBounds;
   readonly #refused: () => void;
-  /** With TLS, the sockets below it. */
+  /** All open TCP sockets; with TLS, the underlying sockets. */
   readonly #open = new Set<ByteSocket>();
   readonly #unplaced = new SilentSockets();
-  /** Places of clients and operators. */
+  /** The admitted connections of clients and operators. */
   readonly #taken = new Set<ByteSocket>();
 
   constructor(bounds: ConnectionBounds, refused: () => void) {
@@ -31,7 +31,7 @@ export class ConnectionPlaces {
     this.#refused = refused;
   }
 
-  /** Takes each socket as it is accepted, and may destroy it. */
+  /** Registers a newly accepted socket. At the limit, destroys the oldest unadmitted socket. */
   arrive(socket: ByteSocket): void {
     this.#open.add(socket);
     this.#unplaced.add(socket);
@@ -42,7 +42,7 @@ export class ConnectionPlaces {
     this.#refused();
   }
 
-  /** Returns null if the connection has got a place, and otherwise the reason for its client. */
+  /** Admits a connection. Returns null on success, and otherwise the error for its client. */
   place(socket: ByteSocket, standing: CallerStanding): ThemisError | null {
     if (standing !== 'node') {
       const { rpcClients, rpcOperators } = this.#bounds;
@@ -58,7 +58,7 @@ export class ConnectionPlaces {
   }
 }
 
-/** Without certificates, a caller is believed. */
+/** Classifies a caller by its first call. Used in plaintext, where nothing can be verified. */
 export function standingByCall(headers: CallHeaders): CallerStanding {
   if (headers[startHeader] !== undefined || isForNodes(headers[':path'])) return 'node';
   return isAdministrative(headers[':path']) ? 'operator' : 'client';

@@ -1,4 +1,4 @@
-/** Reports calls that failed for reasons of the server, a bounded number in a second. */
+/** Reports calls that failed through a server fault or were denied access, with a rate limit. */
 import { isThemisError, messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
@@ -21,7 +21,7 @@ export function failureLog(clock: Clock, report: (failure: CallFailure) => void)
   let count = 0;
   let skipped = 0;
   let period = 0;
-  /** Those reported in this period; a refused peer keeps calling. */
+  /** Refusals already reported in this period: a refused peer keeps calling. */
   const refusals = new Set<string>();
   return {
     end: ({ path, peer, tookMs, traceparent }, { code }, error) => {

@@ -1,4 +1,4 @@
-/** Serves sockets that speak HTTP/2 with grpc-js. TLS has ended at our own listener. */
+/** Serves sockets that speak HTTP/2 with grpc-js. Our own listener has already terminated TLS. */
 import type {
   Http2Server,
   IncomingHttpHeaders,
@@ -79,8 +79,8 @@ export class GrpcCarrier {
   }
 
   /**
-   * `firstBytes`: those that were read from the socket already. `greeted` is called when the
-   * client has sent its preface and its settings.
+   * `firstBytes` were already read from the socket. `greeted` is called when the client has sent
+   * its preface and its settings.
    */
   serve(
     socket: ByteSocket,
@@ -125,7 +125,7 @@ export class GrpcCarrier {
     }
     // Node joins repeated headers, except for `set-cookie`.
     this.#arriving = { connection, stream, headers: headers as CallHeaders };
-    // grpc-js gets no other header: the runner keeps deadlines, alike on both carriers.
+    // Pass no other header to grpc-js: CallRunner enforces deadlines for both transports.
     const { ':path': path, 'content-type': type, 'grpc-encoding': encoding } = headers;
     this.#dispatch(stream, { ':path': path, 'content-type': type, 'grpc-encoding': encoding });
     this.#arriving = null;

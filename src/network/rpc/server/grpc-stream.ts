@@ -14,7 +14,7 @@ export interface GrpcStreamDeps extends ServerConnectionDeps {
   readonly streams: Roster<GrpcStream>;
 }
 
-/** grpc-js keeps an object for each chunk, however short. */
+/** The minimum memory counted for a chunk: grpc-js keeps an object for each, however short. */
 const chunkBytesMin = 256;
 
 export class GrpcStream implements ServerStream {
@@ -23,7 +23,7 @@ export class GrpcStream implements ServerStream {
   readonly #call: ServerInterceptingCallInterface;
   readonly #deps: GrpcStreamDeps;
   listener = unheard;
-  /** In the roster of its connection. */
+  /** Index in the connection's Roster. */
   place = -1;
   messageBytesMax = limits.rpcMessageBytesMax;
   #hasEnded = false;
@@ -57,7 +57,7 @@ export class GrpcStream implements ServerStream {
     });
   }
 
-  /** Only calls with messages both ways are accepted; a connection has few of them. */
+  /** Called only for bidirectional calls. A connection has few, so they get a larger buffer. */
   accept(): void {
     this.#waitingBytesMax = limits.rpcWaitingBytesMax;
     this.#call.sendMetadata(new Metadata());
@@ -87,7 +87,7 @@ export class GrpcStream implements ServerStream {
       metadata = new Metadata();
       metadata.set(detailsHeader, bufferOf(details));
     }
-    // Through UTF-8: grpc-js throws for half of a surrogate pair.
+    // Round-trip through UTF-8: grpc-js throws on an unpaired surrogate.
     this.#call.sendStatus({ code, details: message && Buffer.from(message).toString(), metadata });
   }
 

@@ -9,7 +9,7 @@ export class ListRun implements ServerStreamListener {
   readonly #method: MethodOf<'list' | 'feed'>;
   readonly #call: ServerCall;
   #request: Buffer | null = null;
-  /** For the next answer. */
+  /** Wakes the handler when there is room for the next answer. */
   readonly #room = new Waiters();
 
   constructor(method: MethodOf<'list' | 'feed'>, call: ServerCall) {

@@ -3,7 +3,7 @@
  * until they reach the old generation, which more than doubles the collector's work for a call.
  */
 export interface Listed {
-  /** Its index in the one roster that has it; -1 outside. */
+  /** The item's index in its roster; -1 if it is in none. An item is in one roster at most. */
   place: number;
 }
 
@@ -26,7 +26,7 @@ export class Roster<T extends Listed> {
     item.place = -1;
   }
 
-  /** A copy: items may be deleted while it is read. */
+  /** Returns a copy, so the caller may delete items while it iterates. */
   where(isWanted: (item: T) => boolean): T[] {
     return this.#items.filter(isWanted);
   }

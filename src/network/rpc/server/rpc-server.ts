@@ -1,6 +1,6 @@
 /**
  * The listener of a node: plaintext, or TLS with certificates on both sides. It passes each socket
- * to its carrier: `themis/1` on the bare socket, or HTTP/2 by grpc-js.
+ * to its transport: `themis/1` on the bare socket, or HTTP/2 by grpc-js.
  */
 import type { AddressInfo } from 'node:net';
 import { createServer as createTlsServer, TLSSocket } from 'node:tls';
@@ -36,7 +36,7 @@ export interface RpcServerOptions extends CallRunnerOptions {
   readonly certificates: Certificates | null;
   /** Sockets of a simulation, for plaintext and `themis/1`. Default: those of this machine. */
   readonly serve?: ServeBytes | undefined;
-  /** Default: those of a process with ample file descriptors. */
+  /** Connection limits. Default: the limits of a process with ample file descriptors. */
   readonly bounds?: ConnectionBounds | undefined;
   /**
    * Called for each connection that was not accepted: there are too many, or accept(2) failed.
@@ -47,7 +47,7 @@ export interface RpcServerOptions extends CallRunnerOptions {
 
 interface AcceptedSocket {
   readonly socket: ByteSocket;
-  /** Null until the first bytes have named the carrier. */
+  /** Null until the first bytes have identified the protocol. */
   connection: ServerConnection | null;
 }
 
@@ -116,8 +116,8 @@ export class RpcServer {
   }
 
   /**
-   * Sends GOAWAY, refuses new calls that end by themselves, and waits for the open ones. Those that
-   * take longer than `waitMs` end with an unknown outcome. Sessions and links between nodes go on.
+   * Sends GOAWAY, refuses new finite calls, and waits for the open finite calls. Calls that exceed
+   * `waitMs` fail with an unknown outcome. Sessions and links between nodes continue.
    */
   async finishCalls(waitMs: number): Promise<void> {
     const finished = this.#runner.refuse(stopping());
@@ -190,7 +190,7 @@ export class RpcServer {
       } else socket.destroy();
     };
     const protocol = socket instanceof TLSSocket ? socket.alpnProtocol : null;
-    // A stranger's socket is destroyed already.
+    // The certificate check has already closed an unknown peer's socket.
     if (this.#isStopped || socket.destroyed || protocol === false) socket.destroy();
     else if (protocol === 'h2') carry('http2', Buffer.alloc(0));
     else readFirstBytes(socket, carry);
@@ -215,7 +215,7 @@ export class RpcServer {
           : this.#places.place(socket, standing ?? standingByCall(stream.headers));
         isPlaced = refusal === null;
         if (refusal === null) return this.#runner.run(stream);
-        // In this order a client of `themis/1` learns that its call has not begun.
+        // Close the connection first, so that a `themis/1` client knows that its call never ran.
         endConnection(accepted, refusal);
         stream.finish(statusOf(refusal));
       },

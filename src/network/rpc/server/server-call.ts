@@ -26,9 +26,9 @@ export class ServerCall {
   readonly #deps: ServerCallDeps;
   #abort: AbortController | null = null;
   #hasEnded = false;
-  /** Of a unary call, once it is decoded. */
+  /** The decoded request of a unary call, for the audit log. */
   request: unknown;
-  /** In the runner's roster. */
+  /** Index in the CallRunner's Roster. */
   place = -1;
   /** Called once, with the error unless the call succeeded. */
   onEnd: (error: unknown) => void = ignore;
@@ -57,13 +57,13 @@ export class ServerCall {
     return this.#abort.signal;
   }
 
-  /** The caller's place in a distributed trace (W3C Trace Context), to be passed on. */
+  /** The caller's W3C Trace Context header, if it is valid. */
   get traceparent(): string | undefined {
     const value = this.#stream.headers['traceparent'];
     return value !== undefined && traceparentPattern.test(value) ? value : undefined;
   }
 
-  /** The start of the calling node, if it sent one. */
+  /** Identifies the calling node's process, if the caller is a node that sent it. */
   get start(): string | undefined {
     return this.#stream.headers[startHeader];
   }
@@ -88,7 +88,7 @@ export class ServerCall {
     if (!this.#hasEnded) this.#end(statusOf(error), error);
   }
 
-  /** Fails it as the loss of its connection would: a handler that runs may still take effect. */
+  /** Fails the call as a lost connection would: a running handler may still take effect. */
   abandon(reason: Error): void {
     this.#stream.listener.failed(reason);
   }

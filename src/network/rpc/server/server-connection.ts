@@ -1,4 +1,4 @@
-/** An accepted connection, whichever carrier it has. */
+/** An accepted connection, over `themis/1` or HTTP/2. */
 import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { ByteSocket, Timers } from '../../../runtime/io/index.js';
@@ -10,7 +10,7 @@ export interface ServerConnection {
   drain(): void;
   /** Fails open calls with the reason, which the client receives, and takes no new ones. */
   end(reason: Error): void;
-  /** Called twice in every limits.rpcKeepaliveMs. */
+  /** The keepalive check, called twice per `limits.rpcKeepaliveMs`. */
   look(): void;
 }
 
@@ -33,7 +33,7 @@ export function clientGone(): ThemisError {
   return new ThemisError('THEMIS_ABORTED', 'The client has gone.');
 }
 
-/** For a connection that has ended: a client that neither reads nor closes would keep it. */
+/** Destroys an ended socket after a grace period, in case the client neither reads nor closes. */
 export function cutOffSoon(socket: ByteSocket, timers: Timers): void {
   const timer = timers.after(limits.rpcEndMs, () => socket.destroy());
   socket.once('close', () => timer.cancel());

@@ -45,8 +45,8 @@ export class StreamPort implements FramePort, ServerStreamListener {
   }
 
   /**
-   * The caller may have renewed the certificate that this call began with, so it must connect again
-   * rather than give up. If it has not, its next call is refused.
+   * Turns an authentication failure into a retryable error: the caller may have renewed its
+   * certificate since the call began. If it has not, its next call is refused.
    */
   failed(error: unknown): void {
     if (isThemisError(error, 'THEMIS_UNAUTHENTICATED')) {

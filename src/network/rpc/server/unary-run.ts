@@ -35,7 +35,7 @@ export class UnaryRun implements ServerStreamListener {
 
   drained(): void {}
 
-  /** A handler that runs goes on, so no other code may say that nothing was done. */
+  /** A running handler cannot be stopped, so the call's outcome is reported as unknown. */
   failed(error: unknown): void {
     if (this.#isRunning && !isThemisError(error, 'THEMIS_ABORTED')) {
       const message = `${messageOf(error)} The call had begun, and may have taken effect.`;

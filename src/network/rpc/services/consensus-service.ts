@@ -10,8 +10,8 @@ import { startOf } from './node-start.js';
 const service = ConsensusServiceDefinition;
 
 /**
- * `receive` gets the packets that arrived together, and the start of the node that sent them; null
- * when it is of an earlier release.
+ * `receive` gets the packets that arrived together, and the sender's incarnation and boot count, or
+ * null if the sender did not identify itself.
  */
 export function consensusService(
   receive: (packets: readonly Uint8Array[], sender: NodeStart | null) => void,

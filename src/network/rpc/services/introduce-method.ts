@@ -31,7 +31,7 @@ const startsFields = [10];
 
 const encoded = new WeakMap<NodeMembership, readonly Uint8Array[]>();
 const encodedTopologies = new WeakMap<Topology['nodes'], EncodedTopology>();
-/** A new writer grows in many steps. One that an error has left half full is not used again. */
+/** A reusable writer, because a new writer reallocates many times. Dropped after an error. */
 let idleWriter: BinaryWriter | null = null;
 const topologyIn = withLastResult((bytes) => topologyOf(Membership.decode(bytes)));
 const startsIn = withLastResult((bytes) => Membership.decode(bytes).starts);
@@ -50,7 +50,7 @@ function encode(introduction: Introduction): { finish(): Uint8Array } {
   return { finish: () => Buffer.concat(fieldOf(introductionField, [own, ...known])) };
 }
 
-/** Messages that follow each other are read as one. */
+/** Encodes a membership in two cached parts. Protobuf reads concatenated messages as one. */
 function partsOf(membership: NodeMembership): readonly Uint8Array[] {
   let parts = encoded.get(membership);
   if (parts === undefined) {
@@ -61,7 +61,7 @@ function partsOf(membership: NodeMembership): readonly Uint8Array[] {
   return parts;
 }
 
-/** The start of any node makes a new membership with the same directory. */
+/** Cached separately: each node restart creates a new membership with the same directory. */
 function topologyBytesOf(membership: NodeMembership): Uint8Array {
   const { nodes, shards, slots } = membership;
   const known = encodedTopologies.get(nodes);
@@ -114,7 +114,7 @@ function split(bytes: Uint8Array, numbers: readonly number[]): [Buffer, Buffer] 
     const at = reader.pos;
     const [number, type] = reader.tag();
     const hasLength = type === WireType.LengthDelimited;
-    // `skip` makes a view of each field. Decoding finds a length that exceeds the message.
+    // Avoid `skip`, which allocates a view. Decoding later detects a length beyond the message.
     if (hasLength) reader.pos = reader.uint32() + reader.pos;
     else reader.skip(type, number);
     const next = hasLength && numbers.includes(number) ? chosen : others;
@@ -131,7 +131,7 @@ function joined(runs: readonly Uint8Array[]): Buffer {
   return first !== undefined && runs.length === 1 ? bufferOf(first) : Buffer.concat(runs);
 }
 
-/** Of the last of some length-delimited fields; null without any. */
+/** The content of the last of these length-delimited fields; null if there is none. */
 function contentOf(fields: Uint8Array): Uint8Array | null {
   const reader = new BinaryReader(fields);
   let content: Uint8Array | null = null;

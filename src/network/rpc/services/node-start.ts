@@ -1,7 +1,4 @@
-/**
- * The start of a node, as the header of its calls to other nodes: `node.incarnation.boot`. Earlier
- * releases send none.
- */
+/** The header by which a node identifies its process to other nodes: `node.incarnation.boot`. */
 import type { NodeStart } from '../../../protocols/metadata/index.js';
 
 const pattern = /^(\d{1,3})\.(\d{1,15})\.(\d{1,15})$/;

@@ -60,7 +60,7 @@ function defines(symbol: string): FileTest {
   return ({ symbols }) => symbols.some((one) => one === symbol);
 }
 
-/** The file, followed by all that it imports. */
+/** The matching file, followed by its transitive imports. */
 function fileWith(isWanted: FileTest): ReflectionAnswer {
   const file = descriptors.find(isWanted);
   if (file === undefined) return notFound;
