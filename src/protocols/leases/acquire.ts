@@ -1,4 +1,4 @@
-/** Waits for a lease by one request after another. */
+/** Acquires a lease by long polling. */
 import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timing } from '../../runtime/io/index.js';
@@ -12,19 +12,22 @@ import {
 
 export interface LeaseGrant {
   readonly token: number;
-  /** Monotonic time before which the time to live has not begun. */
+  /** Monotonic time at or before the start of the TTL. */
   readonly sinceMs: number;
 }
 
 interface AcquireDeps extends Timing {
   readonly arbitration: LeaseArbitration;
-  /** The caller may repeat the id after an error: a late withdrawal would end its lease. */
+  /**
+   * Do not withdraw after an error: the caller may retry with the same id, and a late withdrawal
+   * would release its lease.
+   */
   readonly keepsPlace?: boolean;
-  /** Gets each withdrawal, which outlasts the call. */
+  /** Receives the promise of each withdrawal, which may settle after `acquire` has. */
   readonly givingBack?: (request: Promise<unknown>) => void;
 }
 
-/** How long a holder relies on a grant or a renewal. */
+/** How long a holder treats a grant or renewal as valid: the TTL minus a safety margin. */
 export function validMsOf(ttlMs: number): number {
   return ttlMs * (1 - limits.leaseMarginPercent / 100);
 }
@@ -66,7 +69,10 @@ export async function acquire(
   }
 }
 
-/** A request that failed may be granted when the leader is back. After `ttlMs` that expires. */
+/**
+ * A failed request may still be granted when the leader returns. So the withdrawal is retried for
+ * `ttlMs`, after which such a grant expires anyway.
+ */
 function withdrawThroughOutage(
   { arbitration, clock, timers, givingBack }: AcquireDeps,
   { name, id, ttlMs }: AcquireRequest,
@@ -74,7 +80,7 @@ function withdrawThroughOutage(
   const endMs = clock.monotonicMs() + ttlMs;
   const withdraw = () => arbitration.ask({ kind: 'withdraw', name, id });
   const withdrawn = throughOutages(timers, () => clock.monotonicMs() < endMs, withdraw);
-  // The caller has the error of its request already.
+  // The caller already got the error of its request.
   withdrawn.catch(() => undefined);
   givingBack?.(withdrawn);
 }

@@ -1,6 +1,6 @@
 /**
- * The check of a lease inside a write. The write is a transaction that reads the lease's fence, so
- * it commits only while the fence has its token, whichever shards have its keys.
+ * Writes under a lease. Such a write is a transaction that reads the lease's fence key, so it
+ * commits only while that key holds the writer's token, whichever shards it writes.
  */
 import type { Attempt } from '../transaction/index.js';
 import { HeldLease } from './held-lease.js';
@@ -14,7 +14,7 @@ export async function readFence(
   fence: Fence,
 ): Promise<void> {
   checkUnexpired(fence);
-  // The fence of an expired lease stays until the arbiter's next step.
+  // Ask the arbiter, too: an expired lease keeps its fence key until the arbiter's next step.
   if (!(fence instanceof HeldLease) || !fence.isOf(arbitration)) {
     if ((await arbitration.statusOf(fence.name))?.token !== fence.token) throw fenced(fence);
   }
@@ -27,7 +27,7 @@ export function checkUnexpired(fence: Fence): void {
   if (fence instanceof HeldLease) fence.signal.throwIfAborted();
 }
 
-/** A copy of a caller's `{ name, token }`. A lease, or anything invalid, stays as it is. */
+/** Copies a plain `{ name, token }`, which its owner may modify. Other values pass through. */
 export function ownFence<T>(fence: T): T | Fence {
   if (fence instanceof HeldLease) return fence;
   const { name, token } = Object(fence) as Fence;

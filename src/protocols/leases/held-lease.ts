@@ -1,6 +1,7 @@
 /**
- * A lease at its holder. The holder counts the time to live from the moment when it sent a request,
- * and the arbiter from when it decided it: so the signal aborts first.
+ * The holder's side of a lease. The holder counts the TTL from when it sent a request, and the
+ * arbiter from when it decided that request. So the signal aborts before the lease can be granted
+ * again.
  */
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -17,10 +18,15 @@ export interface Lease extends Fence {
 
 export interface HeldLeaseDeps extends Timing {
   readonly arbitration: LeaseArbitration;
-  /** Called once, when the signal aborts, with the request that gives the lease back. */
+  /** Called once, just before the signal aborts, with the promise of the release request. */
   readonly ended: (lease: HeldLease, release: Promise<unknown>) => void;
 }
 
+/**
+ * Invariants:
+ * - `#untilMs` never decreases, and an ended lease is never extended.
+ * - The signal aborts before the release request is sent.
+ */
 export class HeldLease implements Lease {
   readonly name: string;
   readonly token: number;
@@ -45,7 +51,7 @@ export class HeldLease implements Lease {
     const periodMs = Math.floor(ttlMs / limits.leaseRenewals);
     this.#renewals = deps.timers.every(periodMs, () => void this.#renew());
     this.#extend(sinceMs);
-    // The grant was long on its way.
+    // The grant arrived late, so the first renewal is already due.
     if (deps.clock.monotonicMs() - sinceMs > periodMs) void this.#renew();
   }
 
@@ -54,12 +60,12 @@ export class HeldLease implements Lease {
     return this.#abort.signal;
   }
 
-  /** Timers are late after a pause, so every use looks at the clock. */
+  /** Timers fire late after a process pause, so every use of the lease checks the clock. */
   expireIfDue(): void {
     if (this.#deps.clock.monotonicMs() >= this.#untilMs) this.#expire();
   }
 
-  /** Whether this arbitration granted it. */
+  /** Whether the lease was granted through this arbitration, and so by the same store. */
   isOf(arbitration: LeaseArbitration): boolean {
     return this.#deps.arbitration === arbitration;
   }
@@ -93,7 +99,7 @@ export class HeldLease implements Lease {
     this.#expiry = timers.after(delayMs, () => this.#expire());
   }
 
-  /** The arbiter may still count it as held, so it is released, too. */
+  /** Ends the lease locally, and also releases it: the arbiter may still consider it held. */
   #expire(): void {
     if (this.#isEnded) return;
     const reason = fenced(this, 'was not renewed in time');
@@ -104,7 +110,7 @@ export class HeldLease implements Lease {
     this.#end(reason, release);
   }
 
-  /** Asks only after the signal has aborted. */
+  /** Yields first, so that the caller aborts the signal before the release is sent. */
   async #giveBack(): Promise<void> {
     await Promise.resolve();
     await this.#deps.arbitration.ask({ kind: 'release', name: this.name, token: this.token });
@@ -120,7 +126,7 @@ export class HeldLease implements Lease {
   }
 }
 
-/** Code that was given only the signal may run before the late timer, too. */
+/** Runs `check` before each read of the signal, which may happen before an overdue timer fires. */
 function checkBeforeReads(signal: AbortSignal, check: () => void): void {
   for (const member of ['aborted', 'reason', 'throwIfAborted']) {
     const get = (): unknown => {

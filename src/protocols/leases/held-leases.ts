@@ -9,6 +9,7 @@ import type { AcquireRequest } from './lease-request.js';
 
 export interface HeldLeasesDeps extends Omit<HeldLeaseDeps, 'ended'>, Pick<Runtime, 'hold'> {}
 
+/** Invariant: every wait, withdrawal and release is in `#unfinished` until it settles. */
 export class HeldLeases {
   readonly #deps: HeldLeasesDeps;
   readonly #held = new Map<string, HeldLease>();
@@ -20,7 +21,7 @@ export class HeldLeases {
     this.#deps = deps;
   }
 
-  /** `wait` ends the wait; `close` aborts it, too. */
+  /** Aborting `wait` cancels the acquisition. `close` aborts it, too. */
   take(request: AcquireRequest, wait: AbortController): Promise<Lease> {
     const taken = this.#take(request, wait);
     this.#track(taken);
@@ -57,7 +58,7 @@ export class HeldLeases {
     release();
   }
 
-  /** A wait that ends with a grant begins a withdrawal. */
+  /** Loops, because a cancelled wait can add a withdrawal. */
   async #finished(): Promise<void> {
     while (this.#unfinished.size > 0) await Promise.allSettled(this.#unfinished);
   }

@@ -1,4 +1,4 @@
-/** Leases: tokens, queues of waiters, and the check inside a write. */
+/** leases: locks with a TTL and a fencing token, their queues of waiters, and fenced writes. */
 export { acquire } from './acquire.js';
 export { checkUnexpired, fenceWrite, ownFence, readFence } from './fenced-write.js';
 export type { Lease } from './held-lease.js';

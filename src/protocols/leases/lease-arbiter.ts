@@ -7,9 +7,9 @@
  * its time to live, and never shorter, whatever wall clocks do.
  *
  * Tokens: a token is the version of a record that this arbiter has written. Versions rise across
- * deletions, splits and restores, so a free lease needs no record. A token below the floor of the
- * versions is from a history that a restore or a recovery has cut, where it may have been
- * superseded. Such a lease runs out under the floor as its token, which no holder has.
+ * deletions, splits and restores, so a free lease needs no record. A restore or recovery may lose
+ * later grants, and raises the store's version floor. A token below that floor is replaced by the
+ * floor, which no holder has: the lease refuses all writes until it expires.
  */
 import { must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -36,11 +36,12 @@ import {
 export interface LeaseArbiterDeps extends Timing {
   readonly transactions: Transactions;
   /**
-   * A version of the key's shard, and a monotonic time by which it was committed. Rejects unless
-   * this process leads that shard. Null where the process is alone with the store.
+   * Returns the start of this process's leadership of the key's shard: a version, and a monotonic
+   * time by which it was committed. Rejects unless this process leads. Null if no other process
+   * uses the store.
    */
   readonly termOf: ((key: Uint8Array) => Promise<{ version: number; sinceMs: number }>) | null;
-  /** The record under `versionFloorKey` in the key's shard. */
+  /** Reads the record of the version floor in the key's shard. */
   readonly floorRecordOf: (key: Uint8Array) => Promise<Uint8Array | undefined>;
 }
 
@@ -53,7 +54,7 @@ interface LeaseRecord extends LeaseState {
 interface StoredLease {
   readonly queue: LeaseQueue;
   readonly record: LeaseRecord | null;
-  /** Of the record, if this arbiter has written it. */
+  /** The record's version if this arbiter wrote it; otherwise null. */
   readonly ownVersion: number | null;
   readonly nowMs: number;
 }
@@ -65,7 +66,7 @@ interface OpenRequest {
   readonly reject: (error: unknown) => void;
 }
 
-/** A lease that has open requests, or expires. */
+/** A lease that has unanswered requests or a pending expiry. */
 interface WatchedLease {
   open: OpenRequest[];
   timer: TimerHandle | null;
@@ -80,6 +81,11 @@ interface LeaseStep {
 
 const free: LeaseState = { held: null, waiters: [] };
 
+/**
+ * Invariants:
+ * - At most one step runs for each lease.
+ * - A lease stays in `#watched` while it has an unanswered request.
+ */
 export class LeaseArbiter implements LeaseArbitration {
   readonly #deps: LeaseArbiterDeps;
   readonly #watched = new Map<string, WatchedLease>();
@@ -103,7 +109,7 @@ export class LeaseArbiter implements LeaseArbitration {
     checkName(name);
     const work = readingWork((attempt) => this.#read(attempt, name));
     const { queue, record } = await this.#deps.transactions.run(work, defaultBudget);
-    // A record of an earlier leader whose holder is gone would stay otherwise.
+    // Start watching an earlier leader's record, which would never expire if its holder is gone.
     if (record !== null && !this.#watched.has(name)) this.#wake(name, this.#watch(name, false));
     return queue.status(name);
   }
@@ -113,7 +119,7 @@ export class LeaseArbiter implements LeaseArbitration {
     for (const [name, watched] of this.#watched) this.#wake(name, watched);
   }
 
-  /** Throws THEMIS_OVERLOADED; the bound on leases spares those that are held already. */
+  /** Throws THEMIS_OVERLOADED. The limit on the number of leases applies only to acquisitions. */
   #watch(name: string, isAcquired: boolean): WatchedLease {
     let watched = this.#watched.get(name);
     const count = watched?.open.length ?? (isAcquired ? this.#watched.size : 0);
@@ -185,7 +191,7 @@ export class LeaseArbiter implements LeaseArbitration {
     const isOwn = record.arbiter === this.#id;
     let ageMs = 0;
     if (isOwn) ageMs = nowMs - record.monotonicMs;
-    // The holder has ended with the process that wrote the record, so a wrong clock does no harm.
+    // Sole process: the holder exited with the record's writer, so a wrong wall clock is harmless.
     else if (term === undefined) ageMs = Math.max(0, clock.wallMs() - record.wallMs);
     else if (version <= term.version) ageMs = nowMs - term.sinceMs;
     const ownVersion = isOwn ? version : null;

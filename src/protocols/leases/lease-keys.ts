@@ -22,7 +22,7 @@ export function leaseNameOf(key: Uint8Array): string {
   return text.slice(text.indexOf('}') + 1);
 }
 
-/** A lease lies in the slot that its name would have as a key. */
+/** The hash tag puts a lease into the slot that its name would have as a key. */
 function keyOf(kind: 'r' | 'f', name: string): Buffer {
   const tag = /^[^{]*\{([^}]+)\}/.exec(name)?.[1] ?? name.replaceAll('}', '_');
   return Buffer.concat([leaseKeysStart, Buffer.from(`${kind}{${tag}}${name}`)]);

@@ -13,7 +13,7 @@ interface LeaseTenure extends LeaseWaiter {
   readonly ttlMs: number;
 }
 
-/** Times count from the moment of the write. */
+/** The stored state of a lease. Each `leftMs` is relative to the time of the write. */
 export interface LeaseState {
   readonly held: LeaseTenure | null;
   readonly waiters: readonly LeaseWaiter[];
@@ -25,14 +25,16 @@ export interface TimedRequest {
   readonly waitedMs: number;
 }
 
-/** `wait`: decide it again after the next change. `again`: as soon as this state is stored. */
+/** `wait`: decide again after the next change. `again`: decide again once this state is stored. */
 export type LeaseDecision = LeaseAnswer | { readonly kind: 'wait' } | { readonly kind: 'again' };
 
+/** How long a waiter keeps its place in the queue without a further request. */
 const placeMs = limits.leasePlaceMs + limits.leaseRequestMs;
 
+/** Invariant: the lease is granted only while it is free, and only to the first waiter. */
 export class LeaseQueue {
   #held: LeaseTenure | null;
-  /** Remaining times by id, in the order of arrival. */
+  /** For each waiter's id, the time until it loses its place; in order of arrival. */
   readonly #waiters = new Map<string, number>();
   /** The state differs from the stored one by more than the time that has passed. */
   isChanged = false;
@@ -51,7 +53,7 @@ export class LeaseQueue {
     return { held: this.#held, waiters };
   }
 
-  /** Until the holder or a waiter expires; infinite without any. */
+  /** Time until the holder or a waiter expires; infinite if there is neither. */
   get nextExpiryMs(): number {
     return Math.min(this.#held?.leftMs ?? Number.POSITIVE_INFINITY, ...this.#waiters.values());
   }
@@ -65,8 +67,8 @@ export class LeaseQueue {
   }
 
   /**
-   * Decides the requests together, given in the order of their arrival. `token` is that of the next
-   * holder; null if there is none until this state is stored.
+   * Decides a batch of requests, given in order of arrival. `token` is the token for a new holder.
+   * If it is null, no grant is possible until this state has been stored.
    */
   decide(requests: readonly TimedRequest[], token: number | null): LeaseDecision[] {
     const withdrawn = new Set<string>();
@@ -91,7 +93,10 @@ export class LeaseQueue {
     return request.kind === 'withdraw' && request.id === this.#held?.id;
   }
 
-  /** Stored only when the place runs short, so that one write serves all waiters. */
+  /**
+   * Renews a waiter's place. Forces a write only if the place is about to expire, so that one write
+   * renews all waiters.
+   */
   #keepPlace(id: string): void {
     const leftMs = this.#waiters.get(id);
     if (leftMs === undefined) return;
@@ -102,7 +107,7 @@ export class LeaseQueue {
   #acquire(request: AcquireRequest, waitedMs: number, token: number | null): LeaseDecision {
     const { id, holder, ttlMs, waitMs } = request;
     if (this.#held?.id === id) {
-      // The callers of both requests may rely on their own time.
+      // A repeated request keeps the longer TTL: the caller of either request may rely on its own.
       return this.#renew({ ...this.#held, ttlMs: Math.max(this.#held.ttlMs, ttlMs) }, waitedMs);
     }
     const [first = id] = this.#waiters.keys();
@@ -111,7 +116,7 @@ export class LeaseQueue {
       this.#leave(id);
       return this.#renew({ id, token, holder, ttlMs, leftMs: ttlMs }, waitedMs);
     }
-    // A longer wait is only a part of the caller's, and a slow step may outlast it.
+    // Only the last request of a long poll may time out: a slow step can outlast an earlier one.
     const isLastRequest = waitMs <= limits.leaseRequestMs;
     if (!isNext && isLastRequest && waitedMs >= waitMs) {
       this.#leave(id);

@@ -3,10 +3,10 @@ import { inspect } from 'node:util';
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 
-/** A lease as a write names it. */
+/** Identifies one grant of a lease, for fenced writes. */
 export interface Fence {
   readonly name: string;
-  /** Higher than that of every earlier holder. */
+  /** The fencing token, higher than the token of every earlier holder. */
   readonly token: number;
 }
 
@@ -15,10 +15,10 @@ export interface AcquireRequest {
   readonly name: string;
   /** The same in all requests of one waiter: it identifies the place in the queue. */
   readonly id: string;
-  /** For listings. */
+  /** Describes the caller in listings and error messages. */
   readonly holder: string;
   readonly ttlMs: number;
-  /** Above `leaseRequestMs` the time runs out with `queued`, never with `out`. */
+  /** If this exceeds `leaseRequestMs`, a request that times out gets `queued`, never `out`. */
   readonly waitMs: number;
 }
 
@@ -33,18 +33,18 @@ export type LeaseAnswer =
   | { readonly kind: 'held'; readonly token: number; readonly waitedMs: number }
   /** The waiter keeps its place if it asks again. */
   | { readonly kind: 'queued' }
-  /** The caller neither holds the lease nor waits for it. `holder` does, if it is not null. */
+  /** The caller neither holds the lease nor waits for it. `holder`: the current holder. */
   | { readonly kind: 'out'; readonly holder: string | null }
   /** The queue is full. */
   | { readonly kind: 'crowded' };
 
-/** Token, holder and times are null between two holders. */
+/** `token`, `holder`, `ttlMs` and `remainingMs` are null while the lease has only waiters. */
 export interface LeaseStatus {
   readonly name: string;
   readonly token: number | null;
   readonly holder: string | null;
   readonly ttlMs: number | null;
-  /** Until it expires without a renewal. */
+  /** Time until the lease expires unless it is renewed. */
   readonly remainingMs: number | null;
   readonly waiting: number;
 }
@@ -94,7 +94,7 @@ export function checkFence(fence: unknown): asserts fence is Fence {
 
 function checkText(what: string, text: unknown, bytesMax: number): void {
   const bytes = typeof text === 'string' ? Buffer.from(text) : null;
-  // Two texts with unpaired surrogates would have the same bytes.
+  // Require a round trip: different strings with unpaired surrogates can have the same bytes.
   if (bytes?.toString() === text && bytes?.length && bytes.length <= bytesMax) return;
   throw invalid(what, text, `a well-formed string of 1 to ${bytesMax} bytes`);
 }

@@ -40,7 +40,7 @@ export interface Topology {
   readonly slots: SlotMap | null;
   /** The last move of slots; absent before the first one. */
   readonly move?: SlotMove;
-  /** Oldest first; absent before the first one. Gossip does not carry them. */
+  /** Recent attempts to power nodes off, oldest first; absent if none. Not sent by gossip. */
   readonly powerOffs?: readonly PowerOffRecord[];
 }
 
@@ -49,7 +49,7 @@ export interface VersionedTopology extends Topology {
   readonly revision: number;
 }
 
-/** Records of an update. */
+/** The records that an update adds or replaces. */
 export type TopologyUpdate = Partial<Topology>;
 
 export class ClusterDirectory {
@@ -63,7 +63,7 @@ export class ClusterDirectory {
   async read(): Promise<VersionedTopology> {
     const records = await this.#records();
     let revision = 0;
-    // No record is ever deleted.
+    // The sum of the versions only grows, because no record is ever deleted.
     for (const { version } of records.values()) revision += version;
     return { ...topologyOf(records), revision };
   }

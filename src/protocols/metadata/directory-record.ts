@@ -12,7 +12,8 @@
  *                24     8  index of the command that wrote it
  *                32        value
  *
- * Stores of earlier versions also have keys that begin with 00, 80 or 03 02; nothing reads them.
+ * Stores of earlier releases may also have keys that begin with 00, 80 or 03 02; nothing reads
+ * them.
  */
 import { bufferOf, readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.js';
 
@@ -40,7 +41,7 @@ export function nameOfKey(key: Uint8Array): string {
   return bufferOf(key.subarray(keyPrefix.length)).toString();
 }
 
-/** `index`: that of the command that writes it. */
+/** `index`: log index of the command that writes the record. */
 export function encodeRecord(record: DirectoryRecord, index: number): Uint8Array {
   const bytes = new Uint8Array(headerBytes + record.value.length);
   const view = viewOf(bytes);

@@ -5,21 +5,21 @@ import type { VersionedTopology } from './cluster-directory.js';
 /** One start of a node; starts are ordered by incarnation, then by boot. */
 export interface NodeBoot {
   readonly incarnation: number;
-  /** Grows at every start of an incarnation, by its superblock; 0: it never started. */
+  /** Counts the starts of this incarnation, in its superblock; 0 if it never started. */
   readonly boot: number;
 }
 
 export interface NodeStart extends NodeBoot {
   readonly node: number;
-  /** At which that process is called. Absent where an earlier release passed it on. */
+  /** The address of that process. Absent if a node of 0.1.0b forwarded this record. */
   readonly address?: string | undefined;
 }
 
 /**
- *   founding   it has the id of a cluster that takes no calls yet
- *   joining    it has a new name, and its folder may hold files of an older one
- *   entering   it may have voted, but not every group has a journal at it
- *   member     it is complete
+ *   founding   the node has the id of a new cluster, which accepts no calls yet
+ *   joining    the node has a new incarnation; its folder may hold files of an older one
+ *   entering   the node may have voted, but some of its groups have no journal yet
+ *   member     the node has fully joined
  */
 export type MemberPhase = 'founding' | 'joining' | 'entering' | 'member';
 
@@ -28,23 +28,23 @@ export interface NodeMembership extends VersionedTopology {
   /** 32 hexadecimal digits. */
   readonly clusterId: string;
   readonly phase: MemberPhase;
-  /** Its own start; boot 0 until it has opened its log. */
+  /** The node's current start; `boot` is 0 until it has opened its log. */
   readonly self: NodeStart;
-  /** The metadata shard included. */
+  /** Number of consensus groups, including the metadata shard. */
   readonly groups: number;
-  /** How many nodes founded the cluster: the first ones, in their first incarnation. */
+  /** Number of nodes that bootstrapped the cluster: nodes 1 to `founders`, in incarnation 1. */
   readonly founders: number;
   /** Replicas of every shard in an embedded cluster; absent for nodes that are processes. */
   readonly replicas?: number;
-  /** Size of the files of its log; a new log adopts it. Absent for earlier releases. */
+  /** The log's segment size, which a new log adopts. Absent for 0.1.0b. */
   readonly segmentBytes?: number;
-  /** The zone of its last start; the directory may learn it later. Not sent to other nodes. */
+  /** The zone given at the last start; the directory may lag behind. Not sent to other nodes. */
   readonly zone?: string;
-  /** The newest start of each node that this one has stored. */
+  /** The latest start of each node, as this node has stored it. */
   readonly starts: readonly NodeStart[];
 }
 
-/** The parameters with which a node would found a cluster. */
+/** The parameters with which a node would bootstrap a cluster. */
 export interface FoundingPlan {
   readonly peers: readonly string[];
   /** Null: the first node decides. */
@@ -54,7 +54,7 @@ export interface FoundingPlan {
 /** The members of a group, as its leader has committed them. */
 export interface GroupMembers {
   readonly group: number;
-  /** Of the membership; grows with each change. */
+  /** Version of the membership; grows with each change. */
   readonly epoch: number;
   readonly voters: readonly MemberName[];
   readonly learners: readonly MemberName[];
@@ -68,33 +68,33 @@ export interface NodeJournals extends NodeStart {
 /** The large values of a shard, according to the last survey of its leader. */
 export interface ValueRisk {
   readonly shard: number;
-  /** Nodes that the survey asked; empty before the first one. */
+  /** Nodes that the survey asked; empty before the first survey. */
   readonly surveyed: readonly number[];
-  /** A value needs every fragment that these nodes have of it. */
+  /** Some value has no spare fragment left on the surveyed nodes. */
   readonly isFragile: boolean;
-  /** These nodes have too few fragments of a value. */
+  /** Some value has too few fragments on the surveyed nodes to be read. */
   readonly isLost: boolean;
 }
 
-/** The state of a node on which failover decides. */
+/** A node's condition, which failover decisions use. */
 export interface NodeVitals {
-  /** It has started, and is not about to stop. */
+  /** The node has started, and is not about to stop. */
   readonly isServing: boolean;
-  /** It has not caught up with its shards since its start. */
+  /** The node has not caught up with its shards since its start. */
   readonly isCatchingUp?: boolean;
-  /** It was started as a spare. */
+  /** The node was started as a spare. */
   readonly wantsSpare: boolean;
-  /** Its log completes writes late. */
+  /** The node's log syncs slowly. */
   readonly isSlow: boolean;
-  /** Its log completes no writes. */
+  /** The node's log completes no writes. */
   readonly isStalled: boolean;
-  /** Its disk has room for deletes at most. */
+  /** The node's disk has room for deletes at most. */
   readonly isDiskFull?: boolean;
-  /** Its log has room for elections only. */
+  /** The node's log has room for elections only. */
   readonly isLogExhausted?: boolean;
-  /** Rises when it may have lost fragments since its start. */
+  /** Counts the times since its start that the node may have lost fragments. */
   readonly fragmentLosses?: number;
-  /** Of the shards that it leads, if their large values were not surveyed yet or are at risk. */
+  /** One entry for each shard that the node leads whose large values are at risk or unsurveyed. */
   readonly risks: readonly ValueRisk[];
 }
 
@@ -103,23 +103,23 @@ export interface Introduction {
   readonly zone: string;
   /** Null before the node belongs to a cluster. */
   readonly membership: NodeMembership | null;
-  /** Null for a node that was founded, or joins. */
+  /** Null unless the node is waiting to bootstrap a cluster. */
   readonly plan: FoundingPlan | null;
-  /** Nodes whose heartbeats arrive here now, and this one once it takes part. */
+  /** Nodes whose heartbeats currently arrive, plus this node once it takes part in consensus. */
   readonly heard: readonly number[];
   /** Groups that this node leads. */
   readonly led: readonly GroupMembers[];
-  /** Fragments of large values on its devices. */
+  /** Number of fragments of large values on the node's devices. */
   readonly fragments: number;
-  /** Whether the node supports shard splits. Absent for earlier releases. */
+  /** Whether the node supports shard splits. Every release with nodes sends true. */
   readonly splitsShards?: boolean;
-  /** The journal counts that it has received, and its own. Absent for earlier releases. */
+  /** The node's own count of journal records, and the counts from its peers. */
   readonly journals?: readonly NodeJournals[];
-  /** Absent for earlier releases. */
+  /** Absent for 0.1.0b. */
   readonly vitals?: NodeVitals;
 }
 
-/** Whether the node is active under its name; a process that waits for that name is not. */
+/** Whether the node takes part in consensus. False while it still waits for its incarnation. */
 export function isTakingPart({ membership, heard }: Introduction): boolean {
   return membership !== null && heard.includes(membership.self.node);
 }

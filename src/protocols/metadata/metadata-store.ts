@@ -1,15 +1,15 @@
-/** The store of shard 0, as the cluster's directory needs it. The engine has the adapter. */
+/** The interface that the directory needs from the store of the metadata shard. */
 export interface MetadataStore {
   /**
    * The ballot under which this replica may propose, or 0 while it may not. It changes whenever
    * another replica may have proposed in between.
    */
   readonly ballot: number;
-  /** All entries of a range, as they are committed at the call. */
+  /** Returns all committed entries of a range, as of the call. */
   entries(range: EntryRange): Promise<readonly (readonly [Uint8Array, Uint8Array])[]>;
   /**
-   * Writes an atomic batch that is made for the index it gets, just before it is proposed. Resolves
-   * when it is committed. An error thrown by `operationsAt` refuses the write.
+   * Writes an atomic batch, and resolves when it is committed. `operationsAt` builds the batch just
+   * before it is proposed, from its log index, and refuses the write by throwing.
    */
   writeAt(operationsAt: (index: number) => readonly StorePut[]): Promise<void>;
 }

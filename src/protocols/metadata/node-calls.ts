@@ -1,4 +1,4 @@
-/** Calls about the cluster's nodes and directory, whatever carries them. */
+/** Calls about the cluster's nodes and directory, independent of their transport. */
 import type { MemberName } from '../consensus/index.js';
 import type { VersionedTopology } from './cluster-directory.js';
 import type { Introduction, NodeMembership, NodeStart } from './introduction.js';
@@ -6,7 +6,7 @@ import type { Introduction, NodeMembership, NodeStart } from './introduction.js'
 export interface JoinRequest {
   readonly address: string;
   readonly zone: string;
-  /** The node's previous name, if its folder still records it. */
+  /** The node's previous number and incarnation, if its folder still records them. */
   readonly former: MemberName | null;
 }
 
@@ -32,9 +32,9 @@ export type ClusterChange =
 export interface MetadataCalls {
   /** Exchanges the two nodes' views; resolves when the peer's is durable. */
   introduce(own: Introduction): Promise<Introduction>;
-  /** A name for a node with an empty folder. Only the leader of the metadata shard gives one. */
+  /** Assigns a number and an incarnation to a node with an empty folder. Metadata leader only. */
   join(request: JoinRequest): Promise<NodeMembership>;
-  /** Resolves when the directory has the change. Only the leader of the metadata shard does it. */
+  /** Resolves when the directory has the change. Metadata leader only. */
   change(change: ClusterChange): Promise<void>;
 }
 
@@ -47,13 +47,13 @@ export interface MetadataHandlers extends MetadataCalls {
 
 /** Addresses and starts of nodes, provided by the node that owns this network. */
 export interface NodePlaces {
-  /** Where a node is now, as host:port; null while that is unknown. */
+  /** A node's current address, as host:port; null while it is unknown. */
   addressOf(node: number): string | null;
   /** The start of this node. */
   start(): NodeStart;
   /**
-   * True if another process has started that node since. Two processes of one acceptor could make
-   * contradictory promises and accepts, so packets of the earlier one are dropped.
+   * True if a later process has started as that node. Two processes of one Paxos acceptor could
+   * make contradictory promises, so packets of the earlier process are dropped.
    */
   isReplaced(start: NodeStart): boolean;
 }

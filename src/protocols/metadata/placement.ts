@@ -2,11 +2,12 @@
  * Which nodes hold which shard. Pure: the leader of the metadata shard asks for one change at a
  * time, and the next one when all groups have the members that the directory wants.
  *
- * In this order: replicas leave nodes that are lost or leave the cluster, missing replicas are
- * made, zones are used evenly, and then nodes. A node that joins so takes its share.
+ * The rules, by priority: move replicas off lost and leaving nodes, add missing replicas, balance
+ * the zones, balance the nodes. The last rule gives a joining node its share.
  *
- * It comes to rest: a move between zones lowers the sum of the squares of a shard's replicas per
- * zone, and a move between nodes keeps that sum and lowers that of the nodes' loads.
+ * Rebalancing terminates. A move between zones lowers the sum of the squares of a shard's replicas
+ * per zone. A move between nodes keeps that sum, and lowers the sum of the squares of the nodes'
+ * loads.
  */
 import { groupBy, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -14,13 +15,13 @@ import type { Topology } from './cluster-directory.js';
 import { SlotMap } from './slot-map.js';
 import type { NodeRecord, ShardRecord } from './topology.js';
 
-/** Replicas of a shard, and of the metadata shard once there are as many nodes. */
+/** Replicas of a data shard, and of the metadata shard in a cluster of five or more nodes. */
 const replicasOfShard = 3;
 const replicasOfMetadata = 5;
 
 /**
- * A new cluster: the same at every founding node, from the addresses alone. `replicas`: see
- * NodeMembership.
+ * The topology of a new cluster. It depends only on the arguments, so every bootstrapping node
+ * computes the same. `replicas`: see NodeMembership.
  */
 export function foundingTopology(
   addresses: readonly string[],
@@ -37,7 +38,7 @@ export function foundingTopology(
   return { nodes, shards: records, slots: SlotMap.initial(numbers) };
 }
 
-/** The nodes that a shard of a cluster of so many founders begins with. */
+/** The initial members of a shard, in a cluster that `founders` nodes bootstrap. */
 export function foundingMembers(
   shard: number,
   founders: number,
@@ -64,7 +65,7 @@ export function nextPlacement(topology: Topology, moving: ReadonlySet<number>): 
   return null;
 }
 
-/** A further shard, on the nodes that have the fewest replicas. Throws THEMIS_CONFIG_INVALID. */
+/** Places a new shard on the nodes with the fewest replicas. Throws THEMIS_CONFIG_INVALID. */
 export function newShard(topology: Topology): ShardRecord {
   const shard = Math.max(...topology.shards.map((record) => record.shard)) + 1;
   if (shard > limits.splitShardsMax) {
@@ -80,7 +81,7 @@ export function newShard(topology: Topology): ShardRecord {
   return { shard, members, epoch: 1, founders };
 }
 
-/** The record of a shard that gets other members. */
+/** The shard's record with new members and the next epoch. */
 export function withMembers(shard: ShardRecord, members: readonly number[]): ShardRecord {
   return { ...shard, members: ascending(members), epoch: shard.epoch + 1 };
 }
@@ -99,7 +100,7 @@ class Placement {
   readonly #active: readonly NodeRecord[];
   /** Number of active nodes in each zone. */
   readonly #zoneSizes: readonly number[];
-  /** Replicas of each node. */
+  /** Number of replicas on each node. */
   readonly #load = new Map<number, number>();
 
   constructor({ nodes, shards }: Topology) {
@@ -120,7 +121,7 @@ class Placement {
       if (next === null) break;
       members.push(next);
     }
-    // Leaving nodes keep their replicas until others can take them: so moved keys lose none.
+    // Fill up with leaving nodes that still hold replicas, so that a split reduces no redundancy.
     for (const { node, state } of this.#nodes.values()) {
       const stays = state === 'DRAINING' && this.#loadOf(node) > 0;
       if (stays && members.length < replicasOfShard) members.push(node);
@@ -138,8 +139,8 @@ class Placement {
     const next = this.#candidate(shard, staying);
     if (gone !== undefined) {
       if (next !== null) return [...kept, next];
-      // The replica waits for a further node, unless enough remain: a vote that is never cast
-      // makes the majority harder to reach. A lost node that comes back gets a new replica.
+      // Without a replacement, drop the member only if enough remain: an absent voter makes a
+      // majority harder to reach. A lost node that returns gets a new replica.
       const state = this.#nodes.get(gone)?.state;
       const isGoing = state === 'DRAINING' || state === 'LOST';
       return isGoing && kept.length >= Math.max(replicasOfShard, wanted) ? kept : null;
@@ -159,13 +160,13 @@ class Placement {
     return null;
   }
 
-  /** Removes a replica of a shard that survives the loss of any zone only with three. */
+  /** Removes a replica if only a group of three would survive the loss of any zone. */
   trimmed({ members }: ShardRecord): number[] | null {
     if (members.length <= replicasOfShard || !this.#isTooMany(members.length)) return null;
     return this.#crowdedFirst(members).slice(1);
   }
 
-  /** Moves a replica to a node that has at least two fewer, unless its zone has more. */
+  /** Moves a replica to a node that has at least two fewer, unless that worsens the zone spread. */
   levelled(shard: ShardRecord): number[] | null {
     const { members } = shard;
     for (const node of [...members].sort((a, b) => this.#loadOf(b) - this.#loadOf(a))) {
@@ -183,20 +184,20 @@ class Placement {
     return this.#isTooMany(wanted) ? replicasOfShard : wanted;
   }
 
-  /** True if the loss of a zone would take the majority of so many replicas, but not of three. */
+  /** Whether some zone would hold a majority of this many replicas, though not of three. */
   #isTooMany(replicas: number): boolean {
     const minority = Math.floor((replicas - 1) / 2);
     const room = this.#zoneSizes.reduce((sum, size) => sum + Math.min(size, minority), 0);
     return this.#zoneSizes.length >= replicasOfShard && room < replicas;
   }
 
-  /** Members in the zone with the most replicas come first, and of those the most loaded. */
+  /** Sorts members by the number of replicas in their zone, then by their load, both descending. */
   #crowdedFirst(members: readonly number[]): number[] {
     const crowd = (node: number): number => this.#inZoneOf(node, members);
     return [...members].sort((a, b) => crowd(b) - crowd(a) || this.#loadOf(b) - this.#loadOf(a));
   }
 
-  /** The node that should take a replica beside `kept`: in the emptiest zone, then least loaded. */
+  /** The best node to add to `kept`: in the zone with the fewest of them, then the least loaded. */
   #candidate({ members }: ShardRecord, kept: readonly number[]): number | null {
     const free = this.#active.filter(({ node }) => !members.includes(node));
     const score = ({ node }: NodeRecord): number => {

@@ -1,16 +1,16 @@
 /**
- * Numbers of shards, in the slot map and in calls to nodes. The replicas of a shard are a group,
- * which stays. The shard gets another number whenever the group gives slots away: calls by an older
- * map name the former number, and are refused.
+ * Shard numbers, as used in the slot map and in calls to nodes. A shard's consensus group keeps its
+ * number for good, but each split raises the shard's generation. Calls that are routed by an
+ * outdated map carry the former shard number, and are refused.
  *
  *   number = generation * 65,536 + group
  *
- * A shard that never gave slots away has the number of its group.
+ * A shard that was never split has the number of its group.
  */
 import { logIndexesMax } from '../../storage/state/index.js';
 
 const generationStep = 65_536;
-/** Maximum number of times that a shard gives slots away or restarts taking some. */
+/** Maximum generations of a shard. Each split, and each restart of its copy, uses one. */
 export const generationsMax = 4_096;
 
 export function shardNumber(group: number, generation: number): number {
@@ -21,7 +21,7 @@ export function groupOf(shard: number): number {
   return shard % generationStep;
 }
 
-/** A shard at the beginning of a message: users see the numbers of groups only. */
+/** Names a shard at the start of a message. Users see only the number of its group. */
 export function shardTitle(shard: number): string {
   return shard === 0 ? 'The metadata shard' : `Shard ${groupOf(shard)}`;
 }
@@ -31,8 +31,9 @@ export function generationOf(shard: number): number {
 }
 
 /**
- * The version that users see for an index in a shard's log. A split copies keys to a log that
- * counts from the beginning, in a group with a higher number: so the versions of a key keep rising.
+ * The version that users see for an index in a shard's log. A split copies keys into a new log,
+ * whose indexes start again. The new group has a higher number, which is added as an offset, so
+ * that the versions of a key keep rising.
  */
 export function shownVersion(shard: number, index: number): number {
   return index === 0 || generationOf(shard) === 0 ? index : groupOf(shard) * logIndexesMax + index;

@@ -2,7 +2,7 @@
  * Which shard owns which slot. A key's slot is the CRC32C of the key, or of the part between its
  * first `{` and the `}` after it, modulo 4,096: keys that share that part share a shard.
  *
- * A slot carries the version of the map in which it came to its shard.
+ * A slot's epoch is the version of the map that assigned it to its current shard.
  *
  *   format 1 | version | runs of slots with one owner and epoch: length | owner | epoch
  *
@@ -21,7 +21,7 @@ const closeBrace = 0x7d;
 export function slotOf(key: Uint8Array, kernel: Kernel): number {
   const open = key.indexOf(openBrace);
   const close = open < 0 ? -1 : key.indexOf(closeBrace, open + 1);
-  // Nothing between the braces names no group: such keys are spread like others.
+  // Empty braces are no hash tag: the whole key is hashed.
   const isTagged = close > open + 1;
   const from = isTagged ? open + 1 : 0;
   const length = isTagged ? close - from : key.length;
@@ -30,12 +30,13 @@ export function slotOf(key: Uint8Array, kernel: Kernel): number {
 
 interface SlotOwner {
   readonly shard: number;
-  /** Version of the map in which the slot came to its shard. */
+  /** Version of the map that assigned the slot to this shard. */
   readonly epoch: number;
 }
 
 type SlotRange = { first: number; last: number };
 
+/** Immutable. Invariant: each of the `limits.slots` slots has exactly one owner. */
 export class SlotMap {
   readonly version: number;
   /** Shards that own a slot, ascending. */
@@ -45,7 +46,7 @@ export class SlotMap {
   readonly #owners: readonly SlotOwner[];
   #ranges: Map<number, SlotRange[]> | null = null;
   #encoded: Uint8Array | null = null;
-  /** Gossip brings the same map in every round. */
+  /** Cache of the last decoded map: gossip delivers the same map in every round. */
   static #lastDecoded: SlotMap | null = null;
 
   private constructor(version: number, owners: readonly SlotOwner[]) {
@@ -55,7 +56,7 @@ export class SlotMap {
     this.only = this.shards.length === 1 ? (this.shards[0] ?? null) : null;
   }
 
-  /** The first map: every shard has as many slots as any other, or one less, side by side. */
+  /** The first map: each shard gets one contiguous range, and their sizes differ by one at most. */
   static initial(shards: readonly number[]): SlotMap {
     if (shards.length === 0 || shards.length > limits.slots) {
       throw invalid(`A slot map has 1 to ${limits.slots} shards, not ${shards.length}.`);
@@ -71,7 +72,7 @@ export class SlotMap {
     return this.#at(slot).shard;
   }
 
-  /** Slots of a group as runs, the last one included. */
+  /** The slots of a group, as inclusive ranges. */
   rangesOf(group: number): { readonly first: number; readonly last: number }[] {
     this.#ranges ??= this.#allRanges();
     return [...(this.#ranges.get(group) ?? [])];

@@ -1,8 +1,8 @@
 /**
- * A move of slots from one group to a new one, as the directory has it: the leader of the metadata
- * shard continues it. Groups that move slots are named by their own numbers.
+ * The directory's record of a split, which moves slots from one group to a new group. The leader of
+ * the metadata shard drives the move. `from` and `to` are group numbers, without a generation.
  *
- *   copying    the former owner serves the slots, or has closed them; the map is unchanged
+ *   copying    the former owner serves the slots, or has frozen them; the map is unchanged
  *   clearing   the map names the new owner; the former one deletes its copy
  *   done
  */
@@ -27,11 +27,11 @@ export interface MovedSlots {
 }
 
 /**
- * Half of the slots of one group go to another. Throws THEMIS_CONFIG_INVALID, and
+ * Begins to move half of a group's slots to another group. Throws THEMIS_CONFIG_INVALID, or
  * THEMIS_UNAVAILABLE during another move.
  */
 export function beginMove({ slots, move }: MovedSlots, from: number, to: number): SlotMove {
-  // The shard that the running move makes is not in the map yet.
+  // Compare numbers: the shard that a running move creates is not in the map yet.
   const exists = from > 0 && from < to;
   if (exists && move !== undefined && move.phase !== 'done') {
     const message = `Slots of shard ${move.from} are moving to shard ${move.to}; retry when that has ended.`;

@@ -8,19 +8,19 @@ import { movePhases, type SlotMove } from './slot-move.js';
 
 const nodeStates = ['JOINING', 'ACTIVE', 'DRAINING', 'LOST', 'LEFT'] as const;
 
-/** JOINING gets no replicas yet; those of DRAINING and LOST move to others; LEFT has none. */
+/** JOINING nodes get no replicas yet, DRAINING and LOST nodes lose theirs, LEFT nodes have none. */
 export type NodeState = (typeof nodeStates)[number];
 
 export interface NodeRecord {
   readonly node: number;
-  /** Rises when the node came back without its disk: it is another member then. */
+  /** Rises when the node returns without its data, which makes it a new member of its groups. */
   readonly incarnation: number;
   readonly address: string;
   readonly zone: string;
   readonly state: NodeState;
   /** A JOINING node that waits until another one is lost. */
   readonly isSpare?: true;
-  /** Its last incarnation was fenced; `incarnation` is the next number, which no process has. */
+  /** The node's last incarnation was fenced. `incarnation` is the next number, still unused. */
   readonly isFenced?: true;
 }
 
@@ -29,17 +29,17 @@ const powerOffOutcomes = ['started', 'confirmed', 'failed'] as const;
 /** One attempt to power a node off. The directory keeps the recent ones for the rate limit. */
 export interface PowerOffRecord {
   readonly node: number;
-  /** Wall clock of the leader that began it. */
+  /** Start of the attempt, by the wall clock of the metadata leader. */
   readonly atMs: number;
   readonly outcome: (typeof powerOffOutcomes)[number];
 }
 
-/** The record in another state, which ends its time as a spare. */
+/** Returns the record with a new state. The node stops being a spare. */
 export function inState({ isSpare, ...record }: NodeRecord, state: NodeState): NodeRecord {
   return { ...record, state };
 }
 
-/** Whether the cluster counts on the node. A fenced one may be listed as leaving. */
+/** Whether the node is active or leaving. A fenced node is not, even if listed as DRAINING. */
 export function isPresent({ state, isFenced }: NodeRecord): boolean {
   return (state === 'ACTIVE' || state === 'DRAINING') && isFenced !== true;
 }
@@ -47,12 +47,12 @@ export function isPresent({ state, isFenced }: NodeRecord): boolean {
 /** The state as people read it. */
 export function nodeStateText(record: Pick<NodeRecord, 'state' | 'isSpare' | 'isFenced'>): string {
   if (record.isFenced === true && record.state === 'LOST') return 'fenced';
-  // `draining` is the phase of a node that hands over its leadership.
+  // Not "draining", which users know as a node that hands over its leaderships.
   if (record.state === 'DRAINING') return 'leaving';
   return record.isSpare === true ? 'spare' : record.state.toLowerCase();
 }
 
-/** The optional fields of a node's record: those that are true. */
+/** Returns the optional flags of a node's record, omitting flags that are not true. */
 export function nodeMarks(
   isSpare: unknown,
   isFenced: unknown,
@@ -66,7 +66,7 @@ export interface ShardRecord {
   readonly members: readonly number[];
   /** Rises by one whenever the members or the slots of the shard change. */
   readonly epoch: number;
-  /** Members that it began with; absent for shards that the cluster was founded with. */
+  /** The initial members of a shard that a split created; absent for other shards. */
   readonly founders?: readonly MemberName[];
 }
 
@@ -74,7 +74,7 @@ export function encodeNode(node: NodeRecord): Uint8Array {
   return encoded(node);
 }
 
-/** Earlier releases require a `leader` field. */
+/** The format has a `leader` field, which only 0.1.0a used. */
 export function encodeShard(shard: ShardRecord): Uint8Array {
   return encoded({ ...shard, leader: null });
 }

@@ -30,14 +30,14 @@ export class Closing {
     this.#listeners.clear();
   }
 
-  /** Calls the listener once, now or later, unless the returned function is called before. */
+  /** Calls the listener at the close, or now if closed. Returns an unsubscribe function. */
   listen(listener: Listener): () => void {
     if (this.#error === null) this.#listeners.add(listener);
     else listener(this.#error);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Rejects with THEMIS_CLOSED when the database closes before. */
+  /** Waits for `delayMs`; rejects with THEMIS_CLOSED if the database closes first. */
   pause(delayMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = this.#timers.after(delayMs, () => {

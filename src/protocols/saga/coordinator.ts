@@ -4,8 +4,9 @@
  *
  * Invariants:
  * - A function is called only after the record that names it is durable.
- * - All writes check the turn of the record: a coordinator whose saga another one has taken over
- *   can no longer write, and neither does a late function of its own.
+ * - Every write checks the record's fencing token, `turn`. After a takeover, neither this
+ *   coordinator nor a function that it called can write.
+ * - At most one call is awaited at a time.
  */
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -54,12 +55,12 @@ export class Coordinator<Tx> {
   #beatenTurn = 0;
   /** Interrupts the function that is being called. */
   #stop: AbortController | null = null;
-  /** The turn of the last call, unless that failed without a doubt: it may have taken effect. */
+  /** The `turn` of the last call if it may have taken effect; null if it certainly failed. */
   #calledTurn: number | null = null;
   #lastThrown: unknown;
   #cause: unknown;
 
-  /** `record` names this process as the one that runs it. */
+  /** The `runner` of `record` must be this process. */
   constructor(deps: CoordinatorDeps<Tx>, steps: readonly AnyStep<Tx>[], record: SagaRecord) {
     this.#deps = deps;
     this.#steps = steps;
@@ -107,13 +108,13 @@ export class Coordinator<Tx> {
       records.put(openKey(id), encodeRecord({ ...record, beats: record.beats + 1 }, 'notes'));
       return true;
     });
-    // If that call has ended meanwhile, this process may have advanced the record itself.
+    // If the call has returned meanwhile, this coordinator may have changed `turn` itself.
     if (isOwn || stop !== this.#stop) return;
     const message = `Another process has taken saga ${id} over; end this call.`;
     stop?.abort(new ThemisError('THEMIS_TRANSACTION_ENDED', message));
   }
 
-  /** The steps, if a call of the stored turn has begun and its outcome was not recorded. */
+  /** Returns the steps if a call for this record began and its outcome is unrecorded; else none. */
   interruptedPlan({ turn }: SagaRecord): StepPlan[] {
     return turn === this.#calledTurn ? planOf(this.#steps) : [];
   }
@@ -192,7 +193,10 @@ export class Coordinator<Tx> {
     };
   }
 
-  /** Records the effect in the same transaction, so that it happens once. */
+  /**
+   * Runs a step's transaction, and marks it in the saga's record in the same commit, so that it
+   * takes effect exactly once.
+   */
   #effect<T>(
     called: SagaRecord,
     step: string,
@@ -210,7 +214,7 @@ export class Coordinator<Tx> {
         if (record === null || !isTurnOf(called, record)) throw lateError(called, step);
         const before = record.effects[step];
         if (before?.kind === kind) return before.result as T | undefined;
-        // Nothing took effect that has to be undone.
+        // The transaction of `run` never committed, so there is nothing to undo.
         if (kind === 'undone' && before === undefined) return undefined;
         hasWorkFailed = true;
         const result = await withTx(work);
@@ -245,7 +249,7 @@ export class Coordinator<Tx> {
     return database.update(async (records) => {
       const record = await readAny(records, this.#record.id);
       if (record === null) return null;
-      // The answer to an earlier attempt of this very write was lost.
+      // An earlier attempt of this write committed, but its answer was lost.
       if (isTurnOf({ ...this.#record, turn: this.#record.turn + 1 }, record)) return record;
       if (!isTurnOf(this.#record, record)) return null;
       const next = advance(record, planOf(this.#steps), event);
@@ -257,13 +261,13 @@ export class Coordinator<Tx> {
 }
 
 /**
- * Keeps a transaction in the set until it has ended and the function has used its promise. So a
- * failure that the function ignores fails its step, and is no unhandled rejection.
+ * Keeps a transaction in `unseen` until it has settled and the step's function has awaited it. So a
+ * failure that the function ignores fails the step, instead of being an unhandled rejection.
  */
 function keptUntilSeen<T>(effect: Promise<T>, unseen: Set<Promise<unknown>>): Promise<T> {
   unseen.add(effect);
   effect.catch(() => undefined); // The function or its step gets it.
-  // `await` calls `then` only of what is no native promise.
+  // Not a native promise, because `await` would bypass the `then` of a native promise.
   const seen: Promise<T> = Object.create(Promise.prototype);
   // biome-ignore lint/suspicious/noThenProperty: it is meant to be awaited
   seen.then = (fulfilled, rejected) => {
@@ -272,7 +276,7 @@ function keptUntilSeen<T>(effect: Promise<T>, unseen: Set<Promise<unknown>>): Pr
   return seen;
 }
 
-/** The record exceeds its own limit, or that of a log with small segments. */
+/** Whether the record exceeds the size limit of sagas, or of a log with small segments. */
 function isTooLong(error: unknown): boolean {
   const codes = ['THEMIS_CONFIG_INVALID', 'THEMIS_BATCH_TOO_LARGE'] as const;
   return codes.some((code) => isThemisError(error, code));
@@ -295,7 +299,7 @@ async function callOf<Tx>(
   return kind === 'running' ? run(context) : must(compensate, 'a compensation')(context);
 }
 
-/** Is the record still as its owner left it? */
+/** Whether the stored record still has the fencing token and the runner of `own`. */
 function isTurnOf(own: SagaRecord, record: SagaRecord): boolean {
   return record.turn === own.turn && record.runner === own.runner;
 }

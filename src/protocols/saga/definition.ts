@@ -3,10 +3,10 @@ import type { Transcoder } from 'abstract-level';
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 
-/** As abstract-level types values in JSON. */
+/** A JSON value, as abstract-level types it. */
 export type Json = Transcoder.KnownEncodingOutput<'json'>;
 
-/** As those of `db.transaction`. */
+/** These options mean the same as in `db.transaction`. */
 export interface StepTransactionOptions {
   readonly timeoutMs?: number;
   readonly attemptsMax?: number;
@@ -18,16 +18,16 @@ export interface StepTransactionOptions {
 export interface SagaContext<Input, Results, Tx> {
   readonly id: string;
   readonly input: Input;
-  /** Of the steps that have returned. */
+  /** Results of the steps that have returned. */
   readonly results: Readonly<Partial<Results>>;
   /** The same each time this function is called for this saga: an idempotency key for services. */
   readonly key: string;
   /** Fires when the function takes too long, the saga is taken over, or the database closes. */
   readonly signal: AbortSignal;
   /**
-   * Runs a transaction that takes effect once, however often this function is called, and returns
-   * its result; a repeated call gets that after a round trip through JSON. In `compensate` it runs
-   * only if that of `run` took effect. One for each function.
+   * Runs a transaction that takes effect once, however often this function is called. Returns its
+   * result; a repeated call gets the stored result, after a JSON round trip. In `compensate` it
+   * runs only if the transaction of `run` took effect. Each function may run one transaction.
    */
   transaction<T>(
     work: (tx: Tx) => Promise<T> | T,
@@ -42,7 +42,7 @@ export interface CompensationContext<Input, Results, Tx> extends SagaContext<Inp
 
 export interface SagaStep<Input, Results, Tx> {
   readonly name: string;
-  /** Its result must survive JSON. It may be called again after a crash, with the same key. */
+  /** Its result must be JSON. It may be called again after a crash, with the same `key`. */
   run(context: SagaContext<Input, Results, Tx>): unknown;
   /**
    * Undoes the effects that `run` had, or may have had: it is also called for the step that failed.
@@ -64,7 +64,7 @@ export interface SagaDefinition<Input, Results, Tx> {
 /** A step as the coordinator calls it, without the user's JSON types. */
 export type AnyStep<Tx> = SagaStep<unknown, Record<string, unknown>, Tx>;
 
-/** Longest time that a timer takes, in milliseconds. */
+/** The longest delay that a timer supports. */
 const timeoutMsMax = 2 ** 31 - 1;
 
 /** Throws THEMIS_CONFIG_INVALID. */
@@ -87,7 +87,7 @@ export function checkedSteps<Tx>(
   return definition.steps.map(ownStep);
 }
 
-/** Reads by name, since a step may inherit its fields, as from a class. */
+/** Copies a step field by field, because a class instance inherits its methods. */
 function ownStep<Tx>(step: AnyStep<Tx>): AnyStep<Tx> {
   const { name, run, compensate, attemptsMax, timeoutMs, isPivot } = step;
   return {
@@ -118,7 +118,7 @@ export function checkName(what: string, name: unknown): asserts name is string {
   if (typeof name !== 'string' || name.length === 0 || name.length > limits.sagaNameMax) {
     throw invalid(`${what} must be a string with a length of 1 to ${limits.sagaNameMax}.`);
   }
-  // Such halves would all be stored as one character.
+  // UTF-8 encodes every unpaired surrogate as U+FFFD, so different names would collide.
   if (/\p{Surrogate}/u.test(name)) throw invalid(`${what} contains half of a surrogate pair.`);
 }
 

@@ -6,8 +6,11 @@
  *   coordinator  calls the functions of one saga, and records their results
  *   sagas        all sagas of a database: begins, resumes and lists them
  *
- * Invariants: the record names a function before it is called; a process without the newest turn of
- * a record changes nothing; a saga leaves the open ones only completed or compensated.
+ * Invariants:
+ * - A saga's record names a function before that function is called.
+ * - A process without the record's current fencing token (`turn`) changes nothing.
+ * - A saga stays open until it is completed or compensated.
+ *
  * May import: base, config, io, telemetry.
  */
 export type {

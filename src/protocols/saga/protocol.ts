@@ -7,9 +7,9 @@
  *      v               v
  *   compensating 0 <- compensating 1      -> compensated
  *
- * A step that failed is compensated, too: its call may have taken effect. A function that has to
- * succeed is called again, and the saga is parked when it failed too often. So is a pivot that
- * may have taken effect and has no compensation.
+ * A step that failed is compensated, too: its call may have taken effect. Compensations and the
+ * steps after the pivot must succeed: they are retried, and too many failures park the saga. The
+ * same applies to a pivot without compensation that may have taken effect.
  */
 import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -33,17 +33,17 @@ interface FailedCall {
   readonly kind: 'failed';
   readonly error: string;
   readonly thrown?: ThrownError;
-  /** The function never ended: it timed out, or was lost with its process. */
+  /** The call may have taken effect: it timed out, or its process exited. */
   readonly isInDoubt?: boolean;
 }
 
 export type SagaEvent =
   /** The function returned. */
   | { readonly kind: 'answered'; readonly result: unknown }
-  /** The function returned, but its result is no JSON or too long. */
+  /** The function returned, but its result is not JSON or is too large. */
   | { readonly kind: 'unstorable'; readonly error: string }
   | FailedCall
-  /** The database closes in order: the interrupted call is not the function's fault. */
+  /** The database is closing cleanly, so the interrupted call does not count as a failure. */
   | { readonly kind: 'released' }
   /** Another process takes over: the last call may have taken effect or not. */
   | { readonly kind: 'claimed' }
@@ -117,7 +117,7 @@ function answered(
   return {
     state: isLast ? { kind: 'completed' } : at('running', step + 1),
     results: { ...results, [name]: result },
-    // A later version of the program may register another pivot.
+    // Stored, because a later version of the application may register another pivot.
     ...(isPivot && { isPastPivot: true }),
   };
 }
@@ -140,7 +140,10 @@ function failed(
   return { state: compensatingFrom(step, plan), error, thrown };
 }
 
-/** A call may have taken effect. If nothing can undo that, no later failure turns the saga back. */
+/**
+ * For a call that may have taken effect: if it is a pivot without compensation, the saga must never
+ * compensate.
+ */
 function doubtOf({ kind, step }: CalledState, plan: readonly StepPlan[]): Partial<SagaRecord> {
   const isFinal = plan[step]?.isPivot === true && !plan[step].isCompensated;
   return kind === 'running' && isFinal ? { isPastPivot: true } : {};
@@ -150,7 +153,7 @@ function hasPivot(plan: readonly StepPlan[], steps: number): boolean {
   return plan.slice(0, steps).some(({ isPivot }) => isPivot);
 }
 
-/** The last step up to this one that can be compensated. */
+/** Starts compensating at the last step up to `step` that has a compensation. */
 function compensatingFrom(step: number, plan: readonly StepPlan[]): SagaState {
   const next = plan.slice(0, step + 1).findLastIndex(({ isCompensated }) => isCompensated);
   return next < 0 ? { kind: 'compensated' } : at('compensating', next);

@@ -5,7 +5,7 @@ import { isCalled } from './protocol.js';
 import type { SagaRecords } from './saga-database.js';
 import { decodeRecord, encodeRecord, endedKey, openKey, type SagaRecord } from './saga-record.js';
 
-/** Null when there is none, or it has ended. */
+/** Null if the saga does not exist or has ended. */
 export async function readOpen(records: SagaRecords, id: string): Promise<SagaRecord | null> {
   const bytes = await records.get(openKey(id));
   return bytes === undefined ? null : decodeRecord(bytes);
@@ -19,7 +19,7 @@ export async function readAny(records: SagaRecords, id: string): Promise<SagaRec
   return bytes === undefined ? null : decodeRecord(bytes);
 }
 
-/** The record of an ended saga moves to another key, and expires. */
+/** Stores the record. When the saga has ended, the record moves to another key and gets a TTL. */
 export function writeRecord(
   records: SagaRecords,
   record: SagaRecord,

@@ -1,4 +1,4 @@
-/** Counts of sagas on their way from the client that runs them to the metrics of a node. */
+/** Forwards saga metrics from the client that runs the sagas to a node. */
 import { ThemisError } from '../../runtime/base/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import type { SagaMeter } from './saga-metrics.js';
@@ -7,11 +7,15 @@ export type SagaCount =
   | readonly ['called', ...Parameters<SagaMeter['called']>]
   | readonly ['stopped', ...Parameters<SagaMeter['stopped']>];
 
-/** Events that one call carries, and how long the first of them waits for others. */
+/** Maximum events in one call, and how long the first event waits for more. */
 const eventsMax = 1_000;
 const gatherMs = 100;
 
-/** Counts in a meter of its own, and sends the same in batches. A batch that fails is dropped. */
+/**
+ * Counts events locally, and also sends them in batches. A batch that fails is dropped.
+ *
+ * Invariant: at most `eventsMax` events are buffered; a node refuses a larger batch.
+ */
 export class ReportedSagas implements SagaMeter {
   readonly #own: SagaMeter;
   readonly #timers: Timers;
@@ -37,14 +41,14 @@ export class ReportedSagas implements SagaMeter {
   stopped(...event: Parameters<SagaMeter['stopped']>): void {
     this.#own.stopped(...event);
     this.#add(['stopped', ...event]);
-    // The process may exit after its saga, and a timer would not keep it.
+    // Flush now: the process may exit after its saga, and the timer would not keep it alive.
     this.#timers.defer(() => void this.flush());
   }
 
   /** Never rejects. */
   flush(): Promise<void> {
     const events = this.#events.splice(0);
-    // A released node lacks the call; the client's own metrics have the counts.
+    // A node of 0.1.0b lacks the call; the client's own metrics still have the counts.
     if (events.length > 0) this.#sent = this.#send(events).catch(() => undefined);
     return this.#sent;
   }

@@ -11,7 +11,7 @@ export interface SagaRecords {
 export interface SagaDatabase<Tx> {
   /** Runs `work` as a transaction on records. It may run several times. */
   update<T>(work: (records: SagaRecords) => Promise<T>): Promise<T>;
-  /** The same, together with the keys of users: `withTx` calls their callback. */
+  /** Like `update`, but `withTx` runs a user's callback in the same transaction. */
   transaction<T>(
     work: (records: SagaRecords, withTx: <R>(callback: (tx: Tx) => R) => R) => Promise<T>,
     options?: StepTransactionOptions,

@@ -50,5 +50,5 @@ export function defineSagaMetrics(arena: MetricsArena): SagaMeter {
   };
 }
 
-/** For a store whose metrics are those of another process. */
+/** Counts nothing; for a store whose metrics are kept by another process. */
 export const silentSagaMeter: SagaMeter = { called: () => undefined, stopped: () => undefined };

@@ -1,7 +1,4 @@
-/**
- * The durable record of a saga, as JSON in the store: all that another process needs to continue
- * it.
- */
+/** The durable record of a saga, as JSON: everything that another process needs to resume it. */
 import { bufferOf, KiB, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { invalid } from './definition.js';
@@ -12,18 +9,18 @@ export type Direction = 'running' | 'compensating';
 export interface ThrownError {
   readonly name: string;
   readonly code?: string | number;
-  /** Where its message begins in `error`, behind the name of the step. */
+  /** Offset of the message within `error`, after the name of the step. */
   readonly messageAt?: number;
 }
 
 export type SagaState =
   | {
       readonly kind: Direction;
-      /** Position of the step whose function is called, or was when the process ended. */
+      /** Index of the step whose function is being called, or was when the process exited. */
       readonly step: number;
       /** Failed calls of the function. */
       readonly failures: number;
-      /** Consecutive calls that were lost with their process. */
+      /** Consecutive calls during which the process exited. */
       readonly lost: number;
     }
   | {
@@ -35,10 +32,10 @@ export type SagaState =
     }
   | { readonly kind: 'completed' | 'compensated' };
 
-/** The effect of a step's transactions: that of `run`, then that of `compensate`. */
+/** Records that a step's transaction committed: `done` in `run`, `undone` in `compensate`. */
 export interface Effect {
   readonly kind: 'done' | 'undone';
-  /** Of the last one. */
+  /** The result of that transaction. */
   readonly result?: unknown;
 }
 
@@ -46,26 +43,24 @@ export interface SagaRecord {
   readonly id: string;
   readonly name: string;
   readonly input: unknown;
-  /** Names of the steps when it began. */
+  /** Names of the steps that were registered when the saga began. */
   readonly steps: readonly string[];
   readonly state: SagaState;
-  /** Why it began to compensate. */
+  /** The failure that made the saga compensate. */
   readonly error: string | null;
-  /** Absent if no function threw, and in records of earlier releases. */
+  /** Absent if no function threw, and in records of 0.1.0b. */
   readonly thrown?: ThrownError | undefined;
-  /** Set when the pivot has or may have taken effect. Earlier releases did not set it. */
+  /** Set when the pivot has or may have taken effect. 0.1.0b did not set it. */
   readonly isPastPivot?: boolean;
-  /** By the names of the steps. */
+  /** Results by step name. */
   readonly results: Readonly<Record<string, unknown>>;
   readonly effects: Readonly<Record<string, Effect>>;
-  /**
-   * Fencing token: grows with every change of the state, and writes with an old one are refused.
-   */
+  /** Fencing token: grows with every change of state. Writes with an old token are refused. */
   readonly turn: number;
-  /** The process that runs it; `beats` counts that process's heartbeats. */
+  /** The process that runs the saga; `beats` counts that process's heartbeats. */
   readonly runner: string;
   readonly beats: number;
-  /** In milliseconds since 1970, by the clock of the process that began it. */
+  /** Start time in milliseconds since 1970, by the clock of the process that began the saga. */
   readonly begunMs: number;
 }
 
@@ -79,12 +74,12 @@ export function newRecord(
   return { ...own, state, error: null, results: {}, effects: {}, turn: 1, beats: 0 };
 }
 
-/** Room reserved for a saga's own notes: why a step failed, and counters. */
+/** Space reserved in a record for bookkeeping: error messages and counters. */
 const notesBytesMax = 16 * KiB;
 
 /**
- * Throws THEMIS_CONFIG_INVALID when it has grown too long. A saga that users have filled can still
- * compensate: `notes` are changes without input or results.
+ * Throws THEMIS_CONFIG_INVALID if the record is too large. A change of `notes`, which adds no input
+ * or results, may use the reserved space, so that a full saga can still compensate.
  */
 export function encodeRecord(record: SagaRecord, change: 'data' | 'notes'): Buffer {
   const bytes = Buffer.from(JSON.stringify(record));
@@ -112,7 +107,7 @@ export function jsonOf(what: string, value: unknown): unknown {
   }
 }
 
-/** Positions in the store. Both of a saga are in one slot, so that a transaction has them both. */
+/** Keys of the records. A saga's two keys share a hash tag, so they are in the same shard. */
 export const openPrefix = 'open/';
 export const openKey = (id: string): string => `${openPrefix}{${id}}`;
 export const endedKey = (id: string): string => `ended/{${id}}`;

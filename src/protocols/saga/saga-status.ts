@@ -11,18 +11,18 @@ export interface SagaStatus {
   readonly name: string;
   /** `parked`: it cannot continue until it is resumed; see `error`. */
   readonly state: SagaState['kind'];
-  /** The step whose function is called, or was last; null at the end. */
+  /** The current step, or the step at which the saga is parked; null once it has ended. */
   readonly step: string | null;
-  /** Calls of that function that failed. */
+  /** Failed calls of the current step's function. */
   readonly failures: number;
-  /** Why it is parked, or why it began to compensate. */
+  /** Why the saga is parked, or why it began to compensate. */
   readonly error: string | null;
   /** The `code` of that error, if it has one. */
   readonly errorCode: string | number | null;
   readonly input: unknown;
-  /** By the names of the steps. */
+  /** Results by step name. */
   readonly results: Readonly<Record<string, unknown>>;
-  /** When it began, in milliseconds since 1970. */
+  /** Start time, in milliseconds since 1970. */
   readonly begunMs: number;
 }
 

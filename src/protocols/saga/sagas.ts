@@ -3,7 +3,8 @@
  * unfinished, as soon as their functions are registered again.
  *
  * Where several processes use one database, each writes heartbeats to its sagas. Clocks are not
- * compared: a saga is abandoned when a process has long seen it unchanged.
+ * compared: a process takes a saga over after it has seen the record unchanged for
+ * `sagaAbandonedMs`.
  */
 
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
@@ -41,7 +42,7 @@ export interface SagasDeps<Tx> extends Omit<CoordinatorDeps<Tx>, 'closing'>, Pic
 
 interface RunningSaga<Tx> {
   readonly coordinator: Coordinator<Tx>;
-  /** The record at the end, or null when another process has taken it over. */
+  /** Resolves with the final record, or with null if another process has taken the saga over. */
   readonly ended: Promise<SagaRecord | null>;
 }
 
@@ -51,6 +52,11 @@ interface SeenSaga {
   readonly sinceMs: number;
 }
 
+/**
+ * Invariants:
+ * - Scans run one at a time, and a scan claims one saga at a time.
+ * - Concurrent `run` calls with one id share one write of the first record.
+ */
 export class Sagas<Tx> {
   readonly #deps: SagasDeps<Tx>;
   readonly #closing: Closing;
@@ -61,7 +67,7 @@ export class Sagas<Tx> {
   /** The saga that the scan is claiming. */
   #claiming: { readonly id: string; readonly done: Promise<void> } | null = null;
   #seen: ReadonlyMap<string, SeenSaga> = new Map();
-  /** Scans when a saga becomes abandoned between two polls. */
+  /** Timer for an extra scan, when a saga will count as abandoned before the next poll. */
   #due: TimerHandle | null = null;
   #lastScan = Promise.resolve();
   /** A scan that is queued and has not begun. */
@@ -121,7 +127,7 @@ export class Sagas<Tx> {
     }
   }
 
-  /** Those that have not ended, in the order of their ids. */
+  /** Lists the unfinished sagas, ordered by id. */
   list(): Promise<SagaStatus[]> {
     return openSagas(this.#deps.database);
   }
@@ -147,9 +153,9 @@ export class Sagas<Tx> {
   }
 
   /**
-   * Interrupts the functions that run, and releases their sagas: the next process continues them
-   * without a wait, and counts no lost call. A saga that cannot be released in time is taken over
-   * as after a crash. `database` stays usable while the store closes.
+   * Interrupts the running functions and releases their sagas, so that the next process resumes
+   * them at once and does not count a crash. A saga that cannot be released in time is taken over
+   * as after a crash. `database` must stay usable while the store closes.
    */
   async close(database: Pick<SagaDatabase<Tx>, 'update'> = this.#deps.database): Promise<void> {
     const writes = new Map<string, Promise<unknown>>(this.#beginning);
@@ -214,13 +220,13 @@ export class Sagas<Tx> {
 
   /** Waits for a saga, whichever process runs it. */
   async #outcome(begun: SagaRecord): Promise<Record<string, unknown>> {
-    // Most sagas end soon, so the first looks at that of another process follow each other quickly.
+    // Poll quickly at first: most sagas end soon.
     for (let pauseMs = limits.sagaPollMs / 64; ; pauseMs *= 2) {
       const running = this.#running.get(begun.id);
       const record = running === undefined ? await this.#read(begun.id) : await running.ended;
       if (record !== null) {
         const { state, results } = record;
-        // Calls with one id share the record.
+        // Clone, because all callers with this id share the record.
         if (state.kind === 'completed') return structuredClone(results);
         if (!isCalled(state)) throw errorOf(record, running?.coordinator.cause);
       }
@@ -238,7 +244,7 @@ export class Sagas<Tx> {
   /** Heartbeats run independently, so that one unavailable shard does not delay the others. */
   #beat(): void {
     for (const { coordinator } of this.#running.values()) {
-      // The next heartbeat comes before another process would take the saga over.
+      // One failure is harmless: the next heartbeat comes before any takeover.
       coordinator.beat().catch(() => undefined);
     }
   }
@@ -315,7 +321,7 @@ export class Sagas<Tx> {
         };
     const claim = async (records: SagaRecords): Promise<SagaRecord | null> => {
       const record = await readOpen(records, seen.id);
-      // The answer to an earlier attempt was lost.
+      // An earlier attempt of this claim committed, but its answer was lost.
       if (record?.turn === seen.turn + 1 && record.runner === runner) return record;
       if (record?.turn !== seen.turn || record.runner !== seen.runner) return null;
       const next = { ...advance(record, planOf(steps), event), runner };

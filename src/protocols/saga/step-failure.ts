@@ -2,7 +2,7 @@
 import { messageOf } from '../../runtime/base/index.js';
 import type { ThrownError } from './saga-record.js';
 
-/** Two failures, escaped as JSON, must fit into the room that a record keeps for notes. */
+/** Two failures, escaped as JSON, must fit into a record's space for bookkeeping. */
 const errorCharactersMax = 1_000;
 const nameCharactersMax = 100;
 
@@ -25,7 +25,7 @@ export function storedFailure(
   };
 }
 
-/** Stands in for the application's own error, so it has that name and code, not those of Themis. */
+/** Replaces the application's original error, with that error's name and code. */
 export class RestoredError extends Error {
   constructor(error: string, { messageAt = 0, ...thrown }: ThrownError) {
     super(error.slice(messageAt));
@@ -33,7 +33,7 @@ export class RestoredError extends Error {
   }
 }
 
-/** None if a getter throws. */
+/** Returns no fields if a getter throws. */
 function fieldsOf(error: unknown): Record<string, unknown> {
   try {
     const { name, code, message } = Object(error);

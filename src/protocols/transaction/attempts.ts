@@ -1,4 +1,4 @@
-/** The attempts that a runner retries: at leaders in this process, or behind connections. */
+/** The interface between the runner and its attempts, whose leaders may be local or remote. */
 import { groupBy, ThemisError } from '../../runtime/base/index.js';
 import { staysWithShard } from '../../storage/state/index.js';
 import type { CommitProtocol } from './commit-protocol.js';
@@ -11,13 +11,13 @@ export interface AttemptDeps {
   readonly protocol: CommitProtocol;
   /** How long the callback may take, in milliseconds. */
   readonly timeoutMs: number;
-  /** Shards that the attempt before this one has touched. */
+  /** Shards that the previous attempt read or wrote. */
   readonly shardsBefore: readonly number[];
-  /** Of the attempt's turns at the leaders, by shard. */
+  /** The ticket of the attempt's turn at each shard leader, by shard. */
   readonly tickets: ReadonlyMap<number, number>;
-  /** Others wait for this attempt. */
+  /** True if the attempt has a turn, which makes other transactions on its keys wait. */
   readonly hasTurn: boolean;
-  /** Called when the commit is proposed: others may read its writes. */
+  /** Called when the commit is proposed, from when other transactions can read its writes. */
   readonly proposed: () => void;
 }
 
@@ -35,7 +35,7 @@ export interface RunningAttempt extends Attempt {
   endCallback(): void;
 }
 
-/** See participant/leader-turns.ts. */
+/** A reservation of keys at a shard leader: see participant/leader-turns.ts. */
 export interface LeaderTurn {
   readonly ticket: number;
   readonly leave: () => void;
@@ -43,13 +43,13 @@ export interface LeaderTurn {
 
 export interface Attempts<A extends RunningAttempt> {
   begin(deps: AttemptDeps): A;
-  /** Whether a turn may hold up all writes of a shard. A client's may not. */
+  /** Whether a turn may block all writes of a shard. False for remote clients. */
   readonly mayHoldShards: boolean;
-  /** Null when the shard's leader gives no turn now. */
+  /** Reserves the keys at the shard's leader. Null if no leader can grant that now. */
   takeTurn(shard: number, keys: Reads): Promise<LeaderTurn | null>;
 }
 
-/** A record that each shard has of its own goes to the shard of the first operation. */
+/** Groups operations by shard. A per-shard internal key goes to the first operation's shard. */
 export function writesByShard<T extends { readonly key: Uint8Array }>(
   operations: readonly T[],
   shards: { shardOf(key: Uint8Array): number },
@@ -77,7 +77,7 @@ export function writeConflict(cause?: unknown): ThemisError {
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
 }
 
-/** Under snapshot isolation, only these must be unchanged at the commit. */
+/** The keys that snapshot isolation validates at the commit: only the written keys. */
 export function writtenKeys(operations: readonly TransactionOperation[]): Reads {
   return { keys: operations.map(({ key }) => nameOf(key)), spans: [] };
 }

@@ -8,8 +8,8 @@ import { commitByMajority } from './coordinator/three-phase.js';
 import { commitOverShards } from './coordinator/two-phase.js';
 
 /**
- * `serializable`: all reads are unchanged at the commit. `snapshot`: all reads are of one moment,
- * and no other write has changed the transaction's written keys since then.
+ * - `serializable`: everything that the transaction read is unchanged at its commit.
+ * - `snapshot`: all reads see one point in time, and the written keys are unchanged since then.
  */
 export type Isolation = 'serializable' | 'snapshot';
 

@@ -1,5 +1,5 @@
 /**
- * transaction: serializable transactions over the stores of shards.
+ * transaction: transactions within one shard, and atomic commits over several.
  *
  *   transaction-runner   retries within a budget, and turns for attempts that conflicted
  *   transaction-attempt  one run of a callback: its reads, its own writes, its commit
@@ -10,9 +10,20 @@
  *   three-phase/         votes and elections of three-phase commit
  *   common/              locks, recent writes, log records and messages
  *
- * Invariants: a commit within a shard is one command, proposed in the tick in which its reads were
- * checked; one over several shards takes effect in all of them or in none; an attempt sees one
- * moment and its own writes; nothing is kept, and no write pays, while no transaction may be open.
+ * Terms:
+ *   attempt   one run of a transaction's callback; a conflict starts the next attempt
+ *   turn      a reservation of keys for a retry, so that the retry does not starve
+ *   part      the locks and writes that a cross-shard transaction has in one shard
+ *   home      the shard whose log decides a cross-shard transaction (Percolator's primary)
+ *   orphan    a part whose coordinator has failed or is too slow; the shards resolve it
+ *   name      a key as a latin1 string
+ *
+ * Invariants:
+ * - A commit within a shard is one command, proposed in the tick in which its reads were validated.
+ * - A cross-shard commit takes effect in all of its shards or in none.
+ * - An attempt sees one point in time, plus its own writes.
+ * - While no transaction is open, plain writes are neither recorded nor delayed.
+ *
  * May import: base, config, io, telemetry, codec, state.
  */
 

@@ -1,4 +1,4 @@
-/** A transaction's writes in a shard of this process, and the calls of its commit to that shard. */
+/** A cross-shard transaction's part in a local shard: passes the coordinator's calls to it. */
 
 import type { CommittingShard } from './common/cross-shard-commit.js';
 import type { LockedKeys } from './common/key-locks.js';
@@ -10,21 +10,21 @@ import type { ShardReads } from './shard-reads.js';
 import type { SeveralShards, TransactionShard } from './transaction-shard.js';
 import type { TransactionOperation } from './write-set.js';
 
-/** The same for all parts of a commit. */
+/** Shared by all parts of one commit. */
 export interface LocalPartDeps {
   readonly several: SeveralShards;
-  /** Throws when something has changed since the attempt began. */
+  /** Throws a conflict if any of `guarded` was written since the attempt began. */
   readonly check: (begun: ShardReads, guarded: Reads) => void;
-  /** How the shard logs the commit, or a part of one. */
+  /** Options for the write that logs the commit record or a staged part. */
   readonly options: WriteCheck;
-  /** See AttemptDeps. */
+  /** The ticket of the attempt's turn at each shard leader, by shard. */
   readonly tickets: ReadonlyMap<number, number>;
 }
 
 const done = Promise.resolve();
 const noSpans: Reads['spans'] = [];
 const noReads: Reads = { keys: [], spans: noSpans };
-/** Up to this many names are searched linearly. */
+/** Up to this many written keys, a linear search is cheaper than building a Set. */
 const searchedMax = 8;
 
 export class LocalPart implements CommittingShard {
@@ -108,7 +108,7 @@ export class LocalPart implements CommittingShard {
     try {
       return await shard.participant.ask(transaction, message);
     } catch (error) {
-      // The next leader continues where this one stopped.
+      // Votes are in the log, so the next leader can answer.
       if (!this.#begun.isLeaderLost) throw error;
       return several.peerOf(number).ask(transaction, message);
     }

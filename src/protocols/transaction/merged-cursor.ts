@@ -7,14 +7,15 @@ interface Source {
   readonly cursor: StoreCursor;
   buffer: StoreEntry[];
   at: number;
-  /** Entries to fetch next; 0 before the first ones. */
+  /** Number of entries to fetch next; 0 before the first fetch. */
   next: number;
   isDone: boolean;
 }
 
-/** Entries that are fetched from one shard at once. */
+/** Maximum entries in one fetch from a shard. */
 const fetchMax = 1000;
 
+/** Invariant: an entry is returned only while every unfinished shard has a buffered entry. */
 export class MergedCursor implements StoreCursor {
   readonly #sources: readonly Source[];
   readonly #isReverse: boolean;
@@ -85,8 +86,8 @@ function isEmpty({ isDone, at, buffer }: Source): boolean {
 }
 
 /**
- * Keys are mostly spread evenly, so a source first gives its share of `count`. Each further fetch
- * doubles the count: the scan is long, or the keys share a shard.
+ * Refills the empty buffers. Keys are usually spread evenly, so the first fetch from a shard asks
+ * only for its share of `count`. Each further fetch asks for twice as many.
  */
 async function fill(sources: readonly Source[], count: number): Promise<void> {
   const most = Math.min(count, fetchMax);
@@ -103,7 +104,7 @@ async function fill(sources: readonly Source[], count: number): Promise<void> {
   );
 }
 
-/** Of `count` entries from evenly filled shards, one has more than this in 1 of 700 scans. */
+/** A shard's share of `count` evenly spread entries, plus three standard deviations. */
 export function likelyShare(count: number, shards: number): number {
   const mean = count / shards;
   return shards === 1 ? count : Math.ceil(mean + 3 * Math.sqrt(mean));

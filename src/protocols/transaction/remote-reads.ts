@@ -6,7 +6,10 @@ import type { Reads } from './common/recent-writes.js';
 import type { TrackedRead, TrackRequest, VersionedReads } from './participant/shard-commits.js';
 import type { TransactionShard } from './transaction-shard.js';
 
-/** `shardNow` throws when the replica does not lead, or the shard has given slots away. */
+/**
+ * Reads keys for a remote transaction, and records later writes so that its commit can be
+ * validated. `shardNow` throws if this replica does not lead, or if a split has moved slots away.
+ */
 export async function trackedRead(
   shardNow: () => TransactionShard,
   request: TrackRequest,
@@ -70,8 +73,9 @@ export function namesOf({ keys, ranges, tracked }: VersionedReads): Reads {
 }
 
 /**
- * Calls `work`, at once if all reads are tracked. Its `check` throws THEMIS_TRANSACTION_CONFLICT if
- * any of the reads was overwritten, is locked or has expired.
+ * Validates the reads and calls `work`, synchronously if no stored versions must be compared.
+ * `work` gets a `check`, which throws THEMIS_TRANSACTION_CONFLICT if a value that was read is
+ * overwritten, locked or expired.
  */
 export async function whileUnchanged(
   shard: TransactionShard,

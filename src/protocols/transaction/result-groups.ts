@@ -5,9 +5,10 @@
  * syncs one group while the next one computes.
  */
 
-/** So many short transactions compute for about as long as a fast disk syncs. */
+/** This many short transactions take about as long to compute as one sync of a fast disk. */
 const resultGroupSize = 32;
 
+/** Invariant: results are held back only while the current group is full. */
 export class ResultGroups {
   readonly #endOfTurn: (task: () => void) => void;
   readonly #held: (() => void)[] = [];

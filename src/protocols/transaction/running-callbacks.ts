@@ -3,6 +3,7 @@ import { assert, ThemisError } from '../../runtime/base/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import type { RunningAttempt } from './attempts.js';
 
+/** Invariant: each index of `#running` either holds a callback or is listed once in `#free`. */
 export class RunningCallbacks {
   readonly #timers: Timers;
   /**
@@ -16,7 +17,7 @@ export class RunningCallbacks {
     this.#timers = timers;
   }
 
-  /** Ends all attempts whose callbacks run. */
+  /** Aborts every attempt whose callback is still running. */
   interrupt(error: ThemisError): void {
     for (const running of [...this.#running]) running?.interrupt(error);
   }
@@ -37,7 +38,7 @@ export class RunningCallbacks {
       };
       const running = new RunningCallback(attempt, resolve, reject, ended);
       const timer = this.#timers.after(timeoutMs, () => running.interrupt(outOfTime(timeoutMs)));
-      // Before the callback runs: it may end the store in its first step.
+      // Register first: the callback may close the store synchronously.
       this.#running[place] = running as RunningCallback<unknown>;
       callback(attempt).then(running.returned, running.threw);
     });

@@ -1,6 +1,6 @@
 /**
- * An attempt's reads of one shard, all at the version that was newest when it began there. A later
- * write to a key or range that was read ends the attempt.
+ * An attempt's reads of one shard. All of them are at the version that was newest when the attempt
+ * first used the shard. A later write to a key or range that was read is a conflict.
  */
 import type { far, HasExpired } from '../../storage/state/index.js';
 import { type KeySpan, keyOf } from './common/key-span.js';
@@ -36,7 +36,7 @@ export class ShardReads implements Reads {
     return this.shard.getMany(names.map(keyOf), hasExpired);
   }
 
-  /** The value if it is in memory, or `far`. */
+  /** Returns the value synchronously if it is in memory; otherwise `far`. */
   getNear(name: string, key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far {
     return this.shard.getNear(name, key, hasExpired);
   }
@@ -62,13 +62,13 @@ export class ShardReads implements Reads {
     return this.#leads(ballot) && recentWrites.isKeyUnchanged(this.#reader.version, name);
   }
 
-  /** False when another leader may have written, too. */
+  /** True if none of `reads` was written since the attempt began. False after a leader change. */
   isUnchanged(reads: Reads): boolean {
     const { ballot, recentWrites } = this.shard;
     return this.#leads(ballot) && recentWrites.isUnchanged(this.#reader.version, reads);
   }
 
-  /** The ballot is negative when the shard's key ranges changed after the attempt found it. */
+  /** The ballot is negative if a split has changed the shard's keys since the attempt opened it. */
   #leads(ballot: number): boolean {
     return ballot === this.#ballot && ballot >= 0;
   }

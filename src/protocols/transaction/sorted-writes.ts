@@ -1,7 +1,10 @@
 /**
- * The writes of a transaction in the order of their keys, for its cursors. They lie in sorted runs
- * that never change, each more than twice as long as the next newer one. So a cursor sees the
- * writes as of its creation without a copy, and a write is merged a logarithmic number of times.
+ * A transaction's writes in key order, for its cursors. They are kept in sorted runs, as in an LSM
+ * tree, so each write is merged a logarithmic number of times.
+ *
+ * Invariants:
+ * - A run is immutable, so a cursor sees the writes as of its creation without a copy.
+ * - Each run is more than twice as long as the next newer run.
  */
 
 import { lowerBound } from '../../runtime/base/index.js';
@@ -11,7 +14,7 @@ import { isAboveRange, isBelowRange, isInRange } from './common/key-span.js';
 /** A write as the transaction's own cursors see it. */
 export interface OwnEntry {
   readonly name: string;
-  /** Null for a deletion. Not to be changed. */
+  /** Null for a deletion. The bytes are shared and must not be modified. */
   readonly value: Uint8Array | null;
 }
 
@@ -21,7 +24,7 @@ export class SortedWrites {
   /** Oldest first. */
   readonly #runs: SortedRun[] = [];
 
-  /** Takes writes of different keys, which replace the earlier ones. */
+  /** Adds writes with distinct keys; each replaces any earlier write of its key. */
   add(entries: OwnEntry[]): void {
     if (entries.length === 0) return;
     let run: SortedRun = entries.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -38,7 +41,7 @@ export class SortedWrites {
   }
 }
 
-/** The entries of a run from `low` up to `end` are in the range; `at` is the next one. */
+/** The indexes from `low` up to `end` (exclusive) are in the range; `at` is the next to read. */
 interface RunPosition {
   readonly run: SortedRun;
   readonly low: number;
@@ -46,7 +49,7 @@ interface RunPosition {
   at: number;
 }
 
-/** Goes through the writes in a range, in the range's direction. */
+/** Iterates over the writes in a range, in the range's direction. */
 export class OwnCursor {
   /** Undefined at the end. */
   current: OwnEntry | undefined;
@@ -85,7 +88,7 @@ export class OwnCursor {
     this.#findCurrent();
   }
 
-  /** Of equal keys, that of the newest run counts. */
+  /** If several runs have the key, the newest run wins. */
   #findCurrent(): void {
     let first: OwnEntry | undefined;
     for (const { run, low, end, at } of this.#positions) {
@@ -99,7 +102,7 @@ export class OwnCursor {
   }
 }
 
-/** The place from which on `isPast` holds; the run's length if it never does. */
+/** The first index at which `isPast` holds; the run's length if there is none. */
 function firstOf(run: SortedRun, isPast: (name: string) => boolean): number {
   return lowerBound(0, run.length, (at) => !isPast((run[at] as OwnEntry).name));
 }

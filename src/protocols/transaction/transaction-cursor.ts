@@ -1,6 +1,9 @@
 /**
  * A transaction's cursor: the store's entries merged with the transaction's own writes, both as of
- * its creation. Its span covers everything that it has read, gaps included.
+ * the cursor's creation.
+ *
+ * Invariant: the tracked spans cover every fetched entry and the gaps between entries, so a phantom
+ * insert is a conflict.
  */
 import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -19,9 +22,9 @@ export interface TransactionCursorDeps {
   /** Opens the cursor of the store; called by the first read. */
   readonly open: () => Promise<StoreCursor>;
   readonly range: KeyRange;
-  /** Over the transaction's writes in the range. */
+  /** Cursor over the transaction's own writes in the range. */
   readonly own: OwnCursor;
-  /** A span that the cursor extends as it reads; it counts as read from then on. */
+  /** Adds a span to the transaction's reads. The cursor extends that span as it advances. */
   readonly track: (span: KeySpan) => void;
   /** Called after each read with the added span; throws when that span was written meanwhile. */
   readonly check: (span: KeySpan) => void;
@@ -29,11 +32,11 @@ export interface TransactionCursorDeps {
 }
 
 export class TransactionCursor implements StoreCursor {
-  /** The end of the transaction closes the cursor, too. */
+  /** Called when the cursor closes, which the end of its transaction also causes. */
   onClose: () => void = () => undefined;
   readonly #deps: TransactionCursorDeps;
   readonly #isReverse: boolean;
-  /** Where the next read begins; null stands for the end of all keys. */
+  /** The key at which the next fetch begins; null means after the last key. */
   #from: string | null;
   #span: KeySpan | null = null;
   #cursor: StoreCursor | null = null;
@@ -53,10 +56,10 @@ export class TransactionCursor implements StoreCursor {
   async nextv(count: number): Promise<StoreEntry[]> {
     const entries: StoreEntry[] = [];
     let hidden = 0;
-    // Only stored entries count: the transaction's own are in memory anyway.
+    // Only stored entries count toward the byte limit: own writes are in memory anyway.
     for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes; ) {
       if (this.#storedAt === this.#stored.length && !this.#isDone) {
-        // Doubles while own deletes hide what it reads: a fetch may be a round trip.
+        // Fetch more while own deletes hide the stored entries: each fetch may be a round trip.
         await this.#fetch(Math.max(count - entries.length, hidden));
       }
       const stored = this.#stored[this.#storedAt];
@@ -119,7 +122,7 @@ export class TransactionCursor implements StoreCursor {
     return cursor;
   }
 
-  /** Everything up to the last entry was read; without one, everything up to the end. */
+  /** Tracks the keys up to `last` as read; without `last`, up to the end of the range. */
   #extendSpan(last: string | undefined): void {
     const { range, track, check } = this.#deps;
     const { low, high } = spanOf(range);

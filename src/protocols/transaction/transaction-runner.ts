@@ -3,10 +3,10 @@
  * is used up.
  *
  *   attempt 1        does not wait
- *   from attempt 2   takes a turn on the keys that it has touched (transaction-turns.ts)
+ *   from attempt 2   takes a turn on the keys that it has touched, within this process
  *   from attempt 6   also takes turns on them at their leaders (participant/leader-turns.ts), so
  *                    that plain writes and other processes wait, too
- *   from attempt 11  in this process on all keys of its shards: each run may meet another key
+ *   from attempt 11  reserves its whole shards if they are local: each run may touch other keys
  */
 import { assert, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -24,13 +24,13 @@ export interface TransactionRunnerDeps<A extends RunningAttempt> {
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
-  /** Absent in clusters, where more groups would cost more rounds. */
+  /** Absent in clusters, where more groups of results would cost more consensus rounds. */
   readonly groups?: ResultGroups;
   /** Called when an attempt under snapshot isolation conflicts. */
   readonly conflicted?: (() => void) | undefined;
 }
 
-/** Turns that an attempt takes after a conflict. */
+/** The turns that a retry holds: in this process, and at the shard leaders. */
 interface Turn {
   readonly shardsBefore: readonly number[];
   readonly tickets: ReadonlyMap<number, number>;
@@ -39,7 +39,10 @@ interface Turn {
 
 /** State of one transaction across its attempts. */
 interface RetryState {
-  /** False once it held up writers for too long: it may be waiting for a writer that it blocks. */
+  /**
+   * False once a turn at a leader has timed out: the callback may be waiting for a write that the
+   * turn blocks.
+   */
   mayHoldOthers: boolean;
 }
 
@@ -47,6 +50,11 @@ const allKeys: Reads = { keys: [], spans: [{ low: '', high: null }] };
 const noTickets: Turn['tickets'] = new Map();
 const noTurn: Turn = { shardsBefore: [], tickets: noTickets, leave: () => undefined };
 
+/**
+ * Invariants:
+ * - At most `transactionsAtOnce` transactions run, and others wait only at that limit.
+ * - The runner keeps the process alive exactly while a transaction runs.
+ */
 export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implements Transactions {
   readonly #deps: TransactionRunnerDeps<A>;
   readonly #turns: TransactionTurns;
@@ -99,7 +107,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     }
   }
 
-  /** Ends the attempts that run, unless their commit is proposed. */
+  /** Aborts the running attempts, except those whose commit is already proposed. */
   close(): void {
     const message = 'The database was closed during the transaction; nothing was written.';
     this.#closed = new ThemisError('THEMIS_CLOSED', message);

@@ -1,4 +1,4 @@
-/** Interface of the stores below transactions. */
+/** The interface that transactions need from the stores of shards. */
 import type { far, HasExpired, KeyRange, StoreCursor } from '../../storage/state/index.js';
 import type { KeyLocks } from './common/key-locks.js';
 import type { Reader, RecentWrites } from './common/recent-writes.js';
@@ -11,7 +11,7 @@ import type { TransactionOperation } from './write-set.js';
 
 /** The store of one shard, at the replica that leads it. */
 export interface TransactionShard {
-  /** The ballot under which this replica may propose; changes when another may have proposed. */
+  /** The ballot under which this replica leads. It changes with every change of leadership. */
   readonly ballot: number;
   readonly recentWrites: RecentWrites;
   readonly locks: KeyLocks;
@@ -20,7 +20,10 @@ export interface TransactionShard {
   readonly recorded: RecordedFor;
   /** The newest version, which may not be committed yet. */
   readonly proposedVersion: number;
-  /** A version, and a monotonic time by which it was committed: when this replica began to lead. */
+  /**
+   * The start of this replica's leadership: a version, and a monotonic time by which that version
+   * was committed.
+   */
   term(): Promise<{ readonly version: number; readonly sinceMs: number }>;
   /** Records writes from now on, until `recentWrites.end`. */
   beginTransaction(): Reader;
@@ -30,9 +33,9 @@ export interface TransactionShard {
    * locked by a cross-shard transaction is read after that transaction ends.
    */
   getMany(keys: readonly Uint8Array[], hasExpired: HasExpired): Promise<(Buffer | undefined)[]>;
-  /** The value that `getMany` gives, if it is in memory; otherwise `far`. */
+  /** Returns the value synchronously if it is in memory; otherwise `far`. */
   getNear(name: string, key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far;
-  /** The time by which values expire, in milliseconds since 1970. */
+  /** The wall time against which expiry is checked, in milliseconds since 1970. */
   readonly wallMs: number;
   /** Resolves when everything up to `version` is committed. */
   whenCommitted(version: number): Promise<void>;
@@ -44,7 +47,7 @@ export interface TransactionShard {
   versionOf(key: Uint8Array, hasExpired: HasExpired): Promise<number>;
   /** Whether a key of the range was, or may have been, written after `version`. */
   hasChanged(range: KeyRange, version: number): Promise<boolean>;
-  /** The committed state. */
+  /** Iterates over the committed state only. */
   iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor;
   /** Writes an atomic batch, unless the check refuses it. */
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void>;
@@ -55,7 +58,7 @@ export interface TransactionShards {
   shardOf(key: Uint8Array): number;
   /** Number of the shard that holds all keys of a range, or null when there are several. */
   shardOfRange(range: KeyRange): number | null;
-  /** The replica that leads the shard, as far as is known. */
+  /** Returns the shard's last known leader. */
   open(shard: number): Promise<TransactionShard> | TransactionShard;
   /** Writes an atomic batch at `leader`, unless the check refuses it. */
   write(
@@ -64,7 +67,7 @@ export interface TransactionShards {
     operations: readonly TransactionOperation[],
     check: WriteCheck,
   ): Promise<void>;
-  /** Absent where there is one shard, which has the number 0. */
+  /** Absent in a store with a single shard, whose number is 0. */
   readonly several?: SeveralShards;
 }
 
@@ -72,13 +75,13 @@ export interface TransactionShards {
 export interface SeveralShards {
   /** Numbers of all shards that hold keys. */
   all(): readonly number[];
-  /** A unique name for a transaction whose home is this shard. */
+  /** Returns a unique name for a transaction that the shard `home` decides. */
   nameAt(home: number, leader: TransactionShard): Promise<string> | string;
-  /** The shard at whichever replica leads it. */
+  /** Returns a proxy that sends calls to the shard's current leader. */
   peerOf(shard: number): TransactionPeer;
   /**
-   * Calls `write`, which logs a commit, or a part of one, at the leader of a shard. When that
-   * leader is lost before it answers, the next leader reports whether it was written.
+   * Calls `write`, which logs a commit record or a staged part at the shard's leader. If that
+   * leader is lost before it answers, asks the next leader whether the write was committed.
    */
   decide(
     shard: number,

@@ -1,8 +1,11 @@
 /**
- * Turns of transactions that met a conflict. The first attempt of a transaction does not wait.
- * After a conflict it takes a turn on the keys that it has touched: later turns on any of them wait
- * for its end, and so do first attempts before they commit there. A turn enters all of its keys at
- * once, so there is no deadlock, and expires after a timeout.
+ * Orders the retries of conflicting transactions within this process. After a conflict, a
+ * transaction takes a turn on the keys that it touched. Later turns on any of these keys wait until
+ * that turn ends, and first attempts wait before they commit.
+ *
+ * Invariants:
+ * - A turn joins the queues of all its keys at once, so turns cannot deadlock.
+ * - A turn ends after `transactionTurnMs` at the latest.
  */
 import { Deferred, KeyOrder } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';

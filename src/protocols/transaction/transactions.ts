@@ -1,10 +1,10 @@
-/** Transactions as their callers see them, in this process or over a connection. */
+/** The interface of transactions, for callers in this process and behind a connection. */
 import { limits } from '../../runtime/config/index.js';
 import type { far, KeyRange, StoreCursor } from '../../storage/state/index.js';
 import type { ProtocolName } from './common/cross-shard-commit.js';
 import type { TransactionOperation } from './write-set.js';
 
-/** One run of a callback. */
+/** One run of a transaction's callback, with its reads and its buffered writes. */
 export interface Attempt {
   /** False once the callback may no longer use it. */
   readonly isOpen: boolean;
@@ -12,7 +12,7 @@ export interface Attempt {
   readonly operations: TransactionOperation[];
   get(key: Uint8Array): Promise<Buffer | undefined>;
   getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
-  /** The value if it is in memory, or `far`: then `get` reads it. Absent in other processes. */
+  /** Local attempts only: the value if it is in memory, else `far`, which means "use `get`". */
   getNear?(key: Uint8Array): Buffer | undefined | typeof far;
   /** Version of the stored value, 0 for none; this transaction's own writes have none yet. */
   versionOf(key: Uint8Array): Promise<number>;
@@ -21,12 +21,12 @@ export interface Attempt {
   /** Entries as of this call, including the transaction's own writes. */
   iterate(range: KeyRange): StoreCursor;
   write(operations: readonly TransactionOperation[]): void;
-  /** Commits `operations`: those of `write`, possibly changed by hooks. */
+  /** Commits `operations`, which are the buffered writes as hooks have changed them. */
   commit(operations: readonly TransactionOperation[]): Promise<void>;
 }
 
 export interface TransactionBudget {
-  /** Per attempt, in milliseconds, not counting the wait for its turn. */
+  /** Time limit of each attempt, excluding the wait for a turn. */
   readonly timeoutMs: number;
   readonly attemptsMax: number;
 }
@@ -43,11 +43,10 @@ export interface TransactionWork<T, A = Attempt> {
   readonly commit: (attempt: A) => Promise<void>;
   /** Default: `defaultProtocol`. */
   readonly protocol?: ProtocolName;
-  /** It can spoil no other transaction's turn, so its first attempt waits for none. */
+  /** A read-only transaction causes no conflicts, so it need not wait for the turns of others. */
   readonly isReadOnly?: boolean;
 }
 
-/** A transaction that only reads. */
 export function readingWork<T>(run: (attempt: Attempt) => Promise<T>): TransactionWork<T> {
   return { run, commit: (attempt) => attempt.commit([]), isReadOnly: true };
 }
@@ -59,6 +58,6 @@ export interface Transactions {
    * THEMIS_DEADLINE_EXCEEDED when `run` took too long. Nothing is written then.
    */
   run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T>;
-  /** Ends the attempts that run, unless their commit is under way. */
+  /** Aborts the running attempts, except those that are already committing. */
   close(): void;
 }

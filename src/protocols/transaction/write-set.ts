@@ -15,10 +15,11 @@ export type TransactionOperation =
     }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
+/** Invariant: the set owns copies of all keys and values, and `#bytes` is their total length. */
 export class WriteSet {
   readonly #operations = new Map<string, TransactionOperation>();
   #bytes = 0;
-  /** Kept from the first cursor on. `unsorted`: the keys that were written since the last one. */
+  /** Null until the first cursor is opened. `unsorted`: keys written since the latest cursor. */
   #order: { readonly sorted: SortedWrites; readonly unsorted: Set<string> } | null = null;
 
   get size(): number {
@@ -65,7 +66,7 @@ export class WriteSet {
     return operation.type === 'del' ? null : Buffer.from(operation.value);
   }
 
-  /** When a value that was written expires; undefined for never, or when it was not written. */
+  /** Expiry time of a written value; undefined if it has none, or if the key was not written. */
   expiryOf(name: string): number | undefined {
     const operation = this.#operations.get(name);
     return operation?.type === 'put' ? operation.expiresMs : undefined;
@@ -75,7 +76,7 @@ export class WriteSet {
     return [...this.#operations.values()];
   }
 
-  /** Over the writes in a range, as they are now. */
+  /** Returns a cursor over the current writes in a range. It does not see later writes. */
   cursor(range: KeyRange): OwnCursor {
     const names = this.#order?.unsorted ?? this.#operations.keys();
     const sorted = this.#order?.sorted ?? new SortedWrites();

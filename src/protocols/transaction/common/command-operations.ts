@@ -17,7 +17,7 @@ import {
 } from '../../../storage/state/index.js';
 
 export type CommandOperation =
-  /** The value of a blob is its manifest. */
+  /** For a blob, `value` is the manifest of its fragments. */
   | {
       readonly type: 'put' | 'blob';
       readonly key: Uint8Array;
@@ -28,7 +28,10 @@ export type CommandOperation =
   | {
       readonly type: 'del';
       readonly key: Uint8Array;
-      /** Deletes only a value that expires at this time. All operations of such a batch have one. */
+      /**
+       * Set when expired values are swept: deletes the key only if it has exactly this expiry time.
+       * A batch has it on all operations or on none.
+       */
       readonly expiresMs?: number | undefined;
     };
 
@@ -45,7 +48,7 @@ export function commandOperationBytes(operation: CommandOperation): number {
   return operationBytes(operation.key.length, timeBytes + valueBytes);
 }
 
-/** Writes one operation after the header of a command; returns where the next one goes. */
+/** Encodes one operation at `offset`; returns the offset of the next operation. */
 export function writeCommandOperation(
   memory: Uint8Array,
   offset: number,
@@ -58,7 +61,7 @@ export function writeCommandOperation(
     : writeExpiringOperation(memory, offset, kinds[type], key, value, expiresMs);
 }
 
-/** Returns where the command ends. */
+/** Encodes a command at `offset`; returns the offset of its end. */
 export function writeCommand(
   memory: Uint8Array,
   offset: number,
@@ -69,7 +72,7 @@ export function writeCommand(
   return at;
 }
 
-/** Keys and values are views. */
+/** Decodes a command. The returned keys and values are views into `memory`. */
 export function readCommand(memory: Uint8Array, offset: number): CommandOperation[] {
   const operations: CommandOperation[] = [];
   let at = offset + commandHeaderBytes;

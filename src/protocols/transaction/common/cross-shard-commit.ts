@@ -5,8 +5,8 @@ import type { VotingAnswer, VotingMessage } from './voting-messages.js';
 export type ProtocolName = 'two-phase' | 'three-phase' | 'percolator';
 
 /**
- * A local or remote shard that a transaction writes. A serializable one also counts the shards that
- * it has only read: their locks keep what was read from changing until the commit is decided.
+ * A local or remote participant of a commit. Under serializable isolation, shards that were only
+ * read take part too: their shared locks protect the reads until the commit is decided.
  */
 export interface CommittingShard {
   readonly number: number;
@@ -15,19 +15,19 @@ export interface CommittingShard {
    * Throws, or rejects with, THEMIS_TRANSACTION_CONFLICT.
    */
   lock(transaction: string): Promise<void> | null;
-  /** The same, durably. Rejects with THEMIS_TRANSACTION_CONFLICT. */
+  /** Like `lock`, and also logs the locks and writes. Rejects with THEMIS_TRANSACTION_CONFLICT. */
   prepare(transaction: string, home: number): Promise<void>;
-  /** Logs the commit; called on home only. */
+  /** Logs the commit record. Called only on the home shard, which decides the outcome. */
   decide(transaction: string, others: readonly number[]): Promise<void>;
   /**
-   * Logs a part whose keys are locked: see coordinator/percolator.ts. Only home receives `others`.
-   * Any error but a refusal leaves open whether the part is logged.
+   * Percolator: logs the writes, whose keys are already locked. Only the home shard receives
+   * `others`. After any error but a refusal, the writes may or may not be logged.
    */
   stage(transaction: string, home: number, others: readonly number[]): Promise<void>;
   finish(transaction: string, isCommitted: boolean): Promise<void>;
-  /** Called when all shards have written. */
+  /** Deletes the transaction's record. Called once all shards have applied their writes. */
   forget(transaction: string): Promise<void>;
-  /** See TransactionPeer. */
+  /** Sends a message of three-phase commit: see voting-messages.ts. */
   ask(transaction: string, message: VotingMessage): Promise<VotingAnswer>;
 }
 
@@ -38,7 +38,7 @@ export interface CrossShardCommit {
   readonly others: readonly CommittingShard[];
 }
 
-/** All shards write in one tick; `written` is called when that is committed. */
+/** Applies the writes in all shards within this tick. Calls `written` once all are committed. */
 export function finishAll(
   shards: readonly CommittingShard[],
   name: string,
@@ -67,26 +67,26 @@ export function abortAll({ name, home, others }: CrossShardCommit): void {
   for (const shard of [home, ...others]) shard.finish(name, false).catch(ignoreThemisError);
 }
 
-/** A shard refused the commit: it logged nothing, and never will. */
+/** Whether the error means that the shard logged nothing, and never will. A retry may succeed. */
 export function isRefused(error: unknown): error is ThemisError {
   return (
     isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT') || isThemisError(error, 'THEMIS_NOT_LEADER')
   );
 }
 
-/** The same, or a refusal that another attempt would meet again. */
+/** Like `isRefused`, but also true for a refusal that every retry would get again. */
 export function isNeverLogged(error: unknown): error is ThemisError {
   return isRefused(error) || isThemisError(error, 'THEMIS_BATCH_TOO_LARGE');
 }
 
-/** Before the decision, an unknown outcome means that nothing was written. */
+/** Turns an unknown outcome into a retryable error: before the decision, nothing is committed. */
 export function nothingWritten(cause: unknown): unknown {
   if (!isThemisError(cause, 'THEMIS_OUTCOME_UNKNOWN')) return cause;
   const message = 'A shard lost its leader before the transaction was committed.';
   return new ThemisError('THEMIS_NOT_LEADER', `${message} Nothing was written.`, cause);
 }
 
-/** The shards end the remaining parts themselves: see Participant. */
+/** For cleanup calls, which may fail: orphan recovery finishes the parts that they leave. */
 export function ignoreThemisError(error: unknown): void {
   if (!isThemisError(error)) throw error;
 }

@@ -1,6 +1,7 @@
 /**
- * Places in the queues of keys. A write that waits for a lock has one, and so has a transaction
- * whose turn it is. Whoever comes later, or has no ticket, waits for it; other keys are free.
+ * First-come, first-served queues for keys. A write that waits for a lock holds a claim on its
+ * keys, and so does a transaction with a turn. Writers with a later ticket, or with none, wait for
+ * that claim.
  */
 import { isInSpans, joined, type KeySpan } from './key-span.js';
 import type { Reads } from './recent-writes.js';
@@ -9,18 +10,19 @@ import type { Reads } from './recent-writes.js';
 export const noTicket = Number.MAX_SAFE_INTEGER;
 
 export interface Claim {
-  /** Rises from 1 in the order of the claims. */
+  /** Position in the order of all claims, from 1. */
   readonly ticket: number;
   readonly names: readonly string[];
   /** In ascending order, without overlap. */
   readonly spans: readonly KeySpan[];
-  /** Called when the claim is removed. */
+  /** Callbacks that run when the claim is removed. */
   readonly waiting: (() => void)[];
 }
 
+/** Invariant: `#byName` and `#ranges` index exactly the claims in `#all`. */
 export class KeyClaims {
   readonly #all = new Set<Claim>();
-  /** Each in the order of tickets. */
+  /** The claims on each key, in ticket order. */
   readonly #byName = new Map<string, Set<Claim>>();
   readonly #ranges = new Set<Claim>();
   #lastTicket = 0;
@@ -40,7 +42,7 @@ export class KeyClaims {
     return claim;
   }
 
-  /** False for a claim that was removed before. */
+  /** Returns false if the claim was already removed. */
   remove(claim: Claim): boolean {
     if (!this.#all.delete(claim)) return false;
     for (const name of claim.names) {
@@ -68,7 +70,7 @@ export class KeyClaims {
     return false;
   }
 
-  /** Claims with earlier tickets that have one of these keys; of each key only the last one. */
+  /** Earlier claims on `keys` or on keys in `spans`; from each key's queue only the latest. */
   before({ keys, spans }: Reads, ticket: number): Set<Claim> {
     const found = new Set<Claim>();
     if (this.#all.size === 0) return found;

@@ -2,11 +2,11 @@
  * A shard's locks for cross-shard transactions: exclusive for written keys, shared for read keys
  * and ranges. They are held from prepare until commit or abort.
  *
- * A lock ends in two steps. Once the transaction's end is proposed, others may write the keys.
- * Readers of the committed state wait until that end is committed, because other shards may already
- * show the transaction.
+ * A lock is released in two steps. Once the transaction's final write is proposed, others may write
+ * the keys. Readers of the committed state wait until that write is committed, because other shards
+ * may already show the transaction's writes.
  *
- * Writes and new locks also wait for earlier claims on their keys: see key-claims.ts.
+ * Writes and new locks also wait for earlier claims on their keys, so that no writer starves.
  */
 import { assert, must, ThemisError } from '../../../runtime/base/index.js';
 import type { KeyRange } from '../../../storage/state/index.js';
@@ -18,13 +18,13 @@ export interface LockedKeys {
   readonly writes: readonly string[];
   /** Keys and ranges that were read; keys that are also written may be omitted. */
   readonly reads: Reads;
-  /** Of the transaction's turn. Default: `noTicket`. */
+  /** Ticket of the transaction's turn. Default: `noTicket`. */
   readonly ticket?: number | undefined;
 }
 
-/** The locks of one transaction. Its part keeps this, which saves a large map by name. */
+/** All locks of one transaction in this shard. The caller keeps this handle for the release. */
 export interface Lock {
-  /** Position among the held locks; -1 once it has ended. */
+  /** Index in the array of held locks; -1 after the release. */
   place: number;
   readonly writes: readonly string[];
   /** In ascending order, without overlap. */
@@ -36,18 +36,23 @@ export interface Lock {
 const noSpans: readonly KeySpan[] = [];
 const noNames: ReadonlySet<string> = new Set();
 
+/**
+ * Invariants:
+ * - A held lock is in `#locks` at its `index`.
+ * - `#writers`, `#readers` and `#ranges` contain only keys of held locks.
+ */
 export class KeyLocks {
-  /** Called when others may write keys that were locked. */
+  /** Called whenever a lock or claim is released. */
   released: () => void = () => undefined;
   /** Called with the change in the number of waiters. */
   blocked: (change: number) => void = () => undefined;
   #locks: Lock[] = [];
   readonly #writers = new Map<string, Lock>();
-  /** How many transactions have read a key. */
+  /** The number of shared locks on each key. */
   readonly #readers = new Map<string, number>();
   /** Locks with ranges. */
   readonly #ranges = new Set<Lock>();
-  /** Index of the proposed write, by key, until it is committed. */
+  /** For keys whose lock was released: the log index of the final write, until it is committed. */
   readonly #ending = new Map<string, number>();
   readonly #claims = new KeyClaims();
 
@@ -75,7 +80,7 @@ export class KeyLocks {
     return this.#claims.isEmpty || this.#claims.before(reads, ticket).size === 0;
   }
 
-  /** Takes the next place in the queues of these keys, until `leave`. */
+  /** Joins the queues of these keys, until `leave` is called. */
   claim(keys: Reads): Claim {
     return this.#claims.add(keys);
   }
@@ -97,7 +102,7 @@ export class KeyLocks {
     return lock;
   }
 
-  /** Others may write the keys. `endsAt`: index of the transaction's own write of them. */
+  /** `endsAt`: log index of the transaction's write of the keys; null if it wrote nothing. */
   release(lock: Lock, endsAt: number | null): void {
     if (lock.place < 0) return;
     const last = must(this.#locks.pop(), 'a held lock is listed');
@@ -120,7 +125,7 @@ export class KeyLocks {
     this.released();
   }
 
-  /** The write at `endsAt` is committed. */
+  /** Call when the write at `endsAt` is committed: readers of its keys no longer wait. */
   ended({ writes }: Lock, endsAt: number): void {
     for (const name of writes) if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
   }
@@ -145,12 +150,12 @@ export class KeyLocks {
     return !this.#claims.isClaimed(name, ticket);
   }
 
-  /** True while a transaction writes the key. */
+  /** True while a transaction holds a write lock on the key. */
   isWritten(name: string): boolean {
     return this.#writers.has(name);
   }
 
-  /** False while a transaction writes one of these keys. */
+  /** False while a transaction holds a write lock on one of these keys or ranges. */
   isReadable({ keys, spans }: Reads): boolean {
     if (this.#writers.size === 0) return true;
     for (const name of keys) if (this.#writers.has(name)) return false;
@@ -167,7 +172,7 @@ export class KeyLocks {
     if (locks.size > 0) await this.#released(locks);
   }
 
-  /** Resolves when the locks and claims that now conflict with the keys end; null without any. */
+  /** Resolves when the currently conflicting locks and claims are gone; null if there are none. */
   whenFree({ writes, reads, ticket = noTicket }: LockedKeys): Promise<void> | null {
     if (!this.areHeld) return null;
     const all = { keys: [...writes, ...reads.keys], spans: reads.spans };
@@ -229,7 +234,7 @@ export class KeyLocks {
   }
 }
 
-/** For a transaction whose keys another one has locked, or that has lost its own locks. */
+/** The conflict of a transaction that cannot get its locks, or has lost them. */
 export function keysLocked(): ThemisError {
   const message = 'Another transaction has locked a key; this one has to run again.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);

@@ -13,8 +13,8 @@ export interface KeySpan {
 }
 
 /**
- * Recent names, by a hash of their keys. A transaction names a key when it reads, writes and
- * commits it, and making the string costs several times as much as finding it here.
+ * A direct-mapped cache of names. A transaction converts a key when it reads, writes and commits
+ * it, and creating the string costs several times as much as this lookup.
  */
 const recentNames = new Array<string>(1024).fill('');
 const recentKeyBytesMax = 48;
@@ -47,7 +47,7 @@ export const keyName: Codec<string> = {
 
 export const keySpan: Codec<KeySpan> = fields({ low: keyName, high: orNull(keyName) });
 
-/** The span of a range. It includes exclusive bounds, which costs a retry at worst. */
+/** Converts a range to a span. Exclusive bounds become inclusive, which at worst causes a retry. */
 export function spanOf({ gte, gt, lte, lt }: KeyRange): KeySpan {
   const low = gte ?? gt;
   const high = lte ?? lt;
@@ -61,7 +61,7 @@ export function rangeOf({ low, high }: KeySpan): KeyRange {
   return high === null ? { gte: keyOf(low) } : { gte: keyOf(low), lte: keyOf(high) };
 }
 
-/** The same keys in ascending spans that do not overlap, none of them empty. */
+/** Merges spans into sorted, disjoint, non-empty spans that cover the same keys. */
 export function joined(spans: readonly KeySpan[]): KeySpan[] {
   const sorted = [...spans].sort((a, b) => (a.low < b.low ? -1 : a.low > b.low ? 1 : 0));
   const disjoint: KeySpan[] = [];
@@ -74,7 +74,7 @@ export function joined(spans: readonly KeySpan[]): KeySpan[] {
   return disjoint;
 }
 
-/** Whether one of the spans, as `joined` gives them, has the key. */
+/** Whether a span contains the key. `spans` must be sorted and disjoint: see `joined`. */
 export function isInSpans(name: string, spans: readonly KeySpan[]): boolean {
   const after = lowerBound(0, spans.length, (at) => (spans[at] as KeySpan).low <= name);
   const span = spans[after - 1];
@@ -85,7 +85,7 @@ function isInSpan(name: string, { low, high }: KeySpan): boolean {
   return name >= low && (high === null || name <= high);
 }
 
-/** Exact, where `spanOf` is not. As in LevelDB, the inclusive bound counts when both are given. */
+/** Respects exclusive bounds. As in LevelDB, `gte` overrides `gt`, and `lte` overrides `lt`. */
 export function isInRange(name: string, range: KeyRange): boolean {
   return !isBelowRange(name, range) && !isAboveRange(name, range);
 }

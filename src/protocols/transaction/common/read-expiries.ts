@@ -1,8 +1,8 @@
-/** When the values expire that an attempt has read. An expiry counts as a write at its time. */
+/** Expiry of the values that an attempt has read. An expiry conflicts like a write at that time. */
 import { isInSpans, joined } from './key-span.js';
 import type { Reads } from './recent-writes.js';
 
-/** The first expiry among the guarded keys and ranges; undefined for none. */
+/** The earliest expiry within the keys and ranges that the commit validates; undefined for none. */
 export function firstExpiry(
   expiries: ReadonlyMap<string, number>,
   guarded: Iterable<Reads>,

@@ -6,7 +6,7 @@
  *                    ^ oldest transaction      needs the writes after its version
  *
  * Writes are recorded only while a transaction is open. The memory is bounded: the oldest writes
- * are dropped, and a transaction that began before them has to begin again.
+ * are dropped, and a transaction that began before them has to retry.
  */
 import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -21,13 +21,18 @@ export interface Reads {
 export interface Reader {
   /** Their reads include all writes up to this version. */
   readonly version: number;
-  /** How many of them are open. */
+  /** Number of these transactions that are still open. */
   open: number;
 }
 
-/** Memory of a recorded write beside its key, in bytes. */
+/** Memory overhead of a recorded write, in addition to its key. */
 const entryBytes = 96;
 
+/**
+ * Invariants:
+ * - Writes and readers are both in ascending order of version.
+ * - `#bytes` counts exactly the writes from index `#first` on.
+ */
 export class RecentWrites {
   readonly #bytesMax: number;
   readonly #newest = new Map<string, number>();
@@ -37,7 +42,7 @@ export class RecentWrites {
   #bytes = 0;
   /** Writes up to this version may be missing here. */
   #droppedVersion = 0;
-  /** In the order of their versions. */
+  /** In ascending order of version. */
   #readers: Reader[] = [];
 
   constructor(bytesMax: number = limits.recentWritesBytesMax) {
@@ -58,7 +63,7 @@ export class RecentWrites {
     return this.#keys.length - this.#first;
   }
 
-  /** A transaction begins to read at `version`, not below that of an earlier one. */
+  /** Registers a transaction that reads at `version`. Versions must not decrease between calls. */
   begin(version: number): Reader {
     const last = this.#readers.at(-1);
     if (last?.version === version) {
@@ -84,7 +89,7 @@ export class RecentWrites {
     else if (at === 0) this.#dropWhile((version) => version <= oldest.version);
   }
 
-  /** A write was proposed. Versions never fall from one call to the next. */
+  /** Records a proposed write. Versions must not decrease between calls. */
   add(key: Uint8Array, version: number): void {
     assert(version >= (this.#versions.at(-1) ?? 0), 'writes are recorded in the order of versions');
     const name = nameOf(key);
@@ -111,7 +116,7 @@ export class RecentWrites {
     this.#droppedVersion = 0;
   }
 
-  /** The oldest version from which on these keys are known to be unchanged. */
+  /** The oldest version since which all of these keys are certainly unchanged. */
   unchangedSince(names: readonly string[]): number {
     let version = this.floor;
     for (const name of names) version = Math.max(version, this.#newest.get(name) ?? 0);

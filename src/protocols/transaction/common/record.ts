@@ -1,12 +1,12 @@
 /**
- * Records that a shard's log keeps of a transaction over several shards. The key of each has the
- * transaction's name; the record begins with its kind.
+ * The records that a shard stores for a cross-shard transaction. A record's key contains the
+ * transaction's name, and its value begins with the kind. Home is the shard that decides.
  *
  *   two-phase
  *   prepared   | 1 | home | keys read | ranges read | operations |      at every shard but home
  *   committed  | 2 | other shards | operations |                        at home
  *
- *   percolator; `committed` is at home then
+ *   percolator; after the commit, home has a `committed` record
  *   staged     | 3 | home | other shards | operations |                 only home lists the others
  *   written    | 4 | home |                                             replaces `staged`
  *
@@ -17,7 +17,7 @@
  *
  * A vote has a record of its own, so that the operations are not written again. Numbers are
  * varints. Keys and lists of them are prefixed with their lengths; the operations are those of a
- * command. `committed` has none any more once they are written.
+ * command. Once its operations are applied, `committed` is rewritten without them.
  */
 import { bufferOf, smallBytes, ThemisError } from '../../../runtime/base/index.js';
 import {
@@ -58,7 +58,7 @@ export type DecidedRecord =
     }
   | {
       readonly kind: 'committed';
-      /** The other shards that it writes. */
+      /** The other shards that the transaction writes. */
       readonly others: readonly number[];
       readonly operations: Operations;
     }
@@ -71,7 +71,7 @@ export type DecidedRecord =
     }
   | { readonly kind: 'written'; readonly home: number };
 
-/** Records of transactions that end by majority. */
+/** Records of three-phase commit, which a majority of the shards decides. */
 export type VotingRecord =
   | {
       readonly kind: 'enlisted';
@@ -144,12 +144,12 @@ const records = kindsOf<TransactionRecord>(
   },
 );
 
-/** Bytes before the operations, unless the transaction read much. */
+/** Initial buffer size for the fields before the operations. Many reads make the buffer grow. */
 const headBytes = 64;
 
 /** Throws THEMIS_BATCH_TOO_LARGE. */
 export function encodeRecord(record: TransactionRecord): Uint8Array {
-  // The end of the part writes them as one command, and must never be refused.
+  // Check now: the commit applies the operations as one command, which must not be refused.
   if ('operations' in record && record.operations.length > limits.batchOperationsMax) {
     const message = `A batch has at most ${limits.batchOperationsMax} operations in a shard; split it.`;
     throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);

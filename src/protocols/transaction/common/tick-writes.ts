@@ -1,9 +1,9 @@
 /**
- * Writes of transactions in the log of a shard. Those of one tick become one command: with hundreds
- * of transactions in flight, an entry for each step of each of them would cost more than the steps.
+ * Batches the log writes that a shard's transactions make within one tick into one command. With
+ * hundreds of transactions in flight, a log entry for each step would cost more than the steps.
  *
- * Each write is refused or proposed by its own check, at the moment at which the command is
- * proposed. Without room for the command each write goes alone, and waits for room by itself.
+ * Each write has its own check, which runs when the command is proposed and may refuse that write.
+ * If the log has no room for the command, each write is proposed separately and waits for room.
  */
 import { assert } from '../../../runtime/base/index.js';
 import { queueMicrotask } from '../../../runtime/io/index.js';
@@ -18,9 +18,9 @@ export interface TickWritesDeps {
 
 export interface TickWrite extends Pick<WriteCheck, 'check' | 'number' | 'session'> {
   readonly operations: readonly CommandOperation[];
-  /** Called once it is proposed; waiters that it releases may then propose. */
+  /** Called once the write is proposed. It may release locks, whose waiters then propose. */
   readonly proposed?: () => void;
-  /** Called when the write is neither proposed nor refused by its check in this tick. */
+  /** Called if the write must wait for room in the log, so its check runs in a later tick. */
   readonly delayed?: () => void;
 }
 
@@ -30,9 +30,14 @@ interface QueuedWrite {
   readonly reject: (error: unknown) => void;
 }
 
-/** Bytes of the operations that are written together, unless one has more; fits any log. */
+/** Maximum bytes in a batched command, which fits any log. A larger write is proposed alone. */
 export const commandBytesMax = 48 * 1024;
 
+/**
+ * Invariants:
+ * - A flush is scheduled whenever `#open` is not empty.
+ * - The numbered writes of one command belong to one session, in rising sequence.
+ */
 export class TickWrites {
   readonly #deps: TickWritesDeps;
   #open: QueuedWrite[] = [];
@@ -141,7 +146,7 @@ export class TickWrites {
   }
 }
 
-/** Writes with numbers of two sessions cannot share a command, which has one number. */
+/** Splits writes into commands by size, and by session: a command carries one sequence number. */
 function inCommands(open: readonly QueuedWrite[]): QueuedWrite[][] {
   const commands: QueuedWrite[][] = [];
   let bytes = Number.POSITIVE_INFINITY;

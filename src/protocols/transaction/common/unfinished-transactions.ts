@@ -10,27 +10,27 @@ import type { ProtocolName } from './cross-shard-commit.js';
 /** One shard's part of a transaction. */
 export interface TransactionPart {
   readonly id: string;
-  /** Rises with each part at a leader; the next page begins after the last number. */
+  /** The part's serial number at its leader, used for paging. */
   readonly number: number;
   readonly protocol: ProtocolName;
   readonly state: TransactionStatus['state'];
-  /** The shard that decides, or the first of several; null for this one. */
+  /** The deciding shard, or the first shard of a three-phase commit. Null if that is this shard. */
   readonly home: number | null;
-  /** Other shards that it writes, as far as this shard has recorded them. */
+  /** Other shards that the transaction writes, as far as this shard has recorded them. */
   readonly others: readonly number[];
   readonly ageMs: number;
   readonly waiting: number;
 }
 
-/** A page begins after a number, or is about one transaction. */
+/** Selects either the page after a part's number, or the part of one transaction. */
 export type PartsWanted = { readonly after: number } | { readonly id: string };
 
 export interface PartsOfShard {
-  /** In the order of their numbers, `unfinishedPageParts` at most. */
+  /** Returns at most `unfinishedPageParts` parts, ordered by number. */
   parts(wanted: PartsWanted): Promise<readonly TransactionPart[]>;
   /**
-   * Ends the shard's part of a transaction according to its protocol. Resolves to whether the
-   * transaction is committed, or null when the shard has no part.
+   * Commits or aborts the shard's part, as its protocol requires. Resolves with whether the
+   * transaction is committed, or with null if the shard has no part.
    */
   resolve(transaction: string): Promise<boolean | null>;
 }
@@ -40,13 +40,13 @@ export interface TransactionStatus {
   readonly id: string;
   readonly protocol: ProtocolName;
   /**
-   * `preparing`: it holds locks and may still abort. `prepared`: the same, and the deciding shard
-   * has no part of it. `committed`: some shards have yet to write.
+   * `preparing`: the transaction holds locks and may still abort. `prepared`: likewise, but the
+   * deciding shard reported no part. `committed`: some shards have yet to apply their writes.
    */
   readonly state: 'preparing' | 'prepared' | 'committed';
-  /** The shard that decides, or the first of several that do. */
+  /** The deciding shard, or the first shard of a three-phase commit. */
   readonly home: number;
-  /** Shards that have a lock or a record of it. */
+  /** Shards that hold a lock or a record of the transaction. */
   readonly shards: readonly number[];
   /** Milliseconds since the current leaders first saw it. */
   readonly ageMs: number;
@@ -56,7 +56,7 @@ export interface TransactionStatus {
 
 export type TransactionOutcome = 'committed' | 'aborted';
 
-/** An array of `TransactionStatus`: those of the shards that answer, the oldest first. */
+/** An array of `TransactionStatus`, oldest first, from the shards that answered. */
 export interface TransactionListing extends Array<TransactionStatus> {
   /** Shards that did not answer; the list is complete if there are none. Not enumerable. */
   readonly missingShards: readonly number[];
@@ -68,7 +68,7 @@ export interface TransactionListOptions {
 }
 
 export interface UnfinishedTransactions {
-  /** Has `unfinishedListed` at most. */
+  /** Returns the oldest transactions, 10,000 at most. */
   list(options?: TransactionListOptions): Promise<TransactionListing>;
   /** Undefined for an unknown or ended transaction. */
   get(id: string): Promise<TransactionStatus | undefined>;
@@ -94,7 +94,10 @@ export function listingOf(
   return Object.defineProperty(listing, 'missingShards', { enumerable: false });
 }
 
-/** Without `timers`, calls wait until every shard has answered or failed. */
+/**
+ * Lists and resolves transactions over all shards. Without `timers`, each call waits until every
+ * shard has answered or failed.
+ */
 export function unfinishedOver(
   shards: () => Promise<ReadonlyMap<number, PartsOfShard>>,
   timers?: Timers,
@@ -128,7 +131,7 @@ export function unfinishedOver(
         if (isCommitted !== null) answers.add(isCommitted);
       });
       const ended = failuresOf(calls, () => answers.size > 0, timers);
-      // Each election of a three-phase commit waits for the missing shards anew.
+      // Bound the total wait: each election of a three-phase commit waits for absent shards again.
       const waitMs = limits.leaderWaitMs + limits.leaderChangeMs;
       const failures = await (timers ? within(timers, waitMs, ended, tooFewAnswer) : ended);
       // All shards with a part give the same answer. The others may lack a leader.
@@ -146,8 +149,8 @@ export function tooFewAnswer(): never {
 }
 
 /**
- * Waits for all calls. After the time of a change of leader, it ends as soon as `isEnough` holds;
- * the remaining calls end by their own deadline.
+ * Collects the errors of `calls`. Once a leader change has had time to finish, resolves as soon as
+ * `isEnough` holds; the remaining calls end at their own deadlines.
  */
 function failuresOf(
   calls: readonly Promise<void>[],

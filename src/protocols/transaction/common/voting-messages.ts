@@ -1,20 +1,22 @@
 /**
- * Three-phase commit, as the shards of a transaction see it (E3PC of Keidar and Dolev). Each shard
- * has one vote, and keeps it in its log.
+ * Three-phase commit, from the participants' side (E3PC of Keidar and Dolev). Each shard has one
+ * vote, and keeps it in its log.
  *
  *   absent -> locked -> prepared -> written -> absent
  *                           `---------------> absent, when the transaction aborted
  *
- * Attempts to end a transaction are numbered. The coordinator has the number 1. A shard that takes
- * over needs a higher one, on which a majority agrees: see three-phase/recovery.ts.
+ * Attempts to decide the outcome are numbered, like Paxos ballots. The coordinator's attempt has
+ * the number 1. A shard that takes over must first get a majority to agree to a higher number: see
+ * three-phase/recovery.ts.
  */
 
 /** The number of the only attempt that needs no election. */
 export const coordinatorNumber = 1;
 
 /**
- * The coordinator's question how its transaction has ended. No shard agrees to this number, so it
- * changes no vote, also at earlier releases; only it is answered with `aborted`.
+ * The coordinator's query for the outcome, encoded as an election with the number 0. No shard
+ * agrees to that number, so the query changes no vote, even at a node of 0.1.0b. Only this query is
+ * answered with `aborted`.
  */
 export const outcomeQuestion = { kind: 'elect', number: 0 } as const;
 
@@ -37,7 +39,7 @@ export interface ParticipantPosition {
 export type VotingState =
   /** The shard never had a part, has aborted it, or has deleted it after all shards wrote. */
   | { readonly kind: 'absent' }
-  /** In memory: a shard that loses its leader becomes absent. */
+  /** The lock is only in memory, so a leader change turns this state into `absent`. */
   | { readonly kind: 'locked' }
   | { readonly kind: 'prepared'; readonly vote: Vote }
   | { readonly kind: 'written' };
@@ -49,18 +51,18 @@ export type VotingMessage =
   /** The coordinator's pre-commit, or the verdict of an election. */
   | { readonly kind: 'attempt'; readonly number: number; readonly verdict: CommitVerdict }
   | { readonly kind: 'finish'; readonly verdict: CommitVerdict }
-  /** All shards have written. */
+  /** Sent when all shards have applied their writes: the record can be deleted. */
   | { readonly kind: 'forget' };
 
 export type VotingAnswer =
   /** The shard applied the message durably. */
   | { readonly kind: 'done' }
-  /** It agreed to an election; this was its vote. */
+  /** The shard agreed to the election; `vote` is its previous vote. */
   | { readonly kind: 'agreed'; readonly vote: Vote }
-  /** It has agreed to this number already. */
+  /** The shard has already agreed to `elected`, which supersedes the message. */
   | { readonly kind: 'refused'; readonly elected: number }
-  /** It has no part, and never will: the transaction is not committed. */
+  /** The shard has no part of the transaction, and will never prepare one. */
   | { readonly kind: 'absent' }
   | { readonly kind: 'written' }
-  /** It was prepared, and has logged the abort. */
+  /** The shard was prepared, and has logged the abort. */
   | { readonly kind: 'aborted' };

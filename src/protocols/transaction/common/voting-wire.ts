@@ -19,7 +19,7 @@ export const position: Codec<ParticipantPosition> = fields({
   shards: listOf(varint),
 });
 
-/** Without an attempt, its number is 0 and there is no verdict. */
+/** A null attempt is encoded as the number 0, without a verdict. */
 const attempt: Codec<Vote['attempt']> = {
   write: (body, value) => {
     body.varint(value?.number ?? 0);

@@ -3,8 +3,8 @@
  *
  *   1  all shards lock the keys that it writes, in memory
  *   2  all shards log their parts                     it is committed when all of them have
- *   3  all shards write, in one tick                  the caller has its answer
- *   4  their records are deleted when all of that is committed
+ *   3  all shards apply their writes, in one tick     the call returns
+ *   4  the records are deleted once step 3 is committed everywhere
  *
  * No shard logs its part before all have locked their keys. So a shard that has neither lock nor
  * record of a transaction never will log a part, and needs no abort record.
@@ -22,7 +22,7 @@ export async function commitInOneRound(commit: CrossShardCommit): Promise<void> 
   const { name, home, others } = commit;
   const shards = [home, ...others];
   try {
-    // The same order for all, so that one of two conflicting transactions proceeds.
+    // All transactions lock shards in the same order, so one of two that conflict succeeds.
     for (const shard of shards) {
       const locked = shard.lock(name);
       if (locked !== null) await locked;

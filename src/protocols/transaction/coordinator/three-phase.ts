@@ -1,13 +1,13 @@
 /**
- * Commits a transaction that writes three shards or more, so that none of them is needed to end it:
+ * Commits a transaction over three or more shards. Any majority of them can resolve it:
  *
- *   1  all shards lock their keys in memory, then durably     each can write from then on
- *   2  all log that it will be committed                      it is, when a majority has
- *   3  all write, in one tick                                 the caller has its answer
- *   4  their records are deleted when all of that is committed
+ *   1  all shards lock their keys in memory, then durably     all are prepared
+ *   2  all log the pre-commit                                 committed once a majority has
+ *   3  all apply their writes, in one tick                    the call returns
+ *   4  the records are deleted once step 3 is committed everywhere
  *
- * No shard prepares before all have locked. So one that has lost its lock never prepares, and needs
- * no abort record.
+ * No shard prepares before all have locked. So a shard that has lost its lock never prepares, and
+ * needs no abort record.
  */
 import { ThemisError } from '../../../runtime/base/index.js';
 import {
@@ -70,13 +70,13 @@ async function prepare({ name, home, others }: CrossShardCommit, { shards }: Vot
   if (answers.some(({ kind }) => kind !== 'done')) throw abortedByShards();
 }
 
-/** Learns the outcome through elections; resolves when it is a commit. */
+/** Determines the outcome through elections. Resolves for a commit, and throws otherwise. */
 async function resolveOutcome(voters: Voters): Promise<void> {
   let number = coordinatorNumber;
   for (let elections = 0; elections < electionsMax; elections++) {
     const ending = await elect(voters, ++number);
     if (ending.kind === 'written') return;
-    // The shards may have committed it, and deleted their records.
+    // Not necessarily an abort: the shards may have committed and deleted their records.
     if (ending.kind === 'absent') break;
     if (ending.kind === 'open') number = Math.max(number, ending.elected);
     else if (ending.verdict === 'commit') return;

@@ -2,13 +2,13 @@
  * Commits a transaction that writes several shards. The first of them is its home, which decides:
  *
  *   1  home locks its keys in memory, then the others lock theirs durably
- *   2  home logs the commit                                            it is committed then
- *   3  all shards write, in one tick                                   the caller has its answer
- *   4  home's record is deleted when all of that is committed
+ *   2  home logs the commit                                            the commit point
+ *   3  all shards apply their writes, in one tick                      the call returns
+ *   4  home's record is deleted once step 3 is committed everywhere
  *
- * Between nodes, which share no tick, home writes its part with the entry of step 2.
+ * If the leaders are in different processes, home applies its writes in the log entry of step 2.
  *
- * A failure before step 2 ends the attempt, and the shards release the keys.
+ * A failure before step 2 aborts the attempt, and the shards release their locks.
  */
 import {
   abortAll,
@@ -23,7 +23,7 @@ import {
 export async function commitOverShards(commit: CrossShardCommit): Promise<void> {
   const { name, home, others } = commit;
   try {
-    // Only home waits for locks, and holds none meanwhile: so there is no deadlock.
+    // Only the home shard waits for locks, and nothing is locked yet, so there is no deadlock.
     const locked = home.lock(name);
     if (locked !== null) await locked;
     // A prepare in flight can be aborted only after it has settled.
@@ -38,7 +38,7 @@ export async function commitOverShards(commit: CrossShardCommit): Promise<void> 
       others.map(({ number }) => number),
     );
   } catch (error) {
-    // Any error but a refusal leaves the outcome unknown; the shards then ask home.
+    // Any error but a refusal leaves the outcome unknown; the shards then ask the home shard.
     if (isNeverLogged(error)) abortAll(commit);
     throw error;
   }

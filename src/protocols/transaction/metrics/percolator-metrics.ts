@@ -1,4 +1,4 @@
-/** Transactions that commit in one round, counted by the leaders of the shards that they write. */
+/** Percolator commits, counted by the leaders of the shards that they write. */
 import type { MetricsArena } from '../../../runtime/telemetry/index.js';
 
 export interface PercolatorMeter {
@@ -6,11 +6,11 @@ export interface PercolatorMeter {
   intents(change: number): void;
   /** A shard has logged its part, `seconds` after it locked the keys. */
   staged(seconds: number): void;
-  /** A shard has released the keys of a part that it had logged. */
+  /** A shard has released the locks of a staged part. */
   released(): void;
-  /** The first shard has ended its part. */
+  /** The home shard has committed or aborted its part. */
   ended(isCommitted: boolean): void;
-  /** See defineConflicts. */
+  /** An attempt has met a conflict. */
   readonly conflicted: () => void;
 }
 

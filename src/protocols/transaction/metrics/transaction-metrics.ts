@@ -14,9 +14,9 @@ export interface TransactionMeter {
   active(change: number): void;
   /** Change in the number of transactions and reads that wait for locks. */
   blocked(change: number): void;
-  /** Home has logged the commit; `seconds` since it locked its keys. */
+  /** The home shard has logged the commit, `seconds` after it locked its keys. */
   committed(seconds: number): void;
-  /** All shards have written; `seconds` since the commit. */
+  /** All shards have applied their writes, `seconds` after the commit. */
   written(seconds: number): void;
   aborted(reason: AbortReason): void;
   /** A shard has logged its part. */

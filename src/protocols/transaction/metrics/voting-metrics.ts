@@ -1,4 +1,4 @@
-/** Transactions that end by majority, counted by the leader of the first shard that they write. */
+/** Three-phase commits, counted by the leader of the first shard that they write. */
 import type { MetricsArena } from '../../../runtime/telemetry/index.js';
 
 export interface VotingMeter {

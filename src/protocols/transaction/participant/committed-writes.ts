@@ -1,7 +1,8 @@
 /**
- * The committed but unapplied writes in shards that are read at one moment, derived from their
- * records. A prepared part is committed if home has logged the commit; a staged part if all of its
- * shards have staged it. For three-phase commit see three-phase/voted-commits.ts.
+ * Derives, from the transaction records in a snapshot of all shards, the writes that are committed
+ * but not yet applied. A prepared part is committed if its home shard has logged the commit. A
+ * staged part is committed if all of its shards have staged it. For three-phase commit see
+ * three-phase/voted-commits.ts.
  */
 import { must } from '../../../runtime/base/index.js';
 import type { StoreEntry } from '../../../storage/state/index.js';
@@ -11,12 +12,12 @@ import { VotedCommits } from '../three-phase/voted-commits.js';
 
 interface FoundTransaction {
   isCommitted: boolean;
-  /** The other shards, as home has staged them; null without that record. */
+  /** The other shards, as listed in the home shard's `staged` record; null without that record. */
   staged: readonly number[] | null;
   readonly operations: Map<number, readonly CommandOperation[]>;
 }
 
-/** `records`: those of each shard at that moment. */
+/** `records`: the transaction records of each shard, all from one snapshot. */
 export function committedWrites(
   records: ReadonlyMap<number, readonly StoreEntry[]>,
 ): Map<number, CommandOperation[]> {

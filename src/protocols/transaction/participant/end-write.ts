@@ -1,6 +1,7 @@
 /**
- * The writes that end transactions in a shard. The ends of one call share a write: after a restart
- * there may be a hundred thousand, and a promise and checks for each cost more than its operations.
+ * The final write of a part, which applies or discards its operations. The parts of one call share
+ * a command: after a restart there may be 100,000, and a promise for each would cost more than its
+ * operations.
  */
 import { assert } from '../../../runtime/base/index.js';
 import { type CommandOperation, commandOperationBytes } from '../common/command-operations.js';
@@ -20,14 +21,14 @@ export interface EndWrite {
   readonly transaction: string;
   readonly part: Part;
   readonly isCommitted: boolean;
-  /** The part's operations when its end was planned. */
+  /** The part's operations when this write was planned; a change shows that the plan is stale. */
   readonly operations: readonly CommandOperation[];
   /** The part's state afterwards; null when it is deleted. */
   readonly ended: EndedState | null;
   readonly command: readonly CommandOperation[];
 }
 
-/** Null when the end is written already. */
+/** Plans the final write of a part; null if that write was already proposed. */
 export function endWriteOf(
   transaction: string,
   part: Part,
@@ -45,7 +46,7 @@ export function endWriteOf(
   return { transaction, part, isCommitted, operations, ended, command };
 }
 
-/** Parts that end together often share their state; commands copy the bytes. */
+/** Caches the last encoded record: parts that finish together often share their state. */
 let lastRecord: { readonly ended: EndedState; readonly value: Uint8Array } | null = null;
 
 /** The record omits the operations, because the same command applies them. */
@@ -60,9 +61,9 @@ function recordOf(ended: EndedState): Uint8Array {
 export interface EndWriterDeps {
   readonly parts: ReadonlyMap<string, Part>;
   readonly drop: (transaction: string) => void;
-  /** Called for a part whose end was not written; the next sweep ends it. */
+  /** Called when a part's final write has failed, so that the next sweep retries it. */
   readonly failed: (part: Part) => void;
-  /** Its identity changes with each term as leader. */
+  /** Returns a value whose identity changes with each leadership term. */
   readonly term: () => unknown;
   /** Resolves if this replica has remained leader. */
   readonly confirm: () => Promise<void>;
@@ -80,7 +81,7 @@ export class EndWriter {
     this.#deps = deps;
   }
 
-  /** Resolves when the ends, each of another part, are committed. */
+  /** Resolves when all writes are committed. Each must belong to a different part. */
   async writeAll(ends: readonly EndWrite[]): Promise<void> {
     const written: Promise<void>[] = [];
     for (const group of inGroups(ends)) {
@@ -88,19 +89,19 @@ export class EndWriter {
       if (group.length === 1 || this.#deps.writes.hasRoom(command)) {
         written.push(this.#write(group, command));
       } else {
-        // Together they may never fit.
+        // The log may never have room for the whole group.
         for (const end of group) written.push(this.write(end));
       }
     }
     await Promise.all(written);
   }
 
-  /** Resolves when the end is committed. */
+  /** Resolves when the write is committed. */
   write(end: EndWrite): Promise<void> {
     return this.#write([end], end.command);
   }
 
-  /** Proposes all of these ends or none. */
+  /** Proposes all of these writes as one command, or none of them. */
   async #write(ends: readonly EndWrite[], operations: readonly CommandOperation[]): Promise<void> {
     const { writes, locks, meter, nowMs, nextIndex, term } = this.#deps;
     const [startMs, startTerm] = [nowMs(), term()];
@@ -129,7 +130,7 @@ export class EndWriter {
         for (const { part } of ends) this.#deps.failed(part);
         throw error;
       }
-      // Another call ended the others meanwhile; that write may still be uncommitted.
+      // A concurrent call finished some of the parts, by a write that may be uncommitted.
       if (open.length > 0) await this.writeAll(open);
       return this.#deps.confirm();
     }
@@ -159,7 +160,7 @@ export class EndWriter {
   }
 }
 
-/** Groups that fit into one command, unless a single end is longer. */
+/** Splits the writes into groups that fit one command. An oversized write forms its own group. */
 function inGroups(ends: readonly EndWrite[]): EndWrite[][] {
   const groups: EndWrite[][] = [];
   let bytes = Number.POSITIVE_INFINITY;

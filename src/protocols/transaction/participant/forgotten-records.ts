@@ -1,4 +1,4 @@
-/** Deletes, in batches, the records of transactions that every shard has written. */
+/** Deletes, in batches, the records of transactions that every shard has applied. */
 import { isThemisError } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
@@ -6,9 +6,9 @@ import { recordKey } from '../common/record.js';
 
 /** Maximum records deleted by one write. */
 const deletedMax = 1_000;
-/** How long the first one waits for others, in milliseconds. */
+/** How long the first queued record waits for more records. */
 const gatherMs = 20;
-/** Fewer records wait up to so many times as long: their entry costs a round of the log. */
+/** A batch smaller than `deletedMin` waits up to `gathersMax` times: each costs a log round. */
 const deletedMin = 32;
 const gathersMax = 10;
 
@@ -17,6 +17,7 @@ export interface ForgottenRecordsDeps {
   readonly write: (operations: readonly CommandOperation[]) => Promise<void>;
 }
 
+/** Invariant: at most one timer is pending. */
 export class ForgottenRecords {
   readonly #deps: ForgottenRecordsDeps;
   #names: string[] = [];

@@ -1,13 +1,14 @@
 /**
- * Turns at the leader of a shard, for transactions that have met many conflicts. A turn holds up
- * later writes of its keys and ranges, and of no others, for `limits.transactionTurnMs` at most. It
- * only helps a transaction to commit: its reads are validated all the same.
+ * Turns at a shard leader, for transactions that have met many conflicts. A turn reserves keys and
+ * ranges: later writes to them wait, for `limits.transactionTurnMs` at most. A turn only prevents
+ * starvation; the transaction's reads are still validated.
  */
 import { limits } from '../../../runtime/config/index.js';
 import type { Timers } from '../../../runtime/io/index.js';
 import type { KeyLocks } from '../common/key-locks.js';
 import type { Reads } from '../common/recent-writes.js';
 
+/** Invariant: each granted turn has one entry in `#ends`, and a timer that removes the entry. */
 export class LeaderTurns {
   readonly #locks: KeyLocks;
   readonly #timers: Timers;

@@ -1,7 +1,10 @@
 /**
- * Queues abandoned transactions in batches that share a state and need the same shards. One batch
- * of each kind runs at a time: a hundred thousand transactions at once would block everything else,
- * and a leaderless shard blocks only those that need it.
+ * Queues abandoned transactions in lanes, by their state and the shards that they need. So a
+ * leaderless shard blocks only the lanes that need it.
+ *
+ * Invariants:
+ * - A lane runs one batch at a time: 100,000 transactions at once would block all other work.
+ * - A part is queued at most once, which its `isQueued` marks.
  */
 import { assert, isThemisError } from '../../../runtime/base/index.js';
 import { isStagedAtHome, type Part } from './part-state.js';
@@ -16,7 +19,7 @@ interface OrphanLane {
 
 export interface OrphanQueueDeps {
   readonly partOf: (transaction: string) => Part | undefined;
-  /** Advances by one step transactions that are in the same state as `part`. */
+  /** Runs the next recovery step for transactions that are all in the same state as `part`. */
   readonly end: (transactions: readonly string[], part: Part) => Promise<void>;
 }
 
@@ -26,7 +29,7 @@ const endedAtOnce = 1_024;
 export class OrphanQueue {
   readonly #deps: OrphanQueueDeps;
   #lines: OrphanLane[] = [];
-  /** Rises when the queue is cleared. */
+  /** Incremented by `clear`, so that a running batch can detect the loss of leadership. */
   #term = 0;
 
   constructor(deps: OrphanQueueDeps) {
@@ -74,7 +77,7 @@ export class OrphanQueue {
       const isDone = await this.#end(sample, batch);
       if (term !== this.#term) return;
       if (!isDone) {
-        // The others need the same shards, and wait for `retry` with it.
+        // The lane's other batches need the same shards, so all of them wait for `retry`.
         batches.push(batch);
         break;
       }
@@ -82,7 +85,7 @@ export class OrphanQueue {
         const part = this.#deps.partOf(transaction);
         if (part === undefined) continue;
         part.isQueued = false;
-        // Some end in several steps; a part that has not advanced waits for the next sweep.
+        // Requeue a part that has more steps. A part that has not advanced waits for a sweep.
         if (!isAlike(sample, part)) this.add(transaction, part);
       }
     }
@@ -115,7 +118,7 @@ function isAlike(a: OrphanLane['sample'], b: OrphanLane['sample']): boolean {
   if (a.state.kind !== b.state.kind) return false;
   const isHome = a.state.kind === 'committed' || isStagedAtHome(a.state);
   if (!isHome) return !isStagedAtHome(b.state) && homeOf(a.state) === homeOf(b.state);
-  // Home writes its own part and releases its keys without other shards.
+  // The home shard applies its own writes and releases its locks without other shards.
   const isWriting = a.state.kind === 'committed' && a.operations.length > 0;
   if (a.state.kind === 'committed' && isWriting !== b.operations.length > 0) return false;
   return isWriting || areEqual(othersOf(a.state), othersOf(b.state));

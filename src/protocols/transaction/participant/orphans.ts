@@ -1,6 +1,6 @@
 /**
- * Ends abandoned transactions, in batches. A shard with a prepared part asks home for the outcome,
- * and home sends it to the other shards.
+ * Resolves abandoned transactions, in batches. A shard with a prepared part asks the home shard for
+ * the outcome, and a home shard with a commit record sends the commit to the other shards.
  */
 import { must } from '../../../runtime/base/index.js';
 import { OrphanQueue } from './orphan-queue.js';
@@ -9,7 +9,7 @@ import type { TransactionPeer } from './peer.js';
 
 export interface OrphansDeps {
   readonly partOf: (transaction: string) => Part | undefined;
-  /** Reaches other shards. The function's identity changes with each term as leader. */
+  /** Returns the function that reaches other shards. Each leadership term has a new function. */
   readonly reach: () => ((shard: number) => TransactionPeer) | null;
   /** Aborts a part that is only locked: the transaction never commits. */
   readonly abort: (transaction: string) => void;
@@ -31,7 +31,7 @@ export class Orphans {
     });
   }
 
-  /** Ends a transaction soon. */
+  /** Queues a transaction for recovery. */
   add(transaction: string, part: Part): void {
     this.#queue.add(transaction, part);
   }
@@ -46,7 +46,7 @@ export class Orphans {
     this.#queue.clear();
   }
 
-  /** Ends a transaction, step by step. */
+  /** Runs recovery steps for one transaction until its part is gone or stops changing. */
   async endNow(transaction: string): Promise<void> {
     for (let part = this.#deps.partOf(transaction); part !== undefined; ) {
       const { state, operations } = part;
@@ -83,7 +83,7 @@ export class Orphans {
     return answers;
   }
 
-  /** Ends staged parts at home: a transaction commits if all of its shards have staged it. */
+  /** At the home shard, commits each transaction that all shards staged, and aborts the others. */
   async #settle(transactions: readonly string[]): Promise<void> {
     const reach = this.#deps.reach();
     const asked = new Map<number, string[]>();
@@ -106,7 +106,7 @@ export class Orphans {
     const ends: PartEnd[] = [];
     for (const transaction of transactions) {
       const part = this.#deps.partOf(transaction);
-      // The coordinator may have ended it meanwhile, and the other shards deleted their records.
+      // If the coordinator finished it meanwhile, a missing part only means a deleted record.
       if (part?.state.kind !== 'staged') continue;
       part.isOrphan = true;
       ends.push({ transaction, isCommitted: !missing.has(transaction) });
@@ -114,7 +114,7 @@ export class Orphans {
     await this.#deps.finishAll(ends);
   }
 
-  /** Advances abandoned transactions by one step; all are in the state of this part. */
+  /** Runs the next recovery step for transactions that are all in the same state as this part. */
   async #endAll(transactions: readonly string[], { state, operations }: Part): Promise<void> {
     const reach = this.#deps.reach();
     if (reach === null || state.kind === 'deciding') return;

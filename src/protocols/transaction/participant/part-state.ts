@@ -6,7 +6,7 @@ import type { DecidedRecord } from '../common/record.js';
 import type { TransactionPart } from '../common/unfinished-transactions.js';
 import type { LockedPart } from '../three-phase/voting-parts.js';
 
-/** Under percolator, a part is staged when it is logged. Only home records the other shards. */
+/** `staged` is Percolator's logged state. `others` is empty except at the home shard. */
 export type PartState =
   | { readonly kind: 'locked'; readonly part: LockedPart }
   | { readonly kind: 'deciding'; readonly written: Promise<void> }
@@ -25,32 +25,32 @@ export interface Part {
   readonly begunMs: number;
   readonly lock: Lock;
   state: PartState;
-  /** Not written yet. */
+  /** The writes that are not applied yet. */
   operations: readonly CommandOperation[];
-  /** Its shards end it one by one, not in one tick. */
+  /** The shards finish the transaction independently, so they may apply it at different times. */
   isOrphan: boolean;
-  /** It waits in the queue of abandoned transactions. */
+  /** The part is in the queue of orphan recovery. */
   isQueued: boolean;
-  /** Sweeps that have seen it. */
+  /** The part's age, counted in sweeps. */
   sweeps: number;
-  /** When it entered its state. */
+  /** Monotonic time of the lock, or of the commit once that is logged; for metrics. */
   sinceMs: number;
   /** Null until it is known here whether the transaction is committed. */
   isCommitted: boolean | null;
 }
 
-/** How a shard ends its part of a transaction. */
+/** The outcome that a shard must apply to its part. */
 export interface PartEnd {
   readonly transaction: string;
   readonly isCommitted: boolean;
 }
 
-/** Whether this is home's staged part, which determines the outcome. */
+/** Whether this is the home shard's staged part, which determines the outcome. */
 export function isStagedAtHome(state: PartState): boolean {
   return state.kind === 'staged' && state.others.length > 0;
 }
 
-/** Restored parts share their states: a hundred thousand of them have only a few different ones. */
+/** Interns the states of restored parts: 100,000 parts have only a few distinct states. */
 export class RestoredStates {
   readonly #known = new Map<number | string, LoggedState>();
 
@@ -78,7 +78,7 @@ function stateOfRecord(record: Exclude<DecidedRecord, { kind: 'written' }>): Log
   return kind === 'committed' ? { kind, others } : { kind, home: record.home, others };
 }
 
-/** The state of a part after its end; null when it is deleted. */
+/** The state of a part after its final write; null if that write deletes the part. */
 export function stateAfter(state: LoggedState, isCommitted: boolean): EndedState | null {
   if (state.kind === 'committed' || state.kind === 'written') return state;
   if (state.kind === 'prepared' || !isCommitted) return null;

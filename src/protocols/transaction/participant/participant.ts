@@ -11,7 +11,7 @@
  * granted by the current leader: if home has neither lock nor record it never commits, so no abort
  * record is needed.
  *
- * Normally the coordinator ends a transaction; see orphans.ts for abandoned ones.
+ * Normally the coordinator finishes a transaction. orphans.ts resolves abandoned transactions.
  */
 import { assert, must, ThemisError } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
@@ -53,12 +53,9 @@ export interface ParticipantDeps extends TickWritesDeps {
   readonly locks: KeyLocks;
   /** Throws THEMIS_DISK_FULL. Once a part is accepted, its records are written on a full disk. */
   readonly checkRoom?: (operations: readonly CommandOperation[]) => void;
-  /** Index that the next write gets. */
+  /** Log index of the next write. */
   readonly nextIndex: () => number;
-  /**
-   * Resolves when all that was proposed is committed, and this replica has confirmed its
-   * leadership.
-   */
+  /** Resolves when all proposed writes are committed and leadership is confirmed. */
   readonly confirm: () => Promise<unknown>;
   readonly timers: Timers;
   readonly meter: TransactionMeter;
@@ -79,13 +76,22 @@ const sweepsMax = 4;
 
 const done = Promise.resolve();
 
+/**
+ * Invariants:
+ * - A transaction's part is in `#parts` or in `#voting`, never in both.
+ * - Only a `locked` part, which has no record, is aborted without a log write.
+ * - The sweep runs only while this replica leads.
+ */
 export class Participant implements TransactionPeer, PartsOfShard {
   readonly #deps: ParticipantDeps;
   readonly #parts = new Map<string, Part>();
   readonly #voting: VotingParts;
   readonly #writes: TickWrites;
   readonly #ends: EndWriter;
-  /** Reaches other shards. The function's identity changes with each term as leader. */
+  /**
+   * Returns a proxy for another shard; null unless this replica leads. Each leadership term has a
+   * new function, so comparing functions detects a change of term.
+   */
   #reach: ((shard: number) => TransactionPeer) | null = null;
   #sweeps: TimerHandle | null = null;
   readonly #orphans: Orphans;
@@ -145,8 +151,9 @@ export class Participant implements TransactionPeer, PartsOfShard {
   }
 
   /**
-   * Proposes the pending writes of this tick. True when every committed transaction is written here
-   * in the same tick as in the other shards of this process.
+   * Proposes the pending writes of this tick. Returns false while a part is an orphan: its writes
+   * may be applied here at another time than in the other shards, so a cut could see only some of
+   * them.
    */
   settle(): boolean {
     this.#writes.flush();
@@ -188,7 +195,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#deps.locks.reset();
   }
 
-  /** Locks keys at home. Throws THEMIS_TRANSACTION_CONFLICT. */
+  /** Locks keys in memory only. Throws THEMIS_TRANSACTION_CONFLICT. */
   lock(transaction: string, { keys, operations }: Omit<PreparedPart, 'home'>): void {
     this.#deps.checkRoom?.(operations);
     let lock = this.#take(transaction, keys);
@@ -202,7 +209,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#add(transaction, { kind: 'locked', part }, operations, lock);
   }
 
-  /** Locks keys of another shard than home, durably. Rejects with THEMIS_TRANSACTION_CONFLICT. */
+  /** Locks keys and logs the part, except at home. Rejects with THEMIS_TRANSACTION_CONFLICT. */
   async prepare(
     transaction: string,
     { home, keys, operations }: PreparedPart,
@@ -224,7 +231,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     meter.answered('prepare', (nowMs() - startMs) / 1000);
   }
 
-  /** Commits a transaction at home, for good. With `writes`, the same entry writes home's part. */
+  /** Logs the commit at the home shard. With `writes`, the same entry applies home's writes. */
   async decide(
     transaction: string,
     others: readonly number[],
@@ -251,13 +258,13 @@ export class Participant implements TransactionPeer, PartsOfShard {
       meter.committed((nowMs() - part.sinceMs) / 1000);
       part.sinceMs = nowMs();
     } catch (error) {
-      // Either refused, or in doubt and left to the next leader.
+      // The write was refused, or its outcome is unknown and the next leader resolves it.
       part.state = before;
       throw error;
     }
   }
 
-  /** Logs a part whose keys are locked: see coordinator/percolator.ts. */
+  /** Percolator: logs a part whose keys are already locked. See coordinator/percolator.ts. */
   async stage(
     transaction: string,
     home: number,
@@ -308,7 +315,10 @@ export class Participant implements TransactionPeer, PartsOfShard {
     locks.ended(part.lock, endsAt);
   }
 
-  /** Resolves when the end is committed. It is proposed in this tick, if the log has room. */
+  /**
+   * Applies or discards the part's writes, and resolves when that is committed. The write is
+   * proposed in this tick if the log has room.
+   */
   finish(transaction: string, isCommitted: boolean): Promise<void> {
     const end = this.#planEnd(transaction, isCommitted);
     if (end === 'ended') return this.#confirm();
@@ -328,7 +338,10 @@ export class Participant implements TransactionPeer, PartsOfShard {
     if (hasEnded) await this.#confirm();
   }
 
-  /** `ended`: by an earlier write, which may still be uncommitted. `unlogged`: needs no write. */
+  /**
+   * Returns the write that finishes a part. `ended`: an earlier write, possibly uncommitted, has
+   * finished it. `unlogged`: no write is needed.
+   */
   #planEnd(transaction: string, isCommitted: boolean): EndWrite | 'ended' | 'unlogged' {
     const part = this.#parts.get(transaction);
     if (part === undefined) return isCommitted ? 'ended' : 'unlogged';
@@ -384,7 +397,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     try {
       await this.#orphans.endNow(transaction);
     } catch (error) {
-      // Another call ended it meanwhile.
+      // Ignore the error if a concurrent call has determined the outcome.
       if (part?.isCommitted == null) throw error;
     }
     const voted = part === undefined ? await this.#voting.resolve(transaction) : null;
@@ -393,8 +406,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
   }
 
   /**
-   * Resolves if this replica has remained leader: then a missing part does not exist, and an ended
-   * part cannot return.
+   * Rejects unless this replica has remained leader. Only then are its answers final: no other
+   * leader can have a part that is missing or finished here.
    */
   async #confirm(): Promise<void> {
     const reach = this.#reach;
@@ -425,7 +438,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     };
     this.#parts.set(transaction, part);
     this.#deps.meter.active(1);
-    // `start` handles restored parts.
+    // While parts are restored, this replica does not lead yet; `start` begins the sweep.
     if (this.#reach !== null) this.#keepSweeping();
     return part;
   }
@@ -447,7 +460,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     return part;
   }
 
-  /** Releases the keys of a part that is only locked: the transaction never commits. */
+  /** Aborts a part that is only locked in memory. Its transaction can then never commit. */
   #abort(transaction: string, reason: AbortReason): void {
     const part = this.#drop(transaction);
     if (part === undefined) return;
@@ -459,7 +472,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
 
   #restore(transaction: string, record: DecidedRecord): void {
     const state = this.#restored.of(record);
-    // Most of a decoded list is room to grow, which a copy lacks.
+    // Copy to save memory: the decoded array has much unused capacity.
     const operations = record.kind === 'written' ? [] : record.operations.slice();
     const writes = operations.map(({ key }) => nameOf(key));
     const reads = record.kind === 'prepared' ? record.reads : { keys: [], spans: [] };
@@ -472,7 +485,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#sweeps ??= this.#deps.timers.every(sweepMs, () => this.#sweep());
   }
 
-  /** Ends abandoned transactions; stops the timer when no parts are left. */
+  /** Queues abandoned transactions for recovery; stops the timer when no parts are left. */
   #sweep(): void {
     if (this.#parts.size === 0) {
       this.#sweeps?.cancel();

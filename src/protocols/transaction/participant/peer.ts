@@ -1,13 +1,13 @@
-/** The calls between shards that end abandoned transactions. */
+/** The calls between shards that resolve abandoned transactions. */
 import type { VotingAnswer, VotingMessage } from '../common/voting-messages.js';
 import type { PartEnd } from './part-state.js';
 
 export interface TransactionPeer {
-  /** Called on home. A transaction that is not committed then never will be. */
+  /** Asks the home shard for the outcomes. It aborts any transaction that is still undecided. */
   areCommitted(transactions: readonly string[]): Promise<readonly boolean[]>;
-  /** Called by home: whether the parts are logged. One that is not then never will be. */
+  /** Percolator: whether each part is staged. The shard aborts any part that is only locked. */
   areStaged(transactions: readonly string[]): Promise<readonly boolean[]>;
-  /** Ends the shard's remaining parts of these transactions. */
+  /** Commits or aborts the shard's remaining parts of these transactions. */
   finishAll(ends: readonly PartEnd[]): Promise<void>;
   /** A three-phase message: see common/voting-messages.ts. */
   ask(transaction: string, message: VotingMessage): Promise<VotingAnswer>;

@@ -1,6 +1,6 @@
 /**
- * Keeps a leader recording its writes for transactions in other processes. They never say that
- * they have ended, so each asks for a time.
+ * Keeps a leader recording its recent writes, so that it can validate remote transactions. These do
+ * not report their end, so each asks for a duration.
  */
 import type { Timers } from '../../../runtime/io/index.js';
 import type { Reader, RecentWrites } from '../common/recent-writes.js';
@@ -13,11 +13,12 @@ export interface RecordedForDeps {
   readonly nowMs: () => number;
 }
 
-/** A reader stays longer than was asked, so that the next transactions can share it. */
+/** Recording lasts this much longer than requested, so that the next transactions can share it. */
 const sharedFactor = 1.25;
 /** Longest delay of a timer, in milliseconds. */
 const delayMsMax = 2 ** 31 - 1;
 
+/** Invariant: each reader that this class begins ends once, by its timer or by `stop`. */
 export class RecordedFor {
   readonly #deps: RecordedForDeps;
   /** The function that ends each reader. */
@@ -28,7 +29,7 @@ export class RecordedFor {
     this.#deps = deps;
   }
 
-  /** Writes after the newest version stay recorded for this many milliseconds. */
+  /** Ensures that all writes from now on are recorded for at least `keepMs`. */
   keep(keepMs: number): void {
     const { recentWrites, begin, timers, nowMs } = this.#deps;
     if (nowMs() + keepMs <= this.#untilMs && recentWrites.isRecording) return;

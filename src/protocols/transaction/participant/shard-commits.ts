@@ -11,23 +11,26 @@ export interface VersionRead {
   readonly version: number;
 }
 
-/** A value that a transaction has read; 0 stands for no version, and for no expiry. */
+/** A value that a transaction has read. `version` and `expiresMs` are 0 if it has none. */
 export interface ValueRead {
   readonly value: Buffer | undefined;
   readonly version: number;
   readonly expiresMs: number;
 }
 
-/** A version of a shard that may not be committed yet, so it holds under one ballot only. */
+/** A shard version that may be uncommitted, so it is valid only under this ballot. */
 export interface TrackedPoint {
   readonly ballot: number;
   readonly version: number;
 }
 
-/** The start of a transaction's reads of one shard, or more of them. */
+/** A read by a remote transaction, which the leader tracks for validation. */
 export interface TrackRequest {
   readonly keys: readonly Uint8Array[];
-  /** A range that is read next: the answer waits for its locks, and has a committed version. */
+  /**
+   * A range that the transaction scans next. The answer waits until the range is unlocked and the
+   * returned version is committed.
+   */
   readonly span: KeySpan | null;
   readonly withVersions: boolean;
   /** How long the leader records later writes for the validation, in milliseconds. */
@@ -35,13 +38,13 @@ export interface TrackRequest {
 }
 
 export interface TrackedRead {
-  /** Null from a node of version 0.1, which validates by the versions of the values. */
+  /** Null from a node of 0.1.0b, which validates by comparing the versions of values. */
   readonly point: TrackedPoint | null;
-  /** The values are those of every version from this one up to the point. */
+  /** The values were unchanged from this version up to `point`. */
   readonly since: number;
-  /** The time by which values had expired, in milliseconds since 1970. */
+  /** The leader's wall time, against which it checked expiry. */
   readonly wallMs: number;
-  /** The latest expiry of a value that was read as none; 0 for none. */
+  /** The latest expiry time among the values that were found expired; 0 if there were none. */
   readonly lapsedMs: number;
   readonly values: readonly ValueRead[];
 }
@@ -52,18 +55,18 @@ export interface RangeRead {
   readonly version: number;
 }
 
-/** Keys and ranges that were read at a point. */
+/** Keys and ranges that were read at one ballot and version. */
 export interface ReadsAtPoint extends TrackedPoint {
   readonly keys: readonly string[];
   readonly spans: readonly KeySpan[];
 }
 
-/** A transaction's reads of one shard. Version 0.1 has only `keys` and `ranges`. */
+/** A transaction's reads of one shard. 0.1.0b has only `keys` and `ranges`. */
 export interface VersionedReads {
   readonly keys: readonly VersionRead[];
   readonly ranges: readonly RangeRead[];
   readonly tracked: ReadsAtPoint | null;
-  /** When the first value expires that a commit guards in any shard; it is refused then. */
+  /** Earliest expiry of the validated values in all shards. From then on the commit is refused. */
   readonly expiresMs?: number | undefined;
 }
 
@@ -71,7 +74,7 @@ export interface VersionedReads {
 export interface ShardPart {
   readonly reads: VersionedReads;
   readonly operations: readonly CommandOperation[];
-  /** Of the transaction's turn there, or null. */
+  /** Ticket of the transaction's turn at this shard, or null. */
   readonly ticket: number | null;
 }
 
@@ -81,21 +84,24 @@ export interface CommitRequest extends ShardPart {
 }
 
 export interface ShardCommits extends TransactionPeer, PartsOfShard {
-  /** The newest values, of one moment. The commit validates that the replica was leader. */
+  /** Reads the newest values at one version. Leadership is verified only at the commit. */
   track(request: TrackRequest): Promise<TrackedRead>;
-  /** Committed values with their versions, for clients of version 0.1. */
+  /** Committed values with their versions, for clients of 0.1.0b. */
   read(keys: readonly Uint8Array[]): Promise<readonly ValueRead[]>;
-  /** See leader-turns.ts. Null from a node of version 0.1. */
+  /** Reserves keys and returns a ticket: see leader-turns.ts. Null from a node of 0.1.0b. */
   takeTurn(keys: Reads): Promise<number | null>;
   leaveTurn(ticket: number): Promise<void>;
   /** Rejects with THEMIS_TRANSACTION_CONFLICT if any of the reads has changed. */
   checkReads(reads: VersionedReads): Promise<void>;
-  /** The same, and locks the keys. Without `home`, a refusal comes when the keys are free again. */
+  /**
+   * Like `checkReads`, and locks the keys. Without `home`, a lock conflict is reported only once
+   * the keys are free, so that the retry can succeed.
+   */
   prepare(transaction: string, request: CommitRequest): Promise<void>;
-  /** Commits at home. `others`: the other shards that have prepared. */
+  /** Logs the commit record at the home shard. `others`: the other shards, which have prepared. */
   decide(transaction: string, others: readonly number[]): Promise<void>;
-  /** Logs a part whose keys are locked: see CommittingShard. */
+  /** Percolator: logs a part whose keys are already locked. See CommittingShard. */
   stage(transaction: string, home: number, others: readonly number[]): Promise<void>;
-  /** Deletes the record: all shards have written. */
+  /** Deletes the transaction's record, once all shards have applied their writes. */
   forget(transaction: string): Promise<void>;
 }

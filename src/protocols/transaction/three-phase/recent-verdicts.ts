@@ -1,6 +1,8 @@
 /**
- * How a leader's last parts have ended, for coordinators that still wait. Without it they could not
- * tell an abort from a commit whose records are deleted.
+ * The outcomes of a leader's latest parts, for coordinators that still wait. Without them a
+ * coordinator could not distinguish an abort from a commit whose records are deleted.
+ *
+ * Invariant: holds at most `recentVerdictsMax` outcomes, all from the current leadership term.
  */
 import { limits } from '../../../runtime/config/index.js';
 import {
@@ -20,7 +22,7 @@ export class RecentVerdicts {
     this.#verdicts.delete(oldest);
   }
 
-  /** Null unless the message asks for an outcome that is known. */
+  /** Null unless the message is `outcomeQuestion` and the outcome is stored. */
   answer(transaction: string, message: VotingMessage): VotingAnswer | null {
     if (message.kind !== 'elect' || message.number !== outcomeQuestion.number) return null;
     const verdict = this.#verdicts.get(transaction);

@@ -1,8 +1,8 @@
 /**
- * Ends a transaction without its coordinator. A shard asks all participants to agree to a number
- * higher than any before, then has a majority log the verdict of the latest earlier attempt. If
- * there is none, the majority logs an abort, which supersedes any attempt that only a minority
- * logged. The decision does not depend on time.
+ * Decides a three-phase transaction without its coordinator, as in single-decree Paxos. A shard
+ * asks all participants to agree to a new, higher number. It then has a majority log the verdict of
+ * the latest earlier attempt. If there was no such attempt, the majority logs an abort, which
+ * supersedes any attempt that only a minority logged. Safety does not depend on timing.
  */
 import { isThemisError, unreachable } from '../../../runtime/base/index.js';
 import type { CommitVerdict, VotingAnswer, VotingMessage } from '../common/voting-messages.js';
@@ -16,11 +16,11 @@ export interface Voters {
 
 export type ElectionFinding =
   | { readonly kind: 'written' }
-  /** A shard has no part: it never had one, or the transaction has ended everywhere. */
+  /** A shard has no part: it never had one, or the transaction has finished everywhere. */
   | { readonly kind: 'absent' }
-  /** A majority has to log this first. */
+  /** The verdict to propose. It is final only once a majority has logged it. */
   | { readonly kind: 'attempt'; readonly verdict: CommitVerdict }
-  /** Too few shards agree; `elected` is the highest number that one of them names. */
+  /** Too few shards agreed. `elected` is the highest number in their refusals. */
   | { readonly kind: 'open'; readonly elected: number };
 
 type AnswersByShard = ReadonlyMap<number, VotingAnswer>;
@@ -66,11 +66,11 @@ export function findingOf(answers: AnswersByShard, shards: number): ElectionFind
 }
 
 export type Ending =
-  /** A majority has logged it. */
+  /** A majority has logged the verdict, which is now final. */
   | { readonly kind: 'ended'; readonly verdict: CommitVerdict }
   | Exclude<ElectionFinding, { kind: 'attempt' }>;
 
-/** Holds an election with this number; unless that stays open, the transaction has ended. */
+/** Runs both phases of an election with this number. `open` means that it decided nothing. */
 export async function elect(voters: Voters, number: number): Promise<Ending> {
   const count = voters.shards.length;
   const isFound = (answers: AnswersByShard) => findingOf(answers, count).kind !== 'open';
@@ -90,7 +90,7 @@ export function verdictOf(ending: Ending): CommitVerdict | null {
     case 'written':
       return 'commit';
     case 'absent':
-      // Commit records stay until this shard has written, so absence means abort.
+      // No shard deletes a commit record before this shard has applied it, so this is an abort.
       return 'abort';
     case 'open':
       return null;

@@ -1,6 +1,6 @@
 /**
- * Which transactions of three-phase commit are committed, by the records of all shards at one
- * moment: those that a shard has written, and those whose attempt a majority has logged.
+ * Finds the committed three-phase transactions in a snapshot of all shards. A transaction is
+ * committed if a shard has applied it, or if a majority has logged the same attempt to commit.
  */
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { VotingRecord } from '../common/record.js';
@@ -9,7 +9,7 @@ import { isMajority } from './recovery.js';
 interface VoteTally {
   shards: number;
   isWritten: boolean;
-  /** Numbers of the attempts to commit, one a shard. */
+  /** The number of each shard's logged attempt to commit. */
   readonly attempts: number[];
 }
 

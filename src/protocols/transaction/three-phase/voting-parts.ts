@@ -1,9 +1,9 @@
 /**
- * A shard leader's parts of three-phase transactions; see participant.ts for the steps. All of it
- * is in the log, so the next leader continues where this one stopped.
+ * A shard leader's parts of three-phase transactions; participant.ts has the transitions. Every
+ * state is logged, so the next leader continues where this leader stopped.
  *
- * Normally the coordinator ends a transaction. This class ends abandoned ones: the transaction's
- * first shard tries first, so that elections rarely collide.
+ * Normally the coordinator finishes a transaction. This class resolves abandoned transactions. The
+ * shards take over in the order of their positions, so that elections rarely collide.
  */
 import { assert, inLanes, isThemisError, must } from '../../../runtime/base/index.js';
 import { pause, type TimerHandle, type Timers } from '../../../runtime/io/index.js';
@@ -51,16 +51,16 @@ export interface VotingPartsDeps {
   readonly locked: LockedParts;
   readonly locks: KeyLocks;
   readonly write: (write: TickWrite) => Promise<void>;
-  /** Deletes a record soon, with others. */
+  /** Queues the transaction's record for deletion. */
   readonly forget: (transaction: string) => void;
-  /** Index that the next write gets. */
+  /** Log index of the next write. */
   readonly nextIndex: () => number;
-  /** Resolves when all that was proposed is committed, and this replica has remained leader. */
+  /** Resolves when all proposed writes are committed, if this replica has remained leader. */
   readonly confirm: () => Promise<void>;
   readonly timers: Timers;
   readonly nowMs: () => number;
   readonly meter: VotingMeter;
-  /** Rises with each part, of whichever protocol. */
+  /** Returns the next serial number, which parts of all protocols share. */
   readonly nextNumber: () => number;
   /** Change in the number of transactions with a record here. */
   readonly active: (change: number) => void;
@@ -69,12 +69,12 @@ export interface VotingPartsDeps {
 interface VotingPart {
   readonly number: number;
   readonly position: ParticipantPosition;
-  /** Null for a part that was restored after its write. */
+  /** Null for a part whose writes were already applied when it was restored. */
   readonly lock: Lock | null;
   state: VotingState;
-  /** Not written yet. */
+  /** The writes that are not applied yet. */
   operations: readonly CommandOperation[];
-  /** Its shards end it one by one, not in one tick. */
+  /** The shards finish the transaction independently, so they may apply it at different times. */
   isOrphan: boolean;
   /** Sweeps until this shard takes over. */
   sweepsLeft: number;
@@ -87,13 +87,13 @@ interface VotingPart {
 const sweepMs = 500;
 /** Sweeps before the first shard takes over a transaction. */
 const sweepsMax = 4;
-/** The same for a restored transaction, or after a failed takeover. */
+/** Sweeps before the takeover of a restored transaction, or between two takeovers. */
 const sweepsRestored = 1;
-/** The same while another shard has no leader and has not written. */
+/** Sweeps between attempts to delete the records while another shard has no leader. */
 const sweepsLeaderless = 20;
-/** Maximum transactions ended concurrently. */
+/** Maximum transactions that are resolved concurrently. */
 const endedAtOnce = 256;
-/** Maximum elections of `resolve`, and the pause between them per place, in milliseconds. */
+/** Maximum elections of `resolve`. In between, a shard pauses `electionPauseMs` times its index. */
 const electionsMax = 5;
 const electionPauseMs = 50;
 
@@ -103,13 +103,19 @@ const firstState: VotingState = {
   vote: { elected: coordinatorNumber, attempt: null },
 };
 
+/**
+ * Invariants:
+ * - Only a prepared part votes, commits or aborts, and its election number never decreases.
+ * - A message is answered only when the resulting state is durable.
+ * - The sweep runs only while this replica leads.
+ */
 export class VotingParts {
   readonly #deps: VotingPartsDeps;
   readonly #parts = new Map<string, VotingPart>();
   readonly #verdicts = new RecentVerdicts();
   #ask: AskShard | null = null;
   #sweeps: TimerHandle | null = null;
-  /** The states for which a sweep is running. */
+  /** The states whose abandoned parts are being resolved right now. */
   #ending = new Set<VotingState['kind']>();
 
   constructor(deps: VotingPartsDeps) {
@@ -125,7 +131,7 @@ export class VotingParts {
     return this.#parts.has(transaction);
   }
 
-  /** See Participant. */
+  /** False while a part is an orphan: see `Participant.settle`. */
   get isSettled(): boolean {
     for (const { isOrphan } of this.#parts.values()) if (isOrphan) return false;
     return true;
@@ -149,7 +155,7 @@ export class VotingParts {
     const state: VotingState = isPrepared ? firstState : { kind: 'written' };
     const part = this.#add(transaction, position, state, operations, lock);
     part.isOrphan = true;
-    // Scans wait for orphans, and one that is written holds no election that could collide.
+    // Scans wait for orphans, so an applied part is due at once: it needs no election.
     part.sweepsLeft = isPrepared ? sweepsRestored + position.place : -1;
   }
 
@@ -173,8 +179,8 @@ export class VotingParts {
   }
 
   /**
-   * Applies a message, and answers when the change is durable. The end of a transaction is proposed
-   * before this returns, if the log has room.
+   * Applies a message, and answers when the change is durable. For `finish`, the write is proposed
+   * synchronously if the log has room.
    */
   async answer(transaction: string, message: VotingMessage): Promise<VotingAnswer> {
     for (;;) {
@@ -204,7 +210,7 @@ export class VotingParts {
     return page;
   }
 
-  /** The part of one transaction, or nothing. */
+  /** The status of the transaction's part; empty if there is none. */
   statusOf(id: string): TransactionPart[] {
     const part = this.#parts.get(id);
     if (part === undefined) return [];
@@ -225,8 +231,8 @@ export class VotingParts {
   }
 
   /**
-   * Ends a transaction now; resolves to whether it is committed, or null when this shard has no
-   * part. Rejects with THEMIS_UNAVAILABLE while too few of its shards answer.
+   * Decides a transaction now. Resolves with whether it is committed, or with null if this shard
+   * has no part. Rejects with THEMIS_UNAVAILABLE while too few of its shards answer.
    */
   async resolve(transaction: string): Promise<boolean | null> {
     const part = this.#parts.get(transaction);
@@ -301,7 +307,7 @@ export class VotingParts {
       part.state = state;
       part.operations = [];
       if (!isWritten) this.#drop(transaction);
-      // Without an election, a commit is the coordinator's own.
+      // A commit without an election came from the coordinator, which will not ask for it.
       if (!isWritten || before.vote.elected > coordinatorNumber) {
         this.#verdicts.add(transaction, isWritten ? 'commit' : 'abort');
       }
@@ -322,7 +328,7 @@ export class VotingParts {
     return true;
   }
 
-  /** Proposes a write unless `propose` returns false; resolves with its result. */
+  /** Logs the operations unless `propose` returns false. Resolves with whether they were logged. */
   async #write(
     operations: readonly CommandOperation[],
     propose: () => boolean,
@@ -373,7 +379,7 @@ export class VotingParts {
     this.#sweeps ??= this.#deps.timers.every(sweepMs, () => this.#sweep());
   }
 
-  /** Ends abandoned transactions; stops the timer when no parts are left. */
+  /** Resolves abandoned transactions; stops the timer when no parts are left. */
   #sweep(): void {
     if (this.#parts.size === 0) {
       this.#sweeps?.cancel();
@@ -408,7 +414,7 @@ export class VotingParts {
     ending.delete(kind);
   }
 
-  /** Resolves to how the transaction ends, or null when too few shards agree. */
+  /** Holds an election and sends its verdict to all shards. Null if too few shards agree. */
   async #takeOver(transaction: string, part: VotingPart): Promise<CommitVerdict | null> {
     const { state, position } = part;
     if (state.kind !== 'prepared') return null;
@@ -427,7 +433,7 @@ export class VotingParts {
     return verdict;
   }
 
-  /** Deletes the records when all shards have written. */
+  /** Sends the commit to all shards, and has them delete their records once all have applied it. */
   async #forget(transaction: string, part: VotingPart): Promise<void> {
     const { position } = part;
     const voters = this.#votersOf(transaction, part);
@@ -436,7 +442,8 @@ export class VotingParts {
     const answers = await answersOf(voters, finish, () => false);
     if (answers.size === position.shards.length)
       await answersOf(voters, { kind: 'forget' }, () => false);
-    // A leaderless shard serves no reads, and its next leader restores the locks first.
+    // Scans need not wait: a leaderless shard serves no reads, and its next leader restores the
+    // locks first.
     else part.isOrphan = false;
   }
 
