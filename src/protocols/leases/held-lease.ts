@@ -3,7 +3,7 @@
  * arbiter from when it decided that request. So the signal aborts before the lease can be granted
  * again.
  */
-import type { ThemisError } from '../../runtime/base/index.js';
+import { assert, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { type LeaseGrant, validMsOf } from './acquire.js';
@@ -92,6 +92,7 @@ export class HeldLease implements Lease {
   }
 
   #extend(sinceMs: number): void {
+    assert(!this.#isEnded, 'an ended lease is not extended');
     const { clock, timers } = this.#deps;
     this.#untilMs = Math.max(this.#untilMs, sinceMs + this.#validMs);
     this.#expiry?.cancel();

@@ -11,7 +11,7 @@
  * later grants, and raises the store's version floor. A token below that floor is replaced by the
  * floor, which no holder has: the lease refuses all writes until it expires.
  */
-import { must, ThemisError } from '../../runtime/base/index.js';
+import { assert, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { systemRandom, type TimerHandle, type Timing } from '../../runtime/io/index.js';
 import { floorOf } from '../../storage/state/index.js';
@@ -140,6 +140,7 @@ export class LeaseArbiter implements LeaseArbitration {
 
   /** Requests that arrive during a step share the next one. */
   async #stepWhileDue(name: string, watched: WatchedLease): Promise<void> {
+    assert(!watched.isStepping, 'one step runs for each lease');
     watched.isStepping = true;
     let wakeAtMs = Number.POSITIVE_INFINITY;
     while (watched.isDue) {
@@ -155,8 +156,12 @@ export class LeaseArbiter implements LeaseArbitration {
     watched.isStepping = false;
     const { clock, timers } = this.#deps;
     const delayMs = Math.max(1, Math.ceil(wakeAtMs - clock.monotonicMs()));
-    if (delayMs === Number.POSITIVE_INFINITY) this.#watched.delete(name);
-    else watched.timer = timers.after(delayMs, () => this.#wake(name, watched));
+    if (delayMs !== Number.POSITIVE_INFINITY) {
+      watched.timer = timers.after(delayMs, () => this.#wake(name, watched));
+      return;
+    }
+    assert(watched.open.length === 0, 'an unanswered request has a timer');
+    this.#watched.delete(name);
   }
 
   #step(name: string, open: readonly OpenRequest[]): Promise<LeaseStep> {

@@ -9,7 +9,7 @@
  * Numbers are variable-length, seven bits a byte, low ones first. Example: all slots of shard 1 at
  * version 1 are 01 01 80 20 01 01.
  */
-import { must, ThemisError, tryRead } from '../../runtime/base/index.js';
+import { assert, must, ThemisError, tryRead } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { groupOf } from './shard-number.js';
@@ -50,6 +50,7 @@ export class SlotMap {
   static #lastDecoded: SlotMap | null = null;
 
   private constructor(version: number, owners: readonly SlotOwner[]) {
+    assert(owners.length === limits.slots, 'every slot has an owner');
     this.version = version;
     this.#owners = owners;
     this.shards = [...new Set(owners.map(({ shard }) => shard))].sort((a, b) => a - b);

@@ -8,7 +8,7 @@
  *   coordinator nor a function that it called can write.
  * - At most one call is awaited at a time.
  */
-import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { assert, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { isOutage, type Timing } from '../../runtime/io/index.js';
 import type { Closing } from './closing.js';
@@ -52,7 +52,7 @@ export class Coordinator<Tx> {
   readonly #deps: CoordinatorDeps<Tx>;
   readonly #steps: readonly AnyStep<Tx>[];
   #record: SagaRecord;
-  #beatenTurn = 0;
+  #turnAtLastBeat = 0;
   /** Interrupts the function that is being called. */
   #stop: AbortController | null = null;
   /** The `turn` of the last call if it may have taken effect; null if it certainly failed. */
@@ -99,8 +99,8 @@ export class Coordinator<Tx> {
   async beat(): Promise<void> {
     const [own, stop] = [this.#record, this.#stop];
     const { id, turn } = own;
-    const hasMoved = turn !== this.#beatenTurn;
-    this.#beatenTurn = turn;
+    const hasMoved = turn !== this.#turnAtLastBeat;
+    this.#turnAtLastBeat = turn;
     if (hasMoved) return;
     const isOwn = await this.#deps.database.update(async (records) => {
       const record = await readOpen(records, id);
@@ -127,6 +127,7 @@ export class Coordinator<Tx> {
   }
 
   async #call(record: SagaRecord, { kind, step: position }: CalledState): Promise<SagaEvent> {
+    assert(this.#stop === null, 'a saga awaits one call at a time');
     const step = must(this.#steps[position], 'a step');
     this.#deps.closing.check();
     const { timeoutMs = limits.sagaCallMs } = step;
@@ -185,7 +186,7 @@ export class Coordinator<Tx> {
           return Promise.reject(invalid(message));
         }
         hasTransaction = true;
-        return keptUntilSeen(
+        return trackUntilAwaited(
           this.#effect(record, step.name, isRun ? 'done' : 'undone', work, options),
           running,
         );
@@ -264,7 +265,7 @@ export class Coordinator<Tx> {
  * Keeps a transaction in `unseen` until it has settled and the step's function has awaited it. So a
  * failure that the function ignores fails the step, instead of being an unhandled rejection.
  */
-function keptUntilSeen<T>(effect: Promise<T>, unseen: Set<Promise<unknown>>): Promise<T> {
+function trackUntilAwaited<T>(effect: Promise<T>, unseen: Set<Promise<unknown>>): Promise<T> {
   unseen.add(effect);
   effect.catch(() => undefined); // The function or its step gets it.
   // Not a native promise, because `await` would bypass the `then` of a native promise.

@@ -1,5 +1,5 @@
 /** Forwards saga metrics from the client that runs the sagas to a node. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { assert, ThemisError } from '../../runtime/base/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import type { SagaMeter } from './saga-metrics.js';
 
@@ -55,6 +55,7 @@ export class ReportedSagas implements SagaMeter {
 
   #add(event: SagaCount): void {
     const count = this.#events.push(event);
+    assert(count <= eventsMax, 'a full batch was sent');
     if (count === 1) this.#timers.after(gatherMs, () => void this.flush());
     if (count === eventsMax) void this.flush();
   }

@@ -7,7 +7,7 @@
  * `sagaAbandonedMs`.
  */
 
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Runtime, type TimerHandle, within } from '../../runtime/io/index.js';
 import { Closing } from './closing.js';
@@ -48,7 +48,7 @@ interface RunningSaga<Tx> {
 
 /** The last observed progress of another process's saga, and when it was first seen. */
 interface SeenSaga {
-  readonly mark: string;
+  readonly progress: string;
   readonly sinceMs: number;
 }
 
@@ -277,6 +277,7 @@ export class Sagas<Tx> {
       const done = this.#claim(record, steps).catch((error: unknown) => {
         if (isThemisError(error, 'THEMIS_READ_ONLY')) this.#refusal = error;
       });
+      assert(this.#claiming === null, 'one saga is claimed at a time');
       this.#claiming = { id, done };
       await done;
       this.#claiming = null;
@@ -301,11 +302,11 @@ export class Sagas<Tx> {
   #isAbandoned({ id, runner, turn, beats }: SagaRecord, seen: Map<string, SeenSaga>): boolean {
     const { isAlone, runner: own, clock } = this.#deps;
     if (isAlone || runner === own || runner === noRunner) return true;
-    const mark = `${runner} ${turn} ${beats}`;
+    const progress = `${runner} ${turn} ${beats}`;
     const before = this.#seen.get(id);
     const nowMs = clock.monotonicMs();
-    const sinceMs = before?.mark === mark ? before.sinceMs : nowMs;
-    seen.set(id, { mark, sinceMs });
+    const sinceMs = before?.progress === progress ? before.sinceMs : nowMs;
+    seen.set(id, { progress, sinceMs });
     return nowMs - sinceMs >= limits.sagaAbandonedMs;
   }
 

@@ -4,6 +4,7 @@
  * lockstep, commit together, and leave the event loop idle during the sync. In groups, the log
  * syncs one group while the next one computes.
  */
+import { assert } from '../../runtime/base/index.js';
 
 /** This many short transactions take about as long to compute as one sync of a fast disk. */
 const resultGroupSize = 32;
@@ -24,6 +25,7 @@ export class ResultGroups {
     if (this.#returned === resultGroupSize) {
       return new Promise((resolve) => this.#held.push(() => resolve(result)));
     }
+    assert(this.#held.length === 0, 'no result overtakes a held result');
     if (this.#returned++ === 0) this.#endOfTurn(this.#nextGroup);
     return result;
   }

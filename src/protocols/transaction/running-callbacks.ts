@@ -29,17 +29,17 @@ export class RunningCallbacks {
     timeoutMs: number,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      const place = this.#free.pop() ?? this.#running.length;
-      assert((this.#running[place] ?? null) === null, 'a free place has no callback');
+      const index = this.#free.pop() ?? this.#running.length;
+      assert((this.#running[index] ?? null) === null, 'a free index has no callback');
       const ended = (): void => {
         timer.cancel();
-        this.#running[place] = null;
-        this.#free.push(place);
+        this.#running[index] = null;
+        this.#free.push(index);
       };
       const running = new RunningCallback(attempt, resolve, reject, ended);
       const timer = this.#timers.after(timeoutMs, () => running.interrupt(outOfTime(timeoutMs)));
       // Register first: the callback may close the store synchronously.
-      this.#running[place] = running as RunningCallback<unknown>;
+      this.#running[index] = running as RunningCallback<unknown>;
       callback(attempt).then(running.returned, running.threw);
     });
   }

@@ -62,8 +62,8 @@ export class OwnCursor {
     this.#range = range;
     this.#step = reverse === true ? -1 : 1;
     this.#positions = runs.map((run) => {
-      const low = firstOf(run, (name) => !isBelowRange(name, range));
-      const end = firstOf(run, (name) => isAboveRange(name, range));
+      const low = firstIndex(run, (name) => !isBelowRange(name, range));
+      const end = firstIndex(run, (name) => isAboveRange(name, range));
       return { run, low, end, at: reverse === true ? end - 1 : low };
     });
     this.#findCurrent();
@@ -82,8 +82,8 @@ export class OwnCursor {
     const isInside = isInRange(target, this.#range);
     for (const position of this.#positions) {
       if (!isInside) position.at = -1;
-      else if (this.#step === 1) position.at = firstOf(position.run, (name) => name >= target);
-      else position.at = firstOf(position.run, (name) => name > target) - 1;
+      else if (this.#step === 1) position.at = firstIndex(position.run, (name) => name >= target);
+      else position.at = firstIndex(position.run, (name) => name > target) - 1;
     }
     this.#findCurrent();
   }
@@ -103,7 +103,7 @@ export class OwnCursor {
 }
 
 /** The first index at which `isPast` holds; the run's length if there is none. */
-function firstOf(run: SortedRun, isPast: (name: string) => boolean): number {
+function firstIndex(run: SortedRun, isPast: (name: string) => boolean): number {
   return lowerBound(0, run.length, (at) => !isPast((run[at] as OwnEntry).name));
 }
 

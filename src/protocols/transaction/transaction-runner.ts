@@ -75,12 +75,12 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     if (!this.#enter()) await this.#wait();
     const { attempts, groups } = this.#deps;
     const { timeoutMs } = budget;
-    const pace = { mayHoldOthers: true };
+    const retry = { mayHoldOthers: true };
     const protocol = commitProtocols[work.protocol ?? defaultProtocol];
     let before: A | null = null;
     try {
       for (let number = 1; ; number++) {
-        const turn = before === null ? noTurn : await this.#takeTurn(before, number, pace);
+        const turn = before === null ? noTurn : await this.#takeTurn(before, number, retry);
         const { shardsBefore, tickets, leave: proposed } = turn;
         const hasTurn = turn !== noTurn;
         const options = { protocol, timeoutMs, shardsBefore, tickets, hasTurn, proposed };
@@ -147,17 +147,17 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
   }
 
   /** Waits for the turn of a transaction that met a conflict. */
-  async #takeTurn(before: A, number: number, pace: RetryState): Promise<Turn> {
+  async #takeTurn(before: A, number: number, retry: RetryState): Promise<Turn> {
     await before.unlocked;
     const touched = before.touched();
     // Ascending order prevents deadlock.
     const ascending = [...touched].sort(([a], [b]) => a - b);
     const shardsBefore = ascending.map(([shard]) => shard);
     const end = await this.#turns.take(keysOf(touched));
-    const isBeside = number <= limits.optimisticAttemptsMax || !pace.mayHoldOthers;
-    if (isBeside) return { shardsBefore, tickets: noTickets, leave: end };
+    const isLocalOnly = number <= limits.optimisticAttemptsMax || !retry.mayHoldOthers;
+    if (isLocalOnly) return { shardsBefore, tickets: noTickets, leave: end };
     const { attempts } = this.#deps;
-    const isWide = attempts.mayHoldShards && number > 2 * limits.optimisticAttemptsMax;
+    const isWholeShard = attempts.mayHoldShards && number > 2 * limits.optimisticAttemptsMax;
     const tickets = new Map<number, number>();
     const taken: LeaderTurn[] = [];
     let timer: TimerHandle | null = null;
@@ -168,7 +168,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     };
     try {
       for (const [shard, keys] of ascending) {
-        const turn = await attempts.takeTurn(shard, isWide ? allKeys : keys);
+        const turn = await attempts.takeTurn(shard, isWholeShard ? allKeys : keys);
         if (turn === null) continue;
         tickets.set(shard, turn.ticket);
         taken.push(turn);
@@ -178,7 +178,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
       throw error;
     }
     timer = this.#deps.timers.after(limits.transactionTurnMs, () => {
-      pace.mayHoldOthers = false;
+      retry.mayHoldOthers = false;
       leave();
     });
     return { shardsBefore, tickets, leave };

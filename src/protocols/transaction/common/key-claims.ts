@@ -3,6 +3,7 @@
  * keys, and so does a transaction with a turn. Writers with a later ticket, or with none, wait for
  * that claim.
  */
+import { assert } from '../../../runtime/base/index.js';
 import { isInSpans, joined, type KeySpan } from './key-span.js';
 import type { Reads } from './recent-writes.js';
 
@@ -51,6 +52,8 @@ export class KeyClaims {
       if (claims?.size === 0) this.#byName.delete(name);
     }
     this.#ranges.delete(claim);
+    const indexed = this.#byName.size + this.#ranges.size;
+    assert(this.#all.size > 0 || indexed === 0, 'no key stays claimed without a claim');
     for (const resolve of claim.waiting) resolve();
     return true;
   }

@@ -25,7 +25,7 @@ export interface LockedKeys {
 /** All locks of one transaction in this shard. The caller keeps this handle for the release. */
 export interface Lock {
   /** Index in the array of held locks; -1 after the release. */
-  place: number;
+  index: number;
   readonly writes: readonly string[];
   /** In ascending order, without overlap. */
   readonly spans: readonly KeySpan[];
@@ -94,7 +94,7 @@ export class KeyLocks {
     const spans = reads.spans.length === 0 ? noSpans : joined(reads.spans);
     const [firstRead] = reads.keys;
     const readNames = firstRead === undefined ? noNames : new Set(reads.keys);
-    const lock: Lock = { place: this.#locks.length, writes, readNames, spans, waiting: [] };
+    const lock: Lock = { index: this.#locks.length, writes, readNames, spans, waiting: [] };
     this.#locks.push(lock);
     for (const name of writes) this.#writers.set(name, lock);
     for (const name of lock.readNames) this.#readers.set(name, (this.#readers.get(name) ?? 0) + 1);
@@ -104,11 +104,12 @@ export class KeyLocks {
 
   /** `endsAt`: log index of the transaction's write of the keys; null if it wrote nothing. */
   release(lock: Lock, endsAt: number | null): void {
-    if (lock.place < 0) return;
-    const last = must(this.#locks.pop(), 'a held lock is listed');
-    if (last !== lock) this.#locks[lock.place] = last;
-    last.place = lock.place;
-    lock.place = -1;
+    if (lock.index < 0) return;
+    assert(this.#locks[lock.index] === lock, 'a held lock is listed at its index');
+    const last = this.#locks.pop() as Lock;
+    if (last !== lock) this.#locks[lock.index] = last;
+    last.index = lock.index;
+    lock.index = -1;
     for (const name of lock.writes) {
       this.#writers.delete(name);
       if (endsAt !== null) this.#ending.set(name, endsAt);
@@ -134,7 +135,7 @@ export class KeyLocks {
   reset(): void {
     const locks = this.#locks;
     this.#locks = [];
-    for (const lock of locks) lock.place = -1;
+    for (const lock of locks) lock.index = -1;
     this.#writers.clear();
     this.#readers.clear();
     this.#ranges.clear();
@@ -169,15 +170,15 @@ export class KeyLocks {
   async whenReleased(names: Iterable<string>): Promise<void> {
     const locks = new Set<Lock>();
     for (const name of names) this.#addWriter(locks, name);
-    if (locks.size > 0) await this.#released(locks);
+    if (locks.size > 0) await this.#waitFor(locks);
   }
 
   /** Resolves when the currently conflicting locks and claims are gone; null if there are none. */
   whenFree({ writes, reads, ticket = noTicket }: LockedKeys): Promise<void> | null {
     if (!this.areHeld) return null;
     const all = { keys: [...writes, ...reads.keys], spans: reads.spans };
-    const inTheWay = [...this.#conflicting(writes, reads), ...this.#claims.before(all, ticket)];
-    return inTheWay.length === 0 ? null : this.#released(inTheWay);
+    const blockers = [...this.#conflicting(writes, reads), ...this.#claims.before(all, ticket)];
+    return blockers.length === 0 ? null : this.#waitFor(blockers);
   }
 
   #conflicting(writes: readonly string[], reads: Reads): Set<Lock> {
@@ -192,11 +193,11 @@ export class KeyLocks {
     const disjoint = joined(spans);
     for (const lock of this.#locks) {
       const hasRead = (name: string) => lock.readNames.has(name) || isInSpans(name, lock.spans);
-      const isInTheWay =
+      const isBlocking =
         writes.some((name) => this.#writers.get(name) === lock || hasRead(name)) ||
         Array.from(keys).some((name) => this.#writers.get(name) === lock) ||
         lock.writes.some((name) => isInSpans(name, disjoint));
-      if (isInTheWay) locks.add(lock);
+      if (isBlocking) locks.add(lock);
     }
     return locks;
   }
@@ -208,7 +209,7 @@ export class KeyLocks {
 
   /** How many reads and transactions wait for a transaction. */
   waitingFor(lock: Lock): number {
-    return lock.place < 0 ? 0 : lock.waiting.length;
+    return lock.index < 0 ? 0 : lock.waiting.length;
   }
 
   /** Index up to which the log has to be committed before the keys can be read; 0 for any. */
@@ -224,7 +225,7 @@ export class KeyLocks {
     if (lock !== undefined) locks.add(lock);
   }
 
-  async #released(locks: Iterable<Lock | Claim>): Promise<void> {
+  async #waitFor(locks: Iterable<Lock | Claim>): Promise<void> {
     const all = Array.from(locks, ({ waiting }) => {
       return new Promise<void>((resolve) => waiting.push(resolve));
     });

@@ -1,5 +1,5 @@
 /** Deletes, in batches, the records of transactions that every shard has applied. */
-import { isThemisError } from '../../../runtime/base/index.js';
+import { assert, isThemisError } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
 import { recordKey } from '../common/record.js';
@@ -33,6 +33,7 @@ export class ForgottenRecords {
   }
 
   #gather(round: number): void {
+    assert(this.#gathering === null, 'one timer gathers the records');
     this.#gathering = this.#deps.timers.after(gatherMs, () => {
       this.#gathering = null;
       if (this.#names.length < deletedMin && round < gathersMax) this.#gather(round + 1);

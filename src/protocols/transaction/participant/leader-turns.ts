@@ -3,6 +3,7 @@
  * ranges: later writes to them wait, for `limits.transactionTurnMs` at most. A turn only prevents
  * starvation; the transaction's reads are still validated.
  */
+import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Timers } from '../../../runtime/io/index.js';
 import type { KeyLocks } from '../common/key-locks.js';
@@ -29,6 +30,7 @@ export class LeaderTurns {
     for (let free = locks.whenFree(wanted); free !== null; free = locks.whenFree(wanted)) {
       await free;
     }
+    assert(!this.#ends.has(ticket), 'each turn has its own ticket');
     const timer = this.#timers.after(limits.transactionTurnMs, () => this.leave(ticket));
     this.#ends.set(ticket, () => {
       timer.cancel();

@@ -24,11 +24,11 @@ export interface OrphanQueueDeps {
 }
 
 /** Maximum transactions in a batch. */
-const endedAtOnce = 1_024;
+const batchSizeMax = 1_024;
 
 export class OrphanQueue {
   readonly #deps: OrphanQueueDeps;
-  #lines: OrphanLane[] = [];
+  #lanes: OrphanLane[] = [];
   /** Incremented by `clear`, so that a running batch can detect the loss of leadership. */
   #term = 0;
 
@@ -39,38 +39,38 @@ export class OrphanQueue {
   add(transaction: string, part: Part): void {
     if (part.isQueued) return;
     part.isQueued = true;
-    const line = this.#lineOf(part);
-    const last = line.batches.at(-1);
-    if (last === undefined || last.length === endedAtOnce) line.batches.push([transaction]);
+    const lane = this.#laneOf(part);
+    const last = lane.batches.at(-1);
+    if (last === undefined || last.length === batchSizeMax) lane.batches.push([transaction]);
     else last.push(transaction);
-    if (!line.isRunning) void this.#run(line);
+    if (!lane.isRunning) void this.#run(lane);
   }
 
   /** Retries the batches whose shards did not answer. */
   retry(): void {
-    for (const line of this.#lines) if (!line.isRunning) void this.#run(line);
+    for (const lane of this.#lanes) if (!lane.isRunning) void this.#run(lane);
   }
 
   /** Called when this replica loses leadership. */
   clear(): void {
-    for (const { batches } of this.#lines) batches.length = 0;
-    this.#lines = [];
+    for (const { batches } of this.#lanes) batches.length = 0;
+    this.#lanes = [];
     this.#term++;
   }
 
-  #lineOf(part: Part): OrphanLane {
-    for (const line of this.#lines) if (isAlike(line.sample, part)) return line;
+  #laneOf(part: Part): OrphanLane {
+    for (const lane of this.#lanes) if (isAlike(lane.sample, part)) return lane;
     const sample = { state: part.state, operations: part.operations };
-    const line: OrphanLane = { sample, batches: [], isRunning: false };
-    this.#lines.push(line);
-    return line;
+    const lane: OrphanLane = { sample, batches: [], isRunning: false };
+    this.#lanes.push(lane);
+    return lane;
   }
 
-  async #run(line: OrphanLane): Promise<void> {
-    const { batches, sample } = line;
+  async #run(lane: OrphanLane): Promise<void> {
+    const { batches, sample } = lane;
     const term = this.#term;
-    assert(!line.isRunning, 'one batch of a kind runs at a time');
-    line.isRunning = true;
+    assert(!lane.isRunning, 'one batch of a kind runs at a time');
+    lane.isRunning = true;
     // Lets the first batch collect the additions of this tick.
     await Promise.resolve();
     for (let batch = batches.shift(); batch !== undefined; batch = batches.shift()) {
@@ -89,8 +89,8 @@ export class OrphanQueue {
         if (!isAlike(sample, part)) this.add(transaction, part);
       }
     }
-    line.isRunning = false;
-    if (batches.length === 0) this.#lines = this.#lines.filter((one) => one !== line);
+    lane.isRunning = false;
+    if (batches.length === 0) this.#lanes = this.#lanes.filter((one) => one !== lane);
   }
 
   /** False when a shard did not answer. */

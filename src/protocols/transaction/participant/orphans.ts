@@ -27,7 +27,7 @@ export class Orphans {
     this.#deps = deps;
     this.#queue = new OrphanQueue({
       partOf: deps.partOf,
-      end: (transactions, part) => this.#endAll(transactions, part),
+      end: (transactions, part) => this.#advanceAll(transactions, part),
     });
   }
 
@@ -50,7 +50,7 @@ export class Orphans {
   async endNow(transaction: string): Promise<void> {
     for (let part = this.#deps.partOf(transaction); part !== undefined; ) {
       const { state, operations } = part;
-      await this.#endAll([transaction], part);
+      await this.#advanceAll([transaction], part);
       const next = this.#deps.partOf(transaction);
       part = next?.state === state && next.operations === operations ? undefined : next;
     }
@@ -67,7 +67,7 @@ export class Orphans {
       else if (state?.kind === 'staged') staged.push(transaction);
     }
     await Promise.all(decided);
-    if (staged.length > 0) await this.#settle(staged);
+    if (staged.length > 0) await this.#decideStaged(staged);
     await this.#deps.confirm();
     for (const part of parts) if (part?.isCommitted === true) part.isOrphan = true;
     return parts.map((part) => part?.isCommitted === true);
@@ -84,7 +84,7 @@ export class Orphans {
   }
 
   /** At the home shard, commits each transaction that all shards staged, and aborts the others. */
-  async #settle(transactions: readonly string[]): Promise<void> {
+  async #decideStaged(transactions: readonly string[]): Promise<void> {
     const reach = this.#deps.reach();
     const asked = new Map<number, string[]>();
     for (const transaction of transactions) {
@@ -115,14 +115,14 @@ export class Orphans {
   }
 
   /** Runs the next recovery step for transactions that are all in the same state as this part. */
-  async #endAll(transactions: readonly string[], { state, operations }: Part): Promise<void> {
+  async #advanceAll(transactions: readonly string[], { state, operations }: Part): Promise<void> {
     const reach = this.#deps.reach();
     if (reach === null || state.kind === 'deciding') return;
     if (state.kind === 'locked') {
       for (const transaction of transactions) this.#deps.abort(transaction);
       return;
     }
-    if (isStagedAtHome(state)) return this.#settle(transactions);
+    if (isStagedAtHome(state)) return this.#decideStaged(transactions);
     if (state.kind === 'committed') {
       const ends = transactions.map((transaction) => ({ transaction, isCommitted: true }));
       for (const transaction of transactions) {

@@ -487,6 +487,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
 
   /** Queues abandoned transactions for recovery; stops the timer when no parts are left. */
   #sweep(): void {
+    assert(this.#reach !== null, 'only a leader sweeps');
     if (this.#parts.size === 0) {
       this.#sweeps?.cancel();
       this.#sweeps = null;

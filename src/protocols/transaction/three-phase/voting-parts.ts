@@ -92,13 +92,13 @@ const sweepsRestored = 1;
 /** Sweeps between attempts to delete the records while another shard has no leader. */
 const sweepsLeaderless = 20;
 /** Maximum transactions that are resolved concurrently. */
-const endedAtOnce = 256;
+const resolvedAtOnce = 256;
 /** Maximum elections of `resolve`. In between, a shard pauses `electionPauseMs` times its index. */
 const electionsMax = 5;
 const electionPauseMs = 50;
 
 const locked: VotingState = { kind: 'locked' };
-const firstState: VotingState = {
+const justPrepared: VotingState = {
   kind: 'prepared',
   vote: { elected: coordinatorNumber, attempt: null },
 };
@@ -152,7 +152,7 @@ export class VotingParts {
       const writes = operations.map((operation) => nameOf(operation.key));
       lock = this.#deps.locks.restore({ writes, reads: record.reads });
     }
-    const state: VotingState = isPrepared ? firstState : { kind: 'written' };
+    const state: VotingState = isPrepared ? justPrepared : { kind: 'written' };
     const part = this.#add(transaction, position, state, operations, lock);
     part.isOrphan = true;
     // Scans wait for orphans, so an applied part is due at once: it needs no election.
@@ -164,7 +164,7 @@ export class VotingParts {
     this.#ask = ask;
     if (this.#parts.size === 0) return;
     this.#keepSweeping();
-    void this.#endAll('written', (transaction, part) => this.#forget(transaction, part));
+    void this.#resolveDue('written', (transaction, part) => this.#forget(transaction, part));
   }
 
   /** Called when this replica loses leadership. */
@@ -266,7 +266,7 @@ export class VotingParts {
     return this.#write([{ type: 'put', key: recordKey(transaction), value }], () => {
       if (this.#deps.locked.get(transaction) !== part) return false;
       const lock = this.#deps.locked.handOver(transaction);
-      this.#add(transaction, position, firstState, part.operations, lock);
+      this.#add(transaction, position, justPrepared, part.operations, lock);
       return true;
     });
   }
@@ -381,17 +381,18 @@ export class VotingParts {
 
   /** Resolves abandoned transactions; stops the timer when no parts are left. */
   #sweep(): void {
+    assert(this.#ask !== null, 'only a leader sweeps');
     if (this.#parts.size === 0) {
       this.#sweeps?.cancel();
       this.#sweeps = null;
     }
     for (const part of this.#parts.values()) part.sweepsLeft--;
     // Separately, so that parts with locks do not wait behind those that need a leaderless shard.
-    void this.#endAll('prepared', (transaction, part) => this.#takeOver(transaction, part));
-    void this.#endAll('written', (transaction, part) => this.#forget(transaction, part));
+    void this.#resolveDue('prepared', (transaction, part) => this.#takeOver(transaction, part));
+    void this.#resolveDue('written', (transaction, part) => this.#forget(transaction, part));
   }
 
-  async #endAll(
+  async #resolveDue(
     kind: VotingState['kind'],
     end: (transaction: string, part: VotingPart) => Promise<unknown>,
   ): Promise<void> {
@@ -401,7 +402,7 @@ export class VotingParts {
     const due = [...this.#parts].filter(([, { state, sweepsLeft }]) => {
       return state.kind === kind && sweepsLeft < 0;
     });
-    await inLanes(due.length, endedAtOnce, async (at) => {
+    await inLanes(due.length, resolvedAtOnce, async (at) => {
       const [transaction, part] = must(due[at], 'it is due');
       if (this.#parts.get(transaction) !== part || part.state.kind !== kind) return;
       try {
