@@ -9,7 +9,10 @@
  */
 export {
   ClusterDirectory,
+  type EntryRange,
+  type MetadataStore,
   readSlots,
+  type StorePut,
   type Topology,
   type TopologyUpdate,
   type VersionedTopology,
@@ -28,7 +31,6 @@ export {
   type NodeVitals,
   type ValueRisk,
 } from './introduction.js';
-export type { EntryRange, MetadataStore, StorePut } from './metadata-store.js';
 export type {
   ClusterChange,
   FenceRequest,

@@ -8,7 +8,7 @@
  *   coordinator/         the caller's side of each protocol
  *   participant/         a shard's side: its parts, and the recovery of abandoned ones
  *   three-phase/         votes and elections of three-phase commit
- *   common/              locks, recent writes, log records and messages
+ *   common/              locks, recent writes, log records, messages and metrics
  *
  * Terms:
  *   attempt   one run of a transaction's callback; a conflict starts the next attempt
@@ -51,7 +51,7 @@ export {
 } from './common/command-operations.js';
 export type { ProtocolName } from './common/cross-shard-commit.js';
 export { type CommittingShard, isNeverLogged, isRefused } from './common/cross-shard-commit.js';
-export type { Claim } from './common/key-claims.js';
+export type { Claim } from './common/key-locks.js';
 export { KeyLocks } from './common/key-locks.js';
 export {
   isInRange,
@@ -64,6 +64,11 @@ export {
   rangeOf,
   spanOf,
 } from './common/key-span.js';
+export {
+  defineConflicts,
+  defineTransactionMetrics,
+  type TransactionMeter,
+} from './common/metrics.js';
 export { firstExpiry } from './common/read-expiries.js';
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
 export { recordKeys } from './common/record.js';
@@ -84,13 +89,10 @@ export type { WriteCheck } from './common/write-check.js';
 export { localAttempts } from './local-attempts.js';
 export { unwritten } from './local-part.js';
 export { likelyShare, MergedCursor } from './merged-cursor.js';
-export { defineConflicts } from './metrics/percolator-metrics.js';
-export { defineTransactionMetrics, type TransactionMeter } from './metrics/transaction-metrics.js';
 export { committedWrites } from './participant/committed-writes.js';
 export { LeaderTurns } from './participant/leader-turns.js';
 export type { PartEnd } from './participant/part-state.js';
 export { Participant } from './participant/participant.js';
-export type { TransactionPeer } from './participant/peer.js';
 export { RecordedFor } from './participant/recorded-for.js';
 export type {
   CommitRequest,
@@ -101,6 +103,7 @@ export type {
   TrackedPoint,
   TrackedRead,
   TrackRequest,
+  TransactionPeer,
   ValueRead,
   VersionedReads,
   VersionRead,

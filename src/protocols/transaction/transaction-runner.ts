@@ -8,7 +8,7 @@
  *                    that plain writes and other processes wait, too
  *   from attempt 11  reserves its whole shards if they are local: each run may touch other keys
  */
-import { assert, ThemisError } from '../../runtime/base/index.js';
+import { assert, Deferred, KeyOrder, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
@@ -16,7 +16,6 @@ import { commitProtocols, defaultProtocol } from './commit-protocol.js';
 import type { Reads } from './common/recent-writes.js';
 import type { ResultGroups } from './result-groups.js';
 import { RunningCallbacks } from './running-callbacks.js';
-import { TransactionTurns } from './transaction-turns.js';
 import type { TransactionBudget, Transactions, TransactionWork } from './transactions.js';
 
 export interface TransactionRunnerDeps<A extends RunningAttempt> {
@@ -194,4 +193,44 @@ function attemptsExhausted(attempts: number, cause: ThemisError): ThemisError {
     `Other writes conflicted in each of ${attempts} attempts; nothing was written. Retry, or ` +
     'let the transaction read less and end sooner. Inside of it, write through it only.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
+}
+
+/**
+ * Orders the retries of conflicting transactions within this process. After a conflict, a
+ * transaction takes a turn on the keys that it touched. Later turns on any of these keys wait until
+ * that turn ends, and first attempts wait before they commit.
+ *
+ * Invariants:
+ * - A turn joins the queues of all its keys at once, so turns cannot deadlock.
+ * - A turn ends after `transactionTurnMs` at the latest.
+ */
+class TransactionTurns {
+  readonly #timers: Timers;
+  readonly #order = new KeyOrder();
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  get isEmpty(): boolean {
+    return this.#order.isEmpty;
+  }
+
+  /** Resolves when earlier turns on these keys have ended; null when there is none. */
+  before(names: readonly string[]): Promise<unknown> | null {
+    return this.#order.before(names);
+  }
+
+  /** Resolves when it is this transaction's turn, with the function that ends it. */
+  async take(names: readonly string[]): Promise<() => void> {
+    const before = this.#order.before(names);
+    const { promise: ended, resolve: end } = new Deferred();
+    this.#order.enter(names, ended);
+    await before;
+    const timer = this.#timers.after(limits.transactionTurnMs, end);
+    return () => {
+      timer.cancel();
+      end();
+    };
+  }
 }

@@ -5,8 +5,8 @@ import type { Reader, RecentWrites } from './common/recent-writes.js';
 import type { WriteCheck } from './common/write-check.js';
 import type { LeaderTurns } from './participant/leader-turns.js';
 import type { Participant } from './participant/participant.js';
-import type { TransactionPeer } from './participant/peer.js';
 import type { RecordedFor } from './participant/recorded-for.js';
+import type { TransactionPeer } from './participant/shard-commits.js';
 import type { TransactionOperation } from './write-set.js';
 
 /** The store of one shard, at the replica that leads it. */

@@ -6,9 +6,9 @@
 import { assert } from '../../../runtime/base/index.js';
 import { type CommandOperation, commandOperationBytes } from '../common/command-operations.js';
 import { type KeyLocks, keysLocked } from '../common/key-locks.js';
+import type { TransactionMeter } from '../common/metrics.js';
 import { encodeRecord, recordKey } from '../common/record.js';
 import { commandBytesMax, type TickWrites } from '../common/tick-writes.js';
-import type { TransactionMeter } from '../metrics/transaction-metrics.js';
 import {
   type EndedState,
   isStagedAtHome,

@@ -5,7 +5,7 @@
 import { must } from '../../../runtime/base/index.js';
 import { OrphanQueue } from './orphan-queue.js';
 import { isStagedAtHome, type Part, type PartEnd } from './part-state.js';
-import type { TransactionPeer } from './peer.js';
+import type { TransactionPeer } from './shard-commits.js';
 
 export interface OrphansDeps {
   readonly partOf: (transaction: string) => Part | undefined;

@@ -18,6 +18,7 @@ import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
 import { type KeyLocks, keysLocked, type Lock, type LockedKeys } from '../common/key-locks.js';
 import { nameOf } from '../common/key-span.js';
+import type { AbortReason, TransactionMeter } from '../common/metrics.js';
 import {
   type DecidedRecord,
   decodeRecord,
@@ -35,7 +36,6 @@ import {
 } from '../common/unfinished-transactions.js';
 import type { VotingAnswer, VotingMessage } from '../common/voting-messages.js';
 import type { WriteCheck } from '../common/write-check.js';
-import type { AbortReason, TransactionMeter } from '../metrics/transaction-metrics.js';
 import { VotingParts } from '../three-phase/voting-parts.js';
 import { type EndWrite, EndWriter, endWriteOf } from './end-write.js';
 import { ForgottenRecords } from './forgotten-records.js';
@@ -47,7 +47,7 @@ import {
   RestoredStates,
   statusOfState,
 } from './part-state.js';
-import type { TransactionPeer } from './peer.js';
+import type { TransactionPeer } from './shard-commits.js';
 
 export interface ParticipantDeps extends TickWritesDeps {
   readonly locks: KeyLocks;

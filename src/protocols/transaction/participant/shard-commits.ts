@@ -1,9 +1,11 @@
 /** A shard's interface for the remote coordinator of a cross-shard commit. */
+
 import type { CommandOperation } from '../common/command-operations.js';
 import type { KeySpan } from '../common/key-span.js';
 import type { Reads } from '../common/recent-writes.js';
 import type { PartsOfShard } from '../common/unfinished-transactions.js';
-import type { TransactionPeer } from './peer.js';
+import type { VotingAnswer, VotingMessage } from '../common/voting-messages.js';
+import type { PartEnd } from './part-state.js';
 
 /** A key that was read, and the version of its value; 0 for none. */
 export interface VersionRead {
@@ -81,6 +83,18 @@ export interface ShardPart {
 export interface CommitRequest extends ShardPart {
   /** The shard that decides; null locks the keys in memory only. */
   readonly home: number | null;
+}
+
+/** The calls between shards that resolve abandoned transactions. */
+export interface TransactionPeer {
+  /** Asks the home shard for the outcomes. It aborts any transaction that is still undecided. */
+  areCommitted(transactions: readonly string[]): Promise<readonly boolean[]>;
+  /** Percolator: whether each part is staged. The shard aborts any part that is only locked. */
+  areStaged(transactions: readonly string[]): Promise<readonly boolean[]>;
+  /** Commits or aborts the shard's remaining parts of these transactions. */
+  finishAll(ends: readonly PartEnd[]): Promise<void>;
+  /** A three-phase message: see common/voting-messages.ts. */
+  ask(transaction: string, message: VotingMessage): Promise<VotingAnswer>;
 }
 
 export interface ShardCommits extends TransactionPeer, PartsOfShard {

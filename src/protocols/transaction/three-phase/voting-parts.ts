@@ -5,11 +5,14 @@
  * Normally the coordinator finishes a transaction. This class resolves abandoned transactions. The
  * shards take over in the order of their positions, so that elections rarely collide.
  */
+
 import { assert, inLanes, isThemisError, must } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import { pause, type TimerHandle, type Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
 import { type KeyLocks, keysLocked, type Lock } from '../common/key-locks.js';
 import { nameOf } from '../common/key-span.js';
+import type { VotingMeter } from '../common/metrics.js';
 import type { Reads } from '../common/recent-writes.js';
 import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../common/record.js';
 import type { TickWrite } from '../common/tick-writes.js';
@@ -17,14 +20,13 @@ import { type TransactionPart, tooFewAnswer } from '../common/unfinished-transac
 import {
   type CommitVerdict,
   coordinatorNumber,
+  outcomeQuestion,
   type ParticipantPosition,
   type VotingAnswer,
   type VotingMessage,
   type VotingState,
 } from '../common/voting-messages.js';
-import type { VotingMeter } from '../metrics/voting-metrics.js';
 import { absent, step } from './participant.js';
-import { RecentVerdicts } from './recent-verdicts.js';
 import { answersOf, elect, isLogged, type Voters, verdictOf } from './recovery.js';
 
 /** Sends a message to a shard's current leader. */
@@ -452,5 +454,35 @@ export class VotingParts {
     const ask = this.#ask;
     if (ask === null) throw keysLocked();
     return { shards: position.shards, ask: (shard, message) => ask(shard, transaction, message) };
+  }
+}
+
+/**
+ * The outcomes of a leader's latest parts, for coordinators that still wait. Without them a
+ * coordinator could not distinguish an abort from a commit whose records are deleted.
+ *
+ * Invariant: holds at most `recentVerdictsMax` outcomes, all from the current leadership term.
+ */
+class RecentVerdicts {
+  readonly #verdicts = new Map<string, CommitVerdict>();
+
+  add(transaction: string, verdict: CommitVerdict): void {
+    this.#verdicts.set(transaction, verdict);
+    if (this.#verdicts.size <= limits.recentVerdictsMax) return;
+    const [oldest = ''] = this.#verdicts.keys();
+    this.#verdicts.delete(oldest);
+  }
+
+  /** Null unless the message is `outcomeQuestion` and the outcome is stored. */
+  answer(transaction: string, message: VotingMessage): VotingAnswer | null {
+    if (message.kind !== 'elect' || message.number !== outcomeQuestion.number) return null;
+    const verdict = this.#verdicts.get(transaction);
+    if (verdict === undefined) return null;
+    return { kind: verdict === 'commit' ? 'written' : 'aborted' };
+  }
+
+  /** Call it when leadership ends: an abort that was only proposed may be lost. */
+  clear(): void {
+    this.#verdicts.clear();
   }
 }

@@ -1,0 +1,181 @@
+/**
+ * Metrics of cross-shard transactions, counted by the leader of each one's home shard. Transaction
+ * names are unbounded, so they are not labels.
+ */
+import { logLinearBounds, type MetricsArena } from '../../../runtime/telemetry/index.js';
+
+/** `refused`: a key was locked or had changed. `abandoned`: its coordinator was gone or too slow. */
+export type AbortReason = 'refused' | 'abandoned';
+
+export interface TransactionMeter {
+  /** Change in the number of transactions with locks or a record here. */
+  active(change: number): void;
+  /** Change in the number of transactions and reads that wait for locks. */
+  blocked(change: number): void;
+  /** The home shard has logged the commit, `seconds` after it locked its keys. */
+  committed(seconds: number): void;
+  /** All shards have applied their writes, `seconds` after the commit. */
+  written(seconds: number): void;
+  aborted(reason: AbortReason): void;
+  /** A shard has logged its part. */
+  answered(phase: 'prepare' | 'commit', seconds: number): void;
+  readonly voting: VotingMeter;
+  readonly percolator: PercolatorMeter;
+}
+
+export function defineTransactionMetrics(arena: MetricsArena): TransactionMeter {
+  const bounds = logLinearBounds(0.0001, 10);
+  const count = (result: 'success' | 'failure') =>
+    arena.counter(
+      'themis_2pc_transactions_total',
+      'Commits over several shards; one that was refused may have run again.',
+      { result },
+    );
+  const [successes, failures] = [count('success'), count('failure')];
+  const prepareSeconds = arena.histogram(
+    'themis_2pc_prepare_phase_duration_seconds',
+    'Time until all shards of a transaction have locked its keys.',
+    bounds,
+  );
+  const commitSeconds = arena.histogram(
+    'themis_2pc_commit_phase_duration_seconds',
+    'Time from then until all of them have written.',
+    bounds,
+  );
+  const abortsFor = (reason: AbortReason) =>
+    arena.counter('themis_2pc_aborts_total', 'Commits that were given up, by reason.', { reason });
+  const aborts = { refused: abortsFor('refused'), abandoned: abortsFor('abandoned') };
+  const latencyOf = (phase: 'prepare' | 'commit') =>
+    arena.histogram(
+      'themis_2pc_participant_response_latency_seconds',
+      'Time that one shard took to log its part.',
+      bounds,
+      { phase },
+    );
+  const latencies = { prepare: latencyOf('prepare'), commit: latencyOf('commit') };
+  const active = arena.gauge(
+    'themis_active_transactions',
+    'Transactions over several shards that are committing.',
+  );
+  const blocked = arena.gauge(
+    'themis_blocked_transactions',
+    'Transactions and reads that wait for the locks of others.',
+  );
+  const timeouts = arena.counter(
+    'themis_transaction_timeouts_total',
+    'Transactions that a shard gave up because nobody ended them.',
+    { type: '2pc' },
+  );
+  return {
+    active: (change) => active.add(change),
+    blocked: (change) => blocked.add(change),
+    committed: (seconds) => {
+      successes.inc();
+      prepareSeconds.observe(seconds);
+    },
+    written: (seconds) => commitSeconds.observe(seconds),
+    aborted: (reason) => {
+      failures.inc();
+      aborts[reason].inc();
+      if (reason === 'abandoned') timeouts.inc();
+    },
+    answered: (phase, seconds) => latencies[phase].observe(seconds),
+    voting: defineVotingMetrics(arena, bounds),
+    percolator: definePercolatorMetrics(arena, bounds),
+  };
+}
+
+/** Three-phase commits, counted by the leader of the first shard that they write. */
+export interface VotingMeter {
+  /** The shard has received the commit, `seconds` after it prepared. */
+  committed(seconds: number): void;
+  aborted(): void;
+  /** A shard takes over an abandoned transaction, before or after it logged an attempt. */
+  takenOver(phase: 'prepare' | 'pre-commit'): void;
+}
+
+function defineVotingMetrics(arena: MetricsArena, bounds: readonly number[]): VotingMeter {
+  const count = (result: 'success' | 'failure') =>
+    arena.counter(
+      'themis_3pc_transactions_total',
+      'Three-phase commits that all shards had prepared, by result.',
+      { result },
+    );
+  const [successes, failures] = [count('success'), count('failure')];
+  const seconds = arena.histogram(
+    'themis_3pc_precommit_phase_duration_seconds',
+    'Time from when a shard was prepared until a majority had logged the pre-commit.',
+    bounds,
+  );
+  const timeoutsFor = (phase: 'prepare' | 'pre-commit') =>
+    arena.counter(
+      'themis_3pc_timeouts_total',
+      'Times that a shard took over a transaction that nobody ended, by phase.',
+      { phase },
+    );
+  const timeouts = {
+    prepare: timeoutsFor('prepare'),
+    'pre-commit': timeoutsFor('pre-commit'),
+  };
+  return {
+    committed: (duration) => {
+      successes.inc();
+      seconds.observe(duration);
+    },
+    aborted: () => failures.inc(),
+    takenOver: (phase) => timeouts[phase].inc(),
+  };
+}
+
+/** Percolator commits, counted by the leaders of the shards that they write. */
+interface PercolatorMeter {
+  /** Change in the number of keys logged for unfinished transactions. */
+  intents(change: number): void;
+  /** A shard has logged its part, `seconds` after it locked the keys. */
+  staged(seconds: number): void;
+  /** A shard has released the locks of a staged part. */
+  released(): void;
+  /** The home shard has committed or aborted its part. */
+  ended(isCommitted: boolean): void;
+  /** An attempt has met a conflict. */
+  readonly conflicted: () => void;
+}
+
+/** Counts conflicts in the process where the callback runs. */
+export function defineConflicts(arena: MetricsArena): () => void {
+  const conflicts = arena.counter(
+    'themis_percolator_conflicts_total',
+    'Attempts of percolator transactions that other writes or a lost leader ended.',
+  );
+  return () => conflicts.inc();
+}
+
+function definePercolatorMetrics(arena: MetricsArena, bounds: readonly number[]): PercolatorMeter {
+  const count = (result: 'success' | 'failure') =>
+    arena.counter(
+      'themis_percolator_transactions_total',
+      'Percolator commits over several shards whose first shard had logged its part, by result.',
+      { result },
+    );
+  const [successes, failures] = [count('success'), count('failure')];
+  const seconds = arena.histogram(
+    'themis_percolator_lock_acquisition_latency_seconds',
+    'Time that a shard took to make the locks of a transaction durable.',
+    bounds,
+  );
+  const releases = arena.counter(
+    'themis_percolator_lock_releases_total',
+    'Times that a shard released the durable locks of a transaction.',
+  );
+  const intents = arena.gauge(
+    'themis_percolator_write_intents',
+    'Keys with a durable lock whose transaction has not ended.',
+  );
+  return {
+    intents: (change) => intents.add(change),
+    staged: (duration) => seconds.observe(duration),
+    released: () => releases.inc(),
+    ended: (isCommitted) => (isCommitted ? successes : failures).inc(),
+    conflicted: defineConflicts(arena),
+  };
+}
