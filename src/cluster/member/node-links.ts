@@ -37,7 +37,7 @@ export type NodeHandlers = MetadataHandlers & {
   status(): { version: string; node: number; replicas: VoterStatus[] };
   /** The whole cluster, for callers without a router. Throws until the node is ready. */
   store(): NodeData;
-  /** Sets the port's listener at once. `caller` is absent for clients and earlier releases. */
+  /** Sets the port's listener at once. `caller` is absent for clients. */
   session(port: FramePort, guard: SessionGuard, caller?: NodeStart | null): void;
 };
 

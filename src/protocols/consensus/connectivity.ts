@@ -20,7 +20,7 @@ interface BeatTiming {
 }
 
 export interface ConnectivityTiming extends BeatTiming {
-  /** Absent: the node never rests, like one of an earlier release. */
+  /** Absent: the node never rests, like a node of 0.1.0b. */
   readonly resting?: BeatTiming & { readonly afterMs: number };
 }
 
@@ -211,7 +211,7 @@ export class Connectivity implements ClusterView {
     return [...this.#peers.values()].map((peer) => {
       const heartbeat = { type, boot, sequence, echo: peer.sequence, heard, fit } as const;
       if (this.#timing.resting === undefined) return [peer.node, heartbeat];
-      // A silent peer may return as an earlier release.
+      // A silent peer may return as a node of 0.1.0b.
       return [peer.node, { ...heartbeat, pace: resting && peer.fresh ? 'resting' : 'usual' }];
     });
   }

@@ -210,8 +210,8 @@ function takeSmall(
 }
 
 /**
- * The pace is in the bits of the sequence from 48 on. Earlier releases take `usual` for a part of
- * the number, and echo it; they are never sent `resting`.
+ * The pace is in the bits of the sequence from 48 on. 0.1.0b takes `usual` for a part of
+ * the number, and echoes it; it is never sent `resting`.
  */
 const paces = [undefined, 'usual', 'resting'] as const;
 const paceUnit = 2 ** 48;

@@ -52,7 +52,7 @@ export class GivenUpCalls implements CallTimer {
     if (send === null) return;
     const counts = this.#counts.map((calls) => Math.min(calls, limits.sloGivenUpCallsMax));
     this.#counts.fill(0);
-    await send(counts).catch(() => undefined); // A node of an earlier release lacks the call.
+    await send(counts).catch(() => undefined); // A node of 0.1.0b lacks the call.
   }
 
   close(): Promise<void> {

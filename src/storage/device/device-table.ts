@@ -172,7 +172,7 @@ function decodeTable(kernel: Kernel, copy: Uint8Array, path: string): DeviceTabl
     });
     at = pathEnd;
   }
-  // The first release left zeros after the rows, or no room for more.
+  // 0.1.0a left zeros after the rows, or no room for more.
   const lengthAt = at + count;
   const redundancyBytes = lengthAt + 4 <= rowsEnd ? view.getUint32(lengthAt, true) : 0;
   const redundancyEnd = lengthAt + 4 + redundancyBytes;

@@ -75,7 +75,7 @@ export class VolumeFiles {
     this.#folder = `${setting.path}/${volumesFolder}`;
   }
 
-  /** Lists the volumes. Removes incomplete files, and the emptied ones that earlier versions kept. */
+  /** Lists the volumes. Removes incomplete files, and the emptied ones that 0.1.0a kept. */
   list(): VolumeListing {
     const volumes: number[] = [];
     const isBare = this.#fileSystem.stat(this.#folder) === null;

@@ -3,7 +3,7 @@
  *
  * Users can name no reserved key, so whatever names one is internal: probes, leases, sagas. Work on
  * the keys of users, such as a split or a backup, carries a mark instead. It travels in a spare bit
- * that earlier releases ignore, and is never stored.
+ * that 0.1.0b ignores, and is never stored.
  */
 import { compareBytes } from '../../runtime/base/index.js';
 import type { KeyRange } from './key-value-store.js';

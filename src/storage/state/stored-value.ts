@@ -17,7 +17,7 @@ export const manifestBytesMin = blobOffset + 8;
 export const expiryBytes = 8;
 
 /**
- * The last date, in milliseconds since 1970. Earlier builds stored later expiries, which no message
+ * The last date, in milliseconds since 1970. 0.1.0b stored later expiries, which no message
  * can carry; they are read as this one.
  */
 export const expiresMsMax = 8.64e15;

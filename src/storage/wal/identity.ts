@@ -8,7 +8,7 @@ export interface Identity {
   readonly clusterId: Uint8Array;
   /** 16 random bytes of this node alone. */
   readonly nodeId: Uint8Array;
-  /** Of a replica's state and snapshots; those that version 0.1 wrote do not name it. */
+  /** Of a replica's state and snapshots; those that 0.1.0b wrote do not name it. */
   readonly group?: number | undefined;
 }
 

@@ -272,7 +272,7 @@ export class ChangeHub {
   }
 
   /**
-   * Earlier releases did not log whether an expiry took effect. Such a one counts if the key has no
+   * Release 0.1.0b did not log whether an expiry took effect. Such a one counts if the key has no
    * value now.
    */
   async #commitsOf(page: ChangePage): Promise<PageCommits> {

@@ -1,4 +1,4 @@
-/** A node's status report for clients. Version 0.1 leaves out the optional fields. */
+/** A node's status report for clients. 0.1.0b leaves out the optional fields. */
 
 import type { NodeRecord } from '../../protocols/metadata/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';

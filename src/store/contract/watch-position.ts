@@ -8,7 +8,7 @@
  *
  * The part 999999998 has the era (version-floor.ts), unless that is 0. Parts from 900000000 on have
  * the marks of keys whose next change is left out, because the snapshot of the start had it. Tag,
- * era and marks have the form of a shard, so that earlier releases accept them.
+ * era and marks have the form of a shard, so that 0.1.0b accepts them.
  */
 import { createHash } from 'node:crypto';
 import { ThemisError } from '../../runtime/base/index.js';
@@ -50,7 +50,7 @@ export interface GivenPosition {
   readonly versions: Versions;
   readonly marks: readonly number[];
   readonly era: number;
-  /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: of an earlier release. */
+  /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: from 0.1.0b. */
   readonly kind: 'own' | 'foreign' | 'untagged' | 'version';
 }
 

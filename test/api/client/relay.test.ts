@@ -86,7 +86,7 @@ for (const [whom, distance] of [
   });
 }
 
-test('a relay of version 0.1 is spared the calls that it lacks', async () => {
+test('a relay of 0.1.0b is spared the calls that it lacks', async () => {
   const sent: number[] = [];
   const timers = nodeTimers();
   const answer = (port: FramePort, serve: Serve) =>

@@ -12,7 +12,7 @@ import { VirtualTime } from '../../network/resilience/virtual-time.js';
 
 type Address = 'answers' | 'refuses' | 'is silent';
 
-/** The hello of a node of version 0.1. */
+/** The hello of a node of 0.1.0b. */
 const hello = Buffer.from('020000000154484d530202', 'hex');
 
 const cases: [states: Address[], outcomes: string[]][] = [

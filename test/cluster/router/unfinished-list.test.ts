@@ -46,7 +46,7 @@ test('an empty answer is complete, unless the caller allows otherwise', async ()
   assert.is(await time.until(unfinished.get('t').catch(codeOf)), 'THEMIS_UNAVAILABLE');
 });
 
-test('a command of version 0.1 gets no incomplete list from the process of a store', async () => {
+test('a command of 0.1.0b gets no incomplete list from the process of a store', async () => {
   const { time, unfinished } = shardsWith([part]);
   const store = Object.create({ unfinished });
   assert.is(await time.until(answerUnfinished(store, {}).catch(codeOf)), 'THEMIS_UNAVAILABLE');

@@ -178,7 +178,7 @@ check('a CA is revoked with its key, whichever of its certificates a peer sends'
   const sent = (one: Issued) => new X509Certificate(one.certificate);
   const shorter = ca('team', { issuer: root, key: createPrivateKey(team.key) });
   for (const [trusted, revoked] of cases) {
-    assert.not.match(revoked, /[0-9a-f]{41}/i, 'version 0.1 reads it');
+    assert.not.match(revoked, /[0-9a-f]{41}/i, '0.1.0b reads it');
     const folder = new TestFolder('node', own);
     folder.clock.jumpWall(dayMs);
     folder.write({ 'ca.crt': pem(...trusted), revoked });

@@ -238,7 +238,7 @@ export class NodeObserver {
       phase,
       drainingSinceMs: this.#drainingSinceMs,
       waitsFor: isStarting ? waitsFor : undefined,
-      // Clients of version 0.1 read only the findings.
+      // Clients of 0.1.0b read only the findings.
       findings: isStarting
         ? [`${subject} does not serve yet: ${waitsFor}.`]
         : [

@@ -62,7 +62,7 @@ export function statusOf(channel: RpcChannel): Promise<StatusResponse> {
   return channel.call(service, service.methods.status, {}, inTime);
 }
 
-/** For a node of an earlier release, whose sessions begin without its identity. */
+/** For a node of 0.1.0b, whose sessions begin without its identity. */
 export async function identityOf(channel: RpcChannel): Promise<NodeIdentity> {
   const [{ clusterId }, { node }] = await Promise.all([clusterOf(channel), statusOf(channel)]);
   return { clusterId, node };

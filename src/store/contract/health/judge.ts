@@ -175,7 +175,7 @@ function firstOf(problems: readonly string[]): string {
   return [...shown, ...(rest > 0 ? [`(${counted(rest, 'further finding')}.)`] : [])].join(' ');
 }
 
-/** Nodes of an earlier release do not tell a joining node their size. */
+/** Nodes of 0.1.0b do not send their segment size to a joining node. */
 function unequalLogs({ nodes }: ClusterReport): string[] {
   const known = nodes.flatMap(({ node, report }) => {
     return report?.segmentBytes === undefined ? [] : { node, bytes: report.segmentBytes };

@@ -162,7 +162,7 @@ function surveyOf(
   shards: readonly GroupHealth[],
   values: readonly ShardHealthReport[],
 ): ClusterSurvey {
-  // Between two leaders nobody reports the values of a shard. Earlier releases have no `isServing`.
+  // Between two leaders nobody reports the values of a shard. 0.1.0b has no `isServing`.
   const replicas = cluster.nodes.flatMap(({ report }) => report?.groups ?? []);
   const led = new Set(
     replicas.flatMap(({ group, role, isServing = role === 'leader' }) => (isServing ? group : [])),

@@ -3,7 +3,7 @@
  *
  *   lock                          where                           lost by
  *   on the open file              macOS; Linux with the addon     release only
- *   LevelDB's, a record lock      elsewhere; Themis 0.1.0         any close of LOCK in the process
+ *   LevelDB's, a record lock      elsewhere; Themis 0.1.0a        any close of LOCK in the process
  *   claim of the folder           beside LevelDB's, on Linux      release only
  *
  * The first two exclude each other, so different versions do, too. LevelDB creates files beside

@@ -78,7 +78,7 @@ export function readReport(
   });
 }
 
-/** The reports of version 0.1 do not name it, and no relay passes the question on. */
+/** The reports of 0.1.0b lack the version, and no relay passes the question on. */
 async function withVersion(node: ReportedNode, channel: RpcChannel): Promise<ReportedNode> {
   if (node.report === null || node.report.version !== undefined) return node;
   try {

@@ -146,7 +146,7 @@ async function withFolder(context: CommandContext, use: TargetUse): Promise<void
   const target = targetOf(() => store.get());
   const health = async () => {
     const attached = await store.get();
-    // In version 0.1, a store that its program has closed still reports its health, but no size.
+    // In 0.1.0b, a store that its program has closed still reports its health, but no size.
     await attached.approximateSize('a', 'b').catch(() => store.close());
     return target.health();
   };

@@ -7,7 +7,7 @@ import {
   type FolderLock,
 } from '../../../../src/store/core/backend/folder-lock.js';
 
-/** With the addon, without it, and as Themis 0.1.0 did: by LevelDB's lock alone. */
+/** With the addon, without it, and as Themis 0.1.0a did: by LevelDB's lock alone. */
 export const holderKinds = ['addon', 'portable', 'level'] as const;
 export type HolderKind = (typeof holderKinds)[number];
 

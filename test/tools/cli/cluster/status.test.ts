@@ -47,7 +47,7 @@ async function startServers(count: number): Promise<{ nodes: NodeRecord[]; serve
   const servers: RpcServer[] = [];
   for (let node = 1; node <= count; node++) {
     const replicas = [{ shard: 1, leader: 1, appliedIndex: 7 }];
-    // As a node of version 0.1, whose report names neither its version nor the voters.
+    // As a node of 0.1.0b, whose report names neither its version nor the voters.
     const role = node === 1 ? 'leader' : 'follower';
     const groups = [{ group: 1, role, leader: 1, incarnation: 1, commit: 7, applied: 7 } as const];
     const served = new ServedNode({
