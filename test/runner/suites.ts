@@ -5,6 +5,9 @@ import { sweeps } from '../crash/all-sweeps.js';
 import { alertNames } from '../deploy/files.js';
 import { simulatedBugs, testedBugs } from '../planted/catalog.js';
 import { chaosBugs } from '../planted/chaos-bugs.js';
+import { releases } from '../release/builds.js';
+import { nodeScenarios } from '../release/node-scenarios.js';
+import { storeScenarios } from '../release/store-scenarios.js';
 import type { Profile } from '../simulation/swarm.js';
 import { findTestFiles, type TestFile, testRoot } from './discover.js';
 import { type Need, needs } from './needs.js';
@@ -123,6 +126,17 @@ function operationParts(): Part[] {
   ];
 }
 
+/** Scenarios are named `<kind>: <case>`. The first part of a release also builds it. */
+function releaseParts(): Part[] {
+  return releases.flatMap((release) => {
+    const titles = Object.keys({ ...storeScenarios(release), ...nodeScenarios(release) });
+    return [...new Set(titles.map((title) => title.replace(/:.*/, '')))].map((kind) => {
+      const name = `release/${release.name}-${kind.replaceAll(' ', '-')}`;
+      return script(name, 180, ['release/main.js', release.name, `${kind}:`], alone);
+    });
+  });
+}
+
 function changingParts(): Part[] {
   return ['replicas', 'connect'].map((form) =>
     script(`changing/${form}`, 180, [`promises/${form}-changing.js`], { ...uvu, ...onClock }),
@@ -174,7 +188,7 @@ export function allSuites(histories: string | undefined): Suite[] {
     single('fuzz', 120, ['network/rpc/bare-server.test.js'], fuzz),
     single('scale', 240, ['simulation/nodes/scale.js'], scale),
     single('native', 90, [], { command: ['sh', '-c', nativeTests] }, { needs: [compiler] }),
-    single('release', 1_500, ['release/main.js'], alone, { needs: [needs.history] }),
+    { name: 'release', parts: releaseParts(), needs: [needs.history] },
     single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
     single('console', 240, ['tools/console/browser.js'], alone, { needs: [needs.chromium] }),
     single('s3', 60, ['store/backup/archive/bucket.test.js'], weed, { needs: [needs.seaweed] }),
