@@ -134,7 +134,7 @@ interface CopyPlan {
   readonly target: BackupTarget;
   readonly pace: Pace;
   readonly onLost?: BackupOptions['onLost'];
-  /** A restored store replaces nothing, and is no backup. */
+  /** False for a restore, which needs an empty folder and leaves no `backup` file in it. */
   readonly isBackup: boolean;
 }
 
@@ -243,7 +243,7 @@ class Copy {
     });
   }
 
-  /** An earlier backup may have been opened and written to since. */
+  /** Refuses to replace an earlier backup that a program has opened and written to. */
   async #refuseOthersWrites(target: PublicStore, { completeAt }: CopiedValues): Promise<void> {
     if (completeAt === null || !(await isWritten(target, completeAt))) return;
     const { folder } = this.#target;
@@ -265,7 +265,7 @@ class Copy {
   }
 }
 
-/** Whether any data but deletions of expired values was written after this version. */
+/** Whether user data was written after this version. Deletions by expiry do not count. */
 async function isWritten(store: PublicStore, version: number): Promise<boolean> {
   const feed = await store.changes({});
   let place: ChangePlace = { after: version, position: null };
@@ -293,7 +293,7 @@ async function scrubLarge(store: PublicStore): Promise<void> {
   throw new ThemisError('THEMIS_BLOB_LOST', `Large values cannot be read back: ${errorMessage}`);
 }
 
-/** Adds to an error how the copy can be continued. */
+/** Appends advice on how to continue or abandon the copy. */
 function unfinished(error: unknown, fileSystem: FileSystem, folder: string): unknown {
   if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
   // Another call may be working there.

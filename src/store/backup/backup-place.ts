@@ -125,8 +125,9 @@ function isNeverChanged(name: string): boolean {
 }
 
 /**
- * Fragments follow each other in a volume, and each has a header. A value that the copy lacks all
- * the same comes from the store again, like one that has rotted.
+ * The longest run of zeros within the used part of a file; the copy of the file stops after a
+ * longer one. In a volume, every fragment begins with a header. If the copy misses a value all the
+ * same, the backup reads it from the store again.
  */
 function gapBytesOf(name: string): number {
   return name.endsWith('.volume') ? limits.fragmentBytesMax + MiB : Infinity;

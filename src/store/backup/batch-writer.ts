@@ -18,6 +18,7 @@ interface OpenBatch {
 
 export type WriteBatch = (operations: readonly TransactionOperation[]) => Promise<void>;
 
+/** Invariant: no batch starts after one has failed. */
 export class BatchWriter {
   readonly #target: Pick<PublicStore, 'shardOf'>;
   readonly #writeBatch: WriteBatch;
@@ -36,7 +37,7 @@ export class BatchWriter {
     return this.#failure !== null;
   }
 
-  /** Returns a promise when the caller must wait for room. It rejects after a batch has failed. */
+  /** Returns a promise if the caller must wait for capacity; it rejects once a batch has failed. */
   add(operation: TransactionOperation): Promise<void> | null {
     const shard = this.#target.shardOf?.(operation.key) ?? 0;
     let batch = this.#open.get(shard);
@@ -53,7 +54,9 @@ export class BatchWriter {
     return this.#until(() => this.#batches < batchesAtOnce && this.#bytes < bytesAtOnce);
   }
 
-  /** Writes the open batches. Resolves when all are answered, also with failures. */
+  /**
+   * Writes the open batches, and resolves when all have ended. `throwFailure` reports a failure.
+   */
   async settle(): Promise<void> {
     for (const batch of this.#open.values()) void this.#write(batch);
     this.#open.clear();

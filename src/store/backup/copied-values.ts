@@ -17,7 +17,9 @@ import { type BlobReference, blobOffset } from '../../storage/state/index.js';
 const format = 1;
 const header = { themis: 'backup', format };
 export const backupName = 'backup';
-/** Number and nonce follow each other: src/storage/blob/manifest.ts. */
+/**
+ * The blob number and the nonce, which are adjacent in a manifest: src/storage/blob/manifest.ts.
+ */
 const identityBytes = 16;
 
 export class CopiedValues {

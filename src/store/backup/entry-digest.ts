@@ -5,7 +5,7 @@ export class EntryDigest {
   readonly #hash = createHash('sha256');
   readonly #lengths = Buffer.alloc(16);
 
-  /** A text stands for a large value; `expiresMs` is 0 for one that does not expire. */
+  /** For a large value, `value` is its identity as a string. `expiresMs` is 0 without a TTL. */
   add(key: Uint8Array, value: Uint8Array | string, expiresMs: number): void {
     this.#lengths.writeUInt32LE(key.length, 0);
     this.#lengths.writeInt32LE(typeof value === 'string' ? -1 : value.length, 4);

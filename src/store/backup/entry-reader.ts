@@ -12,7 +12,7 @@ import {
 
 export type BackupEntry = Readonly<StoreEntry>;
 
-/** Of the user's entries in a page, without the bytes of large values. */
+/** The size of a page. Reserved keys and the bytes of large values do not count. */
 export interface PageSize {
   readonly entries: number;
   readonly bytes: number;
@@ -81,8 +81,8 @@ export class EntryReader {
 }
 
 /**
- * Reads those large values whole that a log can carry, for a target that may store them inline. A
- * page ends with such a value, because each may have the maximum size.
+ * Replaces references by their bytes for all large values that fit a log entry, since the target
+ * may store them inline. Each such value ends its page, which bounds the memory.
  */
 export function wholeValues(
   cursor: StoreCursor,

@@ -5,7 +5,7 @@
  *   2  check   read the whole source
  *   3  claim   write the restore record, which refuses new clients and other restores
  *   4  floor   raise the versions of all shards
- *   5  copy    write the differences; after a lost leader, go on where they are known to end
+ *   5  copy    write the differences; after a lost leader, resume at the last key known to be equal
  *   6  finish  delete the record
  *
  * The restore of a range skips 1 and 4, and refuses no clients.
@@ -88,7 +88,7 @@ class Fill {
     try {
       if (range === null) await repeated(this.#outages, () => this.#raiseFloor());
       isUntouched = false;
-      // A store in use has watches, to which an expired value would come as a put.
+      // A range is restored into a live store, whose watches would see an expired value as a put.
       await this.#copy(range === null ? source : withoutExpired(source, nowMs), keys);
       await beforeFinish?.(store.watches.storeId);
       await repeated(this.#outages, () => this.#claim.finish());
@@ -100,10 +100,13 @@ class Fill {
     return { ...this.#counts, entries, expired, written: Math.min(entries, this.#counts.written) };
   }
 
-  /** Resolves with the record of an earlier restore. */
+  /**
+   * Throws unless the store may be restored into. Returns the record of an earlier restore, or
+   * null.
+   */
   async #admit(): Promise<RestoreRecord | null> {
     const { store, range, location } = this.#deps;
-    // Entries first: a restore that has written some of them has written its record before.
+    // Read the entries first: a concurrent restore writes its record before any entry.
     const isEmpty = range !== null || (await hasNoData(store));
     const found = decodeRestore(await store.get(restoreKey));
     if (range !== null) refuseHalfRestored(found);

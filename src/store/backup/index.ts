@@ -1,7 +1,12 @@
 /**
- * backup: backups of a store that is in use, and restores into a folder or a cluster.
- * Invariants: a backup is of one moment; a copy in a folder gets its name only when it is complete,
- * and a cluster has a restore record until then; a copy's versions are above those of its source.
+ * backup: backups of a store that is in use, its continuous archive, and restores into a folder or
+ * a cluster.
+ *
+ * Invariants:
+ * - A backup holds one point in time.
+ * - A copy in a folder gets its final name only when it is complete. A cluster that is being
+ *   restored has a restore record until then.
+ * - The versions of a copy are above those of its source.
  */
 
 export { type ArchiveObjects, descriptorName } from './archive/archive-objects.js';

@@ -20,17 +20,17 @@ export interface MirrorOptions {
   readonly source: RestoreSource;
   readonly range: KeyRange;
   readonly target: PublicStore;
-  /** The target may store inline what is a large value in the source. */
+  /** Read large values into memory, since the target may store them inline. */
   readonly readsWhole: boolean;
-  /** For a copy in a folder. Without it, large values are compared by their bytes. */
+  /** Set for a copy into a folder. With null, large values are compared byte by byte. */
   readonly copy: { readonly copied: CopiedValues; readonly digest: EntryDigest } | null;
-  /** The mirror adds to these. */
+  /** Running totals, which the mirror increments. */
   readonly counts: MirrorCounts;
   /** Resolves when this many more bytes may be read; rejects to abort. */
   readonly pace: (bytes: number) => Promise<void>;
   readonly onProgress: (progress: MirrorProgress) => void;
   readonly writeBatch: WriteBatch;
-  /** See StreamSource. */
+  /** The id of the restore, which fences its large writes: see StreamSource. */
   readonly restoreOwner?: string;
 }
 
@@ -97,7 +97,10 @@ export class Mirror {
     await pace(size.bytes);
   }
 
-  /** A value that a cluster stores whole may be a large value in the copy. A lost one differs. */
+  /**
+   * Compares a source entry with the target's. The same bytes may be inline in one and a large
+   * value in the other. An unreadable target value counts as different.
+   */
   async #isSame([, here, ends]: BackupEntry, [, there, endsThere]: BackupEntry): Promise<boolean> {
     const { copy, source, target, pace } = this.#options;
     if (ends !== endsThere) return false;
@@ -146,7 +149,7 @@ export class Mirror {
   }
 }
 
-/** Whether a folder's value was copied from this one, and can still be read. */
+/** Whether `own` was copied from `original`, and is still readable. */
 export async function isCopyOf(
   original: BlobReference,
   own: BackupEntry[1] | undefined,

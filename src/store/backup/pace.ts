@@ -50,7 +50,7 @@ export class Pace {
     const { bytesPerSecond, signal, onProgress } = this.#options;
     return {
       pace: async (bytes: number) => {
-        // No timer keeps the process alive.
+        // The rate's timer does not keep the process alive.
         if (bytesPerSecond !== undefined) {
           await this.#rate.take(bytes, bytesPerSecond).finally(holdProcess());
         }
@@ -60,7 +60,7 @@ export class Pace {
     };
   }
 
-  /** Waits for a store that may not answer, but no longer than until the signal. */
+  /** Waits for `work`, or rejects with THEMIS_ABORTED when the signal fires first. */
   async wait<T>(work: Promise<T>): Promise<T> {
     const { signal } = this.#options;
     if (!signal) return work;

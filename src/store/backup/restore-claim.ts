@@ -1,8 +1,8 @@
 /**
- * One restore at a time into a store. Its process rewrites the restore record every second, on the
- * condition that the record is still its own. Another process takes the record over only after it
- * has seen no change for `takeOverMs`. No wall clock takes part.
- * Its writes are fenced: see RestoreFences.
+ * Admits one restore at a time into a store. The restoring process rewrites the restore record
+ * every second, provided that it still owns the record. Another process takes over only after it
+ * has seen no change for `takeOverMs`, by its monotonic clock. RestoreFences then refuses the
+ * writes of the former owner.
  */
 
 import {
@@ -26,7 +26,9 @@ import {
 const renewMs = 1_000;
 const takeOverMs = 6_000;
 const pollMs = 200;
-/** Commits of one batch whose nodes may be lost, before the copy compares its keys again. */
+/**
+ * Attempts to commit a batch whose outcome is unknown. After that the copy compares the keys again.
+ */
 const commitsMax = 3;
 
 export interface RestoreClaimDeps extends Timing {
@@ -86,7 +88,7 @@ export class RestoreClaim {
     return this.#fences.writeFloor(record);
   }
 
-  /** Deletes the record: the store is whole. */
+  /** Deletes the record, which marks the restore as complete. */
   finish(): Promise<void> {
     this.#timer?.cancel();
     const wasSent = this.#isFinishing;

@@ -22,14 +22,14 @@ import { identityOf } from './copied-values.js';
 import { EntryReader } from './entry-reader.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 
-/** Entries of one moment, which can be read several times. */
+/** The entries of one point in time. They can be read several times. */
 export interface RestoreSource {
   /** Its folder or URL. */
   readonly location: string;
   /** In ascending order, reserved keys included. */
   iterate(range: KeyRange): StoreCursor;
   readLarge(reference: BlobReference): AsyncIterable<Buffer>;
-  /** Throws THEMIS_BLOB_LOST with the keys of a range whose values it is known to lack. */
+  /** Throws THEMIS_BLOB_LOST, naming the keys, if the source lacks large values in the range. */
   requireWhole?(range: KeyRange): Promise<void>;
   /** The record under `versionFloorKey`. */
   floorRecord(): Promise<Uint8Array | undefined>;
@@ -47,13 +47,15 @@ export type CopiedStore = Pick<
   | 'releaseSnapshot'
 >;
 
-/** Called with the id of the restored store after the last write, before it counts as whole. */
+/**
+ * Called with the restored store's id after the last write, before the restore is marked complete.
+ */
 export type BeforeFinish = (storeId: string | null) => Promise<void>;
 
 /** Includes every key that `belongsToData`. */
 export const dataRange: KeyRange = { lt: transactionKeysStart };
 
-/** Large values that are read at once. */
+/** Large values that are read concurrently. */
 const largeAtOnce = 8;
 
 /** Without a snapshot, nothing may write to the store meanwhile. */
@@ -70,7 +72,9 @@ export function sourceOfStore(
   };
 }
 
-/** No read of the result outlasts the signal, and neither does the release of a cursor. */
+/**
+ * Wraps a source so that its reads, and the closing of its cursors, reject when the signal fires.
+ */
 export function abortableSource(source: RestoreSource, pace: Pace): RestoreSource {
   const iterate = (range: KeyRange): StoreCursor => {
     const cursor = source.iterate(range);
@@ -161,7 +165,7 @@ export function unlessLost<T>(read: Promise<T>): Promise<T | null> {
 }
 
 export interface RestoreProgress extends MirrorProgress {
-  /** Those of the entries whose time had passed. They read as absent. */
+  /** How many of the entries had expired. They read as absent. */
   readonly expired: number;
 }
 

@@ -59,7 +59,7 @@ export async function readSecret(keyFile: string | undefined): Promise<Buffer | 
   return Buffer.from(text.replace(/\r?\n$/, ''), 'latin1');
 }
 
-/** Its calls end with the signal, also where the disk or the server hangs. */
+/** Every call rejects when the signal fires, even if the disk or the server hangs. */
 export function accessTo(
   place: ArchivePlace,
   secret: Buffer | null,
@@ -90,8 +90,8 @@ export function accessTo(
 }
 
 /**
- * Changes objects only while the folder has this descriptor. The mount point of a share that is
- * away is an empty folder, where objects would be lost; a later mount may bring another archive.
+ * Creates and removes objects only while the folder has this descriptor. An unmounted share looks
+ * like an empty folder, where objects would be lost, and a later mount may hold another archive.
  */
 function whileMounted({ location, objects }: ArchiveAccess, descriptor: Buffer): ObjectStore {
   const requireOwn = async (): Promise<void> => {
@@ -123,7 +123,7 @@ export class ArchiveObjects {
     this.#envelope = new ObjectEnvelope(id, secret === null ? null : derived(secret, id, 'key'));
   }
 
-  /** Null for an empty place. Throws THEMIS_ARCHIVE_FOREIGN, _CORRUPT and _KEY. */
+  /** Null for an empty location. Throws THEMIS_ARCHIVE_FOREIGN, _CORRUPT and _KEY. */
   static async find(access: ArchiveAccess): Promise<ArchiveObjects | null> {
     const { location, objects, secret } = access;
     let bytes = await objects.get(descriptorName);
@@ -151,7 +151,7 @@ export class ArchiveObjects {
     throw new ThemisError('THEMIS_ARCHIVE_KEY', `The archive ${location} ${wrong}.`);
   }
 
-  /** Begins an archive in an empty place. */
+  /** Creates the archive if the location is empty. */
   static async findOrCreate(access: ArchiveAccess): Promise<ArchiveObjects> {
     const found = await ArchiveObjects.find(access);
     if (found !== null) return found;
@@ -173,7 +173,10 @@ export class ArchiveObjects {
     throw archiveAway(this.location, why);
   }
 
-  /** Throws THEMIS_ARCHIVE_UNAVAILABLE: a drive that was unmounted has lost no object. */
+  /**
+   * Throws THEMIS_ARCHIVE_UNAVAILABLE if the descriptor is gone, so that an unmounted drive is not
+   * reported as damage.
+   */
   async requirePresent(): Promise<void> {
     if (await this.store.has(descriptorName)) return;
     throw archiveAway(this.location, 'it has disappeared');

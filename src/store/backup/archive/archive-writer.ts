@@ -1,4 +1,4 @@
-/** Writes a store's archive for one open, or for one leadership of the metadata shard. */
+/** Writes a store's archive. A writer lives for one `open`, or one term of the metadata leader. */
 import { randomUUID } from 'node:crypto';
 import { commandOperationBytes } from '../../../protocols/transaction/index.js';
 import { isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
@@ -22,29 +22,38 @@ export interface ArchiveWriterDeps extends BaseKeeperDeps {
   /** Whether this process still leads in that term. */
   readonly leads: () => boolean;
   readonly open: () => Promise<ArchiveObjects>;
-  /** Called when changes are lost to the archive, with the reason. */
+  /** Called, with the reason, when the archive has missed changes. */
   readonly gap: (why: string) => void;
-  /** Called when moments that were shipped turn out to be lost. */
+  /** Called when data that was shipped turns out to be missing from the archive. */
   readonly broken: (found: ChainBreak) => void;
 }
 
 interface ArchiveLink {
   readonly archive: ArchiveObjects;
   readonly shipper: Shipper;
-  /** When the newest segment was last seen. Numbers are free again once they have expired. */
+  /**
+   * When the newest segment was last seen to exist. Once retention has removed a segment, its
+   * number is free again and no longer fences this writer.
+   */
   seenMs: number;
-  /** A look at the chain has failed. */
+  /** A check of the chain has failed, so the next round attaches again. */
   isDoubted?: boolean;
 }
 
-/** Other writers that one remembers. */
+/** Most ids in `#followed`. */
 const followedMax = 16;
 const endIsLost = 'the newest segments of its log are missing';
 
+/**
+ * Invariants:
+ * - The caller runs one round at a time.
+ * - `#cuts` is in the order in which the cuts were taken.
+ * - Any failure drops `#link`, so the next round starts from the archive's real head.
+ */
 export class ArchiveWriter {
   readonly keeper: BaseKeeper;
   readonly term: number;
-  /** The look at the chain that runs beside the shipping. */
+  /** The check for missing objects, which runs concurrently with the rounds. */
   looking: Promise<void> | null = null;
   readonly #watch: ChainWatch;
   readonly #deps: ArchiveWriterDeps;
@@ -54,18 +63,20 @@ export class ArchiveWriter {
   #cuts: CutVersions[] = [];
   #link: ArchiveLink | null = null;
   #hasWritten = false;
-  /** Since the last segment that it wrote. */
-  #isLossTold = false;
+  /** Whether a gap was reported since this writer's last segment. */
+  #isLossReported = false;
   /** A chain that the store's logs cannot continue, or that has lost an object. */
   #brokenChain: number | null = null;
   #histories: StoreHistories | null = null;
-  /** The other writers after whose segments this one has written. */
+  /** The ids of other writers whose segments this writer has appended to. */
   #followed: string[] = [];
-  /** The newest segment of a copy that this writer gives way to, and when it was first seen. */
+  /** The newest segment of a copy that this writer yields to, and when it was first seen. */
   #awaited: { readonly number: number; readonly sinceMs: number } | null = null;
   #isQuiet = false;
   #isCutting = false;
-  /** A snapshot slows writes down, so it is kept only with large values, and to catch up. */
+  /**
+   * Whether a round holds its snapshot. That slows writes, so it starts with the first large value.
+   */
   #keepsSnapshot = false;
 
   constructor(deps: ArchiveWriterDeps) {
@@ -79,7 +90,7 @@ export class ArchiveWriter {
     return this.#link?.shipper.head ?? null;
   }
 
-  /** Whether the moments that it writes can be restored. */
+  /** Whether the current chain has a base, without which it cannot be restored. */
   get hasBase(): boolean {
     return this.#link !== null && !this.isBroken && this.keeper.hasBase(this.#link.shipper.chain);
   }
@@ -89,7 +100,9 @@ export class ArchiveWriter {
     return this.#link?.shipper.chain === this.#brokenChain;
   }
 
-  /** Takes a cut for a later round, so that a slow or absent archive gets every second, too. */
+  /**
+   * Queues a cut for a later round, so that each second stays restorable while the archive is slow.
+   */
   cutAside(): void {
     if (this.#isCutting || this.#link?.shipper.isBegun === false) return;
     this.#cut().then(
@@ -104,7 +117,7 @@ export class ArchiveWriter {
       if (this.#link !== null && !(await this.#isCurrent(this.#link))) this.#link = null;
       this.#link ??= await this.#attach();
       const timeMs = await this.#ship(this.#link, isLast);
-      this.#lookIfDue(this.#link);
+      this.#checkIfDue(this.#link);
       return timeMs;
     } catch (error) {
       const chain = this.#link?.shipper.chain ?? null;
@@ -120,20 +133,20 @@ export class ArchiveWriter {
     }
   }
 
-  #lookIfDue(link: ArchiveLink): void {
+  #checkIfDue(link: ArchiveLink): void {
     const { head, chain } = link.shipper;
     const base = this.keeper.bases.at(-1);
     if (this.looking !== null || !this.#watch.isDue || !this.hasBase) return;
     if (head === null || base === undefined) return;
     const ended = (found: ChainBreak | null): void => {
       this.looking = null;
-      // After a newer base, the retention may have removed what was looked for.
+      // If there is a newer base, retention may have removed the missing object.
       if (found === null || this.keeper.bases.at(-1)?.segment !== base.segment) return;
       if (this.#deps.leads()) this.#break(chain, found);
     };
     this.looking = this.#watch.look(link.archive, base, head.number).then(ended, () => {
       this.looking = null;
-      // The next round attaches again, and reports a failure that lasts.
+      // The next round attaches again, and reports the failure if it persists.
       link.isDoubted = true;
     });
   }
@@ -173,7 +186,7 @@ export class ArchiveWriter {
       if (head === null && !histories.isKnown) throw archiveCorrupt(archive.location, endIsLost);
       head = standInFor(base, head, author);
       this.#break(head.header.chain, { why: endIsLost, wholeMs: null });
-    } else this.#tellLosses(head, standing, histories);
+    } else this.#reportLosses(head, standing, histories);
     const last = head?.header;
     const continues = standing === 'continues' && last?.chain !== this.#brokenChain;
     const sharesWrites = standing !== 'lacks';
@@ -181,27 +194,32 @@ export class ArchiveWriter {
     const { lacking } = this.keeper;
     const deps = { archive, logs, lacking, histories, sharesWrites, author, shipped };
     const shipper = new Shipper(deps, head, continues);
-    // An archive that has lost its end gives the number of a chain out again.
+    // An archive that has lost its newest segments reuses chain numbers.
     if (shipper.chain === this.#brokenChain) this.#brokenChain = null;
     return { archive, shipper, seenMs: clock.monotonicMs() };
   }
 
-  /** Those that need no new chain: the rounds ship the log again, or write the base. */
-  #tellLosses(head: ArchiveSegment | null, standing: Standing, histories: StoreHistories): void {
+  /**
+   * Reports the losses that need no new chain: later rounds ship the log again, or write the base.
+   */
+  #reportLosses(head: ArchiveSegment | null, standing: Standing, histories: StoreHistories): void {
     const { keeper } = this;
     const hasBase = head !== null && keeper.hasBase(head.header.chain);
     const isCut = histories.isPast(head?.number ?? 0);
-    const goesOn = standing === 'continues' && head?.header.chain !== this.#brokenChain;
-    const lacksBase = goesOn && !hasBase && keeper.running === null && keeper.problem === null;
+    const continues = standing === 'continues' && head?.header.chain !== this.#brokenChain;
+    const lacksBase = continues && !hasBase && keeper.running === null && keeper.problem === null;
     if (!isCut && !lacksBase) return;
     const why = isCut ? endIsLost : 'its log has no base';
     this.#deps.broken({ why, wholeMs: hasBase ? head.header.timeMs : null });
-    if (this.#isLossTold || !(lacksBase || head === null)) return;
-    this.#isLossTold = true;
+    if (this.#isLossReported || !(lacksBase || head === null)) return;
+    this.#isLossReported = true;
     this.#deps.gap(why);
   }
 
-  /** Throws THEMIS_ARCHIVE_FENCED if another copy's history must stay. */
+  /**
+   * Compares the store with the archive's head. Throws THEMIS_ARCHIVE_FENCED if the archive holds
+   * the history of another copy of the store, which must not be replaced.
+   */
   async #standing(
     { location }: ArchiveObjects,
     head: ArchiveSegment,
@@ -212,7 +230,7 @@ export class ArchiveWriter {
     if (last.shards.length === 0) return 'lacks';
     const isOwn = last.writer === this.#id;
     if (isOwn && last.chain === this.#brokenChain) return 'lacks';
-    // A recovery that accepts a loss raises the floor: it chooses the history that goes on.
+    // A recovery with data loss raises the version floor. The history with the higher floor wins.
     const floor = floorOf(await store.get(versionFloorKey));
     const archived = floorOf(last.floor === null ? undefined : Buffer.from(last.floor, 'base64'));
     if (floor < archived) throw fencedByCopy(location, 'belongs to a recovered copy of this store');
@@ -222,7 +240,7 @@ export class ArchiveWriter {
     if (standing === 'continues') return standing;
     if (floor === archived && !isOwn) {
       if (standing === 'lacks') throw fencedByCopy(location, 'has writes that this store lacks');
-      if (standing === 'equal' && this.#givesWay(head)) throw sharedWithCopy(location);
+      if (standing === 'equal' && this.#yieldsTo(head)) throw sharedWithCopy(location);
     }
     if (last.chain !== this.#brokenChain) {
       const lost = 'the store has lost writes that the archive has';
@@ -232,8 +250,11 @@ export class ArchiveWriter {
     return standing;
   }
 
-  /** Two idle copies must not write bases in turns: one that took the archive back keeps it. */
-  #givesWay({ number, header }: ArchiveSegment): boolean {
+  /**
+   * Whether to yield to the head's writer. Two idle copies of a store would otherwise take the
+   * archive from each other forever, so the copy that took it back keeps it until it falls silent.
+   */
+  #yieldsTo({ number, header }: ArchiveSegment): boolean {
     if (!this.#followed.includes(header.writer)) return false;
     const nowMs = this.#deps.clock.monotonicMs();
     if (this.#awaited?.number !== number) this.#awaited = { number, sinceMs: nowMs };
@@ -265,7 +286,7 @@ export class ArchiveWriter {
     }
   }
 
-  /** Adds the waiting cuts and `cut`; returns whether that one is a moment. */
+  /** Ships the queued cuts and `cut`. Returns whether `cut` became a restorable moment. */
   async #add(shipper: Shipper, cut: CutVersions, held: HeldCut | null): Promise<boolean> {
     if (!shipper.isBegun) {
       await shipper.begin(cut);
@@ -289,7 +310,7 @@ export class ArchiveWriter {
       this.#followed = [...this.#followed, last.writer].slice(-followedMax);
     }
     this.#hasWritten = true;
-    this.#isLossTold = false;
+    this.#isLossReported = false;
     return written;
   }
 
@@ -307,7 +328,7 @@ export class ArchiveWriter {
   }
 }
 
-/** Takes the place of the lost segment of a base, so that no number with a base is used again. */
+/** A placeholder for the lost segment of a base, so that its number is not reused. */
 function standInFor(
   { segment, timeMs }: BaseName,
   head: ArchiveSegment | null,

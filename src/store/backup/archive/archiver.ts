@@ -1,10 +1,11 @@
 /**
- * Keeps the archive of a store or a node: writes it while it may, otherwise watches its lag, and
- * reports both. Nothing that a write waits for waits for the archive.
+ * Runs the archive of a store or a node. The leader of the metadata shard writes it; the other
+ * nodes are on standby and poll its lag. No user write ever waits for the archive.
  */
 
 import { resolve } from 'node:path';
 import {
+  assert,
   type ErrorCode,
   isThemisError,
   messageOf,
@@ -55,23 +56,24 @@ export type ArchiverDeps = Omit<Runtime, 'hold'>;
 export interface ArchiveSubject {
   readonly events: EventRecorder;
   readonly store: () => ArchivedStore;
-  /** Rises with each leadership of the metadata shard; null while another node has it. */
+  /** The term in which this node leads the metadata shard; null while it does not lead. */
   readonly term: () => number | null;
 }
 
-/** Failures that no retry mends, and that are reported at once. */
-const lasting: readonly ErrorCode[] = [
+/** Failures that no retry fixes. They are reported at once. */
+const permanentCodes: readonly ErrorCode[] = [
   'THEMIS_ARCHIVE_CORRUPT',
   'THEMIS_ARCHIVE_FENCED',
   'THEMIS_ARCHIVE_FOREIGN',
   'THEMIS_ARCHIVE_KEY',
   'THEMIS_FORMAT_NEWER',
 ];
-/** Ticks between two looks of a process that does not write, and between retries at most. */
+/** Standby poll interval, and maximum retry delay, in ticks. */
 const [standbyTicks, retryTicksMax] = [5, 3];
 /** How long aborted work may take to release the store, in milliseconds. */
 const unwindMs = 500;
 
+/** Invariant: at most one round of the writer, or one poll of a standby, runs at a time. */
 export class Archiver implements RunningArchive {
   readonly #deps: ArchiverDeps & { readonly kernel: Kernel };
   readonly #access: ArchiveAccess;
@@ -86,11 +88,11 @@ export class Archiver implements RunningArchive {
   #waitTicks = 0;
   #failure: { readonly error: unknown; readonly count: number } | null = null;
   #isLagging = false;
-  /** Wall time up to which all writes can be restored; null until it was read or written. */
+  /** Wall time up to which all writes can be restored; null before the first poll or round. */
   #safeMs: number | null = null;
-  /** Why the newest moments are lost, until a new base is written. */
+  /** Why the newest writes cannot be restored. A new base clears it. */
   #break: ChainBreak | null = null;
-  /** The chain without a base for which a process that does not write has checked the one before. */
+  /** Standby only: the newest chain whose predecessor was checked for gaps. */
   #checkedChain = 0;
   #startedMs: number;
   #known: { archivedMs: number | null; bases: readonly BaseName[] } = {
@@ -117,7 +119,7 @@ export class Archiver implements RunningArchive {
     const { kernel } = loadKernel({ force: options.kernel });
     const archiver = new Archiver({ ...deps, kernel }, access, seconds * 1_000, stop);
     const found = ArchiveObjects.find(access).catch((error: unknown) => {
-      if (isLasting(error) && !isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
+      if (isPermanent(error) && !isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
     });
     await archiver.#within(limits.archiveOpenMs / 2, found);
     return archiver;
@@ -144,7 +146,7 @@ export class Archiver implements RunningArchive {
     this.#tick(subject);
   }
 
-  /** Waits briefly for the first moment. Throws if the archive is that of another store. */
+  /** Waits briefly for the first round. Throws if the archive belongs to another store. */
   async whenBegun(): Promise<void> {
     await this.#within(limits.archiveOpenMs / 2, this.#running);
     const error = this.#failure?.error;
@@ -158,10 +160,10 @@ export class Archiver implements RunningArchive {
     const lagMs = this.#msSince(this.#safeMs ?? this.#startedMs);
     const times = { earliestMs: bases[0]?.timeMs ?? null, baseMs: bases.at(-1)?.timeMs ?? null };
     let problem = this.#writer?.keeper.problem ?? null;
-    // A single failure may be a change of leader; without any success, the location may be wrong.
+    // One failure may be a leader change. Before any success it may be a wrong location.
     const isRepeated = (this.#failure?.count ?? 0) > 1 || this.#archive === null;
     if (isThemisError(error, 'THEMIS_ARCHIVE_UNAVAILABLE') && isRepeated) problem = error.message;
-    if (isLasting(error)) problem = messageOf(error);
+    if (isPermanent(error)) problem = messageOf(error);
     else if (this.#break !== null) {
       const lost = `The archive ${location} cannot restore its newest moments until it has a new base`;
       const why = error === undefined ? problem : messageOf(error);
@@ -181,7 +183,7 @@ export class Archiver implements RunningArchive {
 
   metrics(): MetricsArena {
     const status = this.status();
-    // A process that knows no moment to restore must not hide the lag that others report.
+    // Without a restorable time the lag is infinite, or it would hide the lag of other nodes.
     const lagMs = this.#safeMs === null ? Number.POSITIVE_INFINITY : status.lagMs;
     return this.#metrics.sampled({ ...status, lagMs }, this.#deps.clock.wallMs());
   }
@@ -221,12 +223,15 @@ export class Archiver implements RunningArchive {
     return Math.max(0, Math.floor(this.#deps.clock.wallMs() - wallMs));
   }
 
-  /** The time before the start does not count: all nodes may have been stopped. */
+  /**
+   * Whether the lag exceeds its limit. Time before the start is excluded: all nodes may have been
+   * down.
+   */
   #isLate(): boolean {
     return this.#msSince(Math.max(this.#safeMs ?? 0, this.#startedMs)) > limits.archiveLagMsMax;
   }
 
-  /** Times of moments never fall, so they stay wrong after a clock that was ahead. */
+  /** Archive timestamps are monotonic, so a clock that ran ahead leaves them in the future. */
   #whyAhead(): string | null {
     const aheadMs = (this.#known.archivedMs ?? 0) - this.#deps.clock.wallMs();
     if (aheadMs <= limits.archiveLagMsMax) return null;
@@ -257,8 +262,9 @@ export class Archiver implements RunningArchive {
   }
 
   #run(subject: ArchiveSubject, isLast: boolean): void {
+    assert(this.#running === null, 'one round runs at a time');
     const writer = this.#writer;
-    const work = writer === null ? this.#look(subject) : this.#write(writer, isLast);
+    const work = writer === null ? this.#poll(subject) : this.#write(writer, isLast);
     this.#running = work.then(
       () => this.#ended(subject, null),
       (error: unknown) => this.#ended(subject, { error, count: (this.#failure?.count ?? 0) + 1 }),
@@ -270,13 +276,13 @@ export class Archiver implements RunningArchive {
     failure: { error: unknown; count: number } | null,
   ): void {
     this.#running = null;
-    // A deposed leader is stopped by the segments of the next one.
+    // Ignore the result of a deposed leader: its write fails on the next leader's segment.
     if (this.#stop.signal.aborted || term() !== (this.#writer?.term ?? null)) return;
     const wasFenced = this.#state() === 'fenced';
     this.#failure = failure;
     const retryTicks = Math.min(retryTicksMax, failure?.count ?? 1);
-    const onlyLooks = this.#writer === null || this.#state() === 'fenced';
-    this.#waitTicks = (onlyLooks ? standbyTicks : retryTicks) - 1;
+    const onlyPolls = this.#writer === null || this.#state() === 'fenced';
+    this.#waitTicks = (onlyPolls ? standbyTicks : retryTicks) - 1;
     if (failure === null || wasFenced) return;
     this.#metrics.failures.inc();
     const message = messageOf(failure.error);
@@ -296,7 +302,7 @@ export class Archiver implements RunningArchive {
     else void writer.keeper.running?.then(noted);
   }
 
-  async #look({ store }: ArchiveSubject): Promise<void> {
+  async #poll({ store }: ArchiveSubject): Promise<void> {
     const archive = await ArchiveObjects.find(this.#access);
     const head = archive === null ? null : await readHead(archive);
     if (archive === null || head === null) return;
@@ -310,7 +316,9 @@ export class Archiver implements RunningArchive {
     this.#safeMs = Math.max(this.#safeMs ?? 0, head.header.timeMs);
   }
 
-  /** The writer may have begun `chain` because the moments before it are lost. */
+  /**
+   * Checks the chain before `chain` for gaps, since a gap may be why the writer began a new one.
+   */
   async #checkBefore(archive: ArchiveObjects, base: BaseName | undefined, chain: number) {
     if (this.#safeMs === null || this.#checkedChain === chain) return;
     const { found } =
@@ -354,7 +362,9 @@ export class Archiver implements RunningArchive {
     });
   }
 
-  /** An archive that was there is not begun again: its drive may just be unmounted. */
+  /**
+   * Creates the archive on first use only. If it disappears later, its drive may just be unmounted.
+   */
   async #open(): Promise<ArchiveObjects> {
     if (this.#archive === null) {
       this.#archive = await ArchiveObjects.findOrCreate(this.#access);
@@ -379,7 +389,7 @@ export class Archiver implements RunningArchive {
     while (this.#running !== null && this.#writer !== null) await this.#running;
     const [subject, writer] = [this.#subject, this.#writer];
     if (subject === null || writer === null) return;
-    if (isLasting(this.#failure?.error) || this.#stop.signal.aborted) return;
+    if (isPermanent(this.#failure?.error) || this.#stop.signal.aborted) return;
     this.#run(subject, true);
     await this.#running;
     await writer.looking;
@@ -392,8 +402,8 @@ export class Archiver implements RunningArchive {
   }
 }
 
-function isLasting(error: unknown): boolean {
-  return isThemisError(error) && lasting.includes(error.code);
+function isPermanent(error: unknown): boolean {
+  return isThemisError(error) && permanentCodes.includes(error.code);
 }
 
 function placeOf(folder: string, options: ArchiveOptions): ArchivePlace | null {

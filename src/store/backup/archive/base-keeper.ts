@@ -1,5 +1,5 @@
-/** The background work of a writer, one job at a time: bases, late values, hashes, expiry. */
-import { messageOf } from '../../../runtime/base/index.js';
+/** A writer's background jobs: writing bases, retrying large values, hashing the state, expiry. */
+import { assert, messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
@@ -38,11 +38,12 @@ const jobNames = {
 
 /** First and longest delay after a job has failed, in milliseconds. */
 const [retryMs, retryMsMax] = [2_000, 300_000];
-/** Hashing takes one part in this many of the time. */
+/** Hashing may use 1/checkShare of the time. */
 const checkShare = 100;
-/** A store that is never quiet is hashed at this interval. */
+/** A store that is never idle is hashed at this interval. */
 const busyCheckMs = 3_600_000;
 
+/** Invariants: one job runs at a time, and `bases` is sorted by segment. */
 export class BaseKeeper {
   /** Oldest first. */
   bases: readonly BaseName[] = [];
@@ -75,7 +76,7 @@ export class BaseKeeper {
     return this.#newest !== null && this.#newest.segment >= chain;
   }
 
-  /** The chain has lost an object, so the next base waits for no earlier failure. */
+  /** Cancels the backoff: the chain has lost an object and needs a new base at once. */
   hurry(): void {
     this.#notBeforeMs = 0;
   }
@@ -84,7 +85,10 @@ export class BaseKeeper {
     return this.#checked.chain === chain ? this.#checked.check : null;
   }
 
-  /** `head` is null before the chain has begun. `isQuiet`: the last cut had no changes. */
+  /**
+   * The job to run next, if any. `head` is null before the chain has begun. `isQuiet` means that
+   * the last cut had no changes.
+   */
   due(head: ArchiveSegment | null, isQuiet: boolean): CutJob | null {
     const { clock, retentionMs } = this.#deps;
     const newest = this.#newest;
@@ -133,6 +137,7 @@ export class BaseKeeper {
   }
 
   #run(what: string, work: Promise<void>): void {
+    assert(this.running === null, 'one job runs at a time');
     const { clock, events, signal } = this.#deps;
     const ended = (problem: string | null): void => {
       this.running = null;

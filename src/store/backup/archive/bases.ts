@@ -31,7 +31,7 @@ export interface BaseName {
 }
 
 export interface BaseDescriptor extends BaseName {
-  /** Of its segment. */
+  /** The fingerprint of its segment. */
   readonly fingerprint: string;
   readonly chainBytes: number;
   readonly run: StoredRun;
@@ -64,13 +64,18 @@ export function missingPart({ run }: BaseDescriptor, listed: ReadonlySet<string>
   return names.find((name) => !listed.has(name.slice('parts/'.length))) ?? null;
 }
 
-/** Whether the retention has removed a base that was listed, and so the log after it. */
+/**
+ * Whether retention has removed this base since it was listed, and with it the log that follows it.
+ */
 export async function hasExpired(archive: ArchiveObjects, base: BaseName): Promise<boolean> {
   const [oldest] = await listBases(archive);
   return oldest !== undefined && oldest.segment > base.segment;
 }
 
-/** The error of a read from `base` on. An object that has expired or is away is no damage. */
+/**
+ * Explains a failed read that began at `base`: an expired object or an unmounted drive is no
+ * damage.
+ */
 export async function causeOfFailure(
   archive: ArchiveObjects,
   base: BaseName,
@@ -98,7 +103,7 @@ export async function writeBase(
   const segmentsOf = (values: readonly { identity: string; segment: number }[]) => {
     return new Map(values.map(({ identity, segment }) => [identity, segment]));
   };
-  // A noted value keeps its name, so that one late copy completes every moment.
+  // A lacking value keeps its name, so that one later copy repairs every moment that refers to it.
   const named = [...(await listNotes(archive)), ...whole];
   const known = segmentsOf(named.filter(({ segment }) => segment >= chain));
   const copies = segmentsOf(whole);
@@ -165,7 +170,7 @@ export async function expireBefore(archive: ArchiveObjects, oldest: BaseName): P
       if (one.type === 'blob') named.add(identityOfManifest(manifestIn(one.value)));
     }
   }
-  // Oldest first: see hasExpired.
+  // Oldest first, which `hasExpired` relies on.
   for (const base of await listBases(archive)) {
     if (isOld(base.segment)) await store.remove(objectNameOf(base));
   }

@@ -19,7 +19,7 @@ export interface BucketDeps {
 
 interface BucketRequest {
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'DELETE';
-  /** After the URL of the bucket. */
+  /** Relative to the bucket's URL. */
   readonly path: string;
   readonly body?: Uint8Array;
   /** A status besides 2xx that is an answer and no failure. */
@@ -155,7 +155,10 @@ function isTransient(answer: BucketAnswer | string): boolean {
   return transientCode.test(answer.body.toString('utf8', 0, 4_096));
 }
 
-/** Why a good status proves nothing: a gateway may send it with a page, and S3 with an error. */
+/**
+ * Why the answer is suspect despite its status, or null. A gateway may send a web page with status
+ * 200, and S3 an error.
+ */
 function doubtOf(answer: BucketAnswer, { method, path }: BucketRequest): string | null {
   const { status, headers, body } = answer;
   // No object of an archive begins with markup.

@@ -1,4 +1,4 @@
-/** Finds by lists of names that the newest moment of an archive has lost an object. */
+/** Detects, by listing names, that the newest moment of an archive needs a missing object. */
 import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
@@ -9,11 +9,11 @@ import { readSegment, segmentName, segmentsBetween } from './segments.js';
 export interface ChainBreak {
   /** A sentence without its period. */
   readonly why: string;
-  /** The newest moment that the base still leads to; null if the base itself is damaged. */
+  /** The newest time that can still be restored; null if the base itself is damaged. */
   readonly wholeMs: number | null;
 }
 
-/** Looks at all that the moments from `base` to the segment `last` need, except large values. */
+/** Checks that `base`, its parts and the segments up to `last` exist. Skips large values. */
 export async function findBreak(
   archive: ArchiveObjects,
   base: BaseName,
@@ -34,11 +34,11 @@ export async function findBreak(
   return broken(`${segmentName(hole)} is missing`, before?.header.timeMs ?? base.timeMs);
 }
 
-/** Looks at the end of the chain often, and at all of it as rarely as its size demands. */
+/** Checks the end of the chain often. A full check is the rarer, the more names it must list. */
 export class ChainWatch {
   readonly #clock: Clock;
   #nextMs = Number.NEGATIVE_INFINITY;
-  /** The last look: its base, the newest segment then, and when all is listed again. */
+  /** The last check: its base, its newest segment, and when the next full check is due. */
   #seen: { base: number; last: number; allAtMs: number } | null = null;
 
   constructor(clock: Clock) {
@@ -55,7 +55,7 @@ export class ChainWatch {
     this.#nextMs = nowMs + archiveLookMs;
     const seen = this.#seen;
     if (seen?.base === base.segment && seen.last <= last && nowMs < seen.allAtMs) {
-      // A log that was cut back before the next segment was added lacks the last one seen, too.
+      // Include the last segment seen: the log may have been truncated and then appended to.
       const hole = await firstHole(archive, Math.max(seen.last, base.segment + 1), last);
       const bases = await listBases(archive);
       if (hole === null && bases.some(({ segment }) => segment === base.segment)) {

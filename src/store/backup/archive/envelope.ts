@@ -72,7 +72,7 @@ export class ObjectEnvelope {
   }
 }
 
-/** Identifies a sealed object by the end of its check. */
+/** Identifies a sealed object by the last 16 bytes of its hash or authentication tag. */
 export function fingerprintOf(sealed: Buffer): string {
   return sealed.toString('hex', sealed.length - tagBytes);
 }

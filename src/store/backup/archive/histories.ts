@@ -1,7 +1,7 @@
 /**
  * Compares the histories of a store's shards with those in its archive. Before each segment, the
- * writer records in the shards the points that the segment names, so a store can show its history
- * when its log is trimmed. A copy without that record replays its log from an earlier point.
+ * writer records in the shards the points that the segment names, so a store can prove its history
+ * after its log is truncated. A copy without that record replays its log from an earlier point.
  *
  *   key    `historyKeysStart`, the archive's id, "/", the group
  *   value  JSON: HistoryRecord
@@ -26,25 +26,28 @@ import type { ArchiveSegment, ShardProgress } from './segments.js';
 import { ShardLogReader } from './store-cuts.js';
 
 /**
- * `continues`: the logs go on where the archive ends. `equal` and `newer`: they do not, but have
- * all its writes, and in the second case maybe more. `lacks`: they have not, or cannot show it.
+ * How the store's logs relate to the archive.
+ * - `continues`: they resume exactly where the archive ends.
+ * - `equal`: they have the same user writes, but other internal commands.
+ * - `newer`: they have all archived writes, and maybe more.
+ * - `lacks`: they miss archived writes, or cannot prove otherwise.
  */
 export type Standing = 'continues' | 'equal' | 'newer' | 'lacks';
 
 interface HistoryRecord {
   /** The archive's newest segment when the record was written. */
   readonly segment: number;
-  /** Ends with the point of that segment and that of the next one, which may never be written. */
+  /** The last two are the points of that segment and of the next, which may never be written. */
   readonly points: readonly HistoryPoint[];
 }
 
-/** All points here are of the store's own log. */
+/** The known points of one shard's own log. */
 class OwnHistory {
-  /** Those from which a comparison may start. */
+  /** The points from which a comparison may replay the log. */
   points: HistoryPoint[] = [];
-  /** One with the writes that the archive has. */
+  /** A point that has the same writes as the archive. */
   shared: HistoryPoint | null = null;
-  /** The newest that is stored in the shard. */
+  /** The newest point that is recorded in the shard. */
   recorded: HistoryPoint | null = null;
   isRecording = false;
 }
@@ -63,7 +66,10 @@ export class StoreHistories {
     this.#archiveId = archiveId;
   }
 
-  /** Call it before the archive's head is read: a deposed leader may still add to both. */
+  /**
+   * Reads the shards' records. Call it before reading the archive's head, since a deposed leader
+   * may still be adding records and segments.
+   */
   async load(): Promise<void> {
     const read = this.#logs.shardsOf({}).map(async (shard) => {
       const group = groupOf(shard);
@@ -90,29 +96,32 @@ export class StoreHistories {
   }
 
   async standingAt({ number, header }: ArchiveSegment): Promise<Standing> {
-    // These calls fail, and update the slot map, if it lacks a split.
+    // If the slot map has missed a split, these calls update it and fail.
     const asked = this.#logs.shardsOf({}).map(async (shard) => {
       return [groupOf(shard), await this.#logs.newestOf(shard)] as const;
     });
     const newest = new Map(await Promise.all(asked));
-    const found: { group: number; own: HistoryPoint; version: number; goesOn: boolean }[] = [];
+    const found: { group: number; own: HistoryPoint; version: number; continues: boolean }[] = [];
     for (const { group, history } of header.shards) {
       const version = newest.get(group) ?? -1;
       const own = version < history.written ? null : await this.#withWritesOf(group, history);
       // This store has written segments that the archive has lost since.
       if (own === null) return this.isPast(number) ? 'newer' : 'lacks';
-      const goesOn = version >= history.upTo && (await this.#endsAlike(group, own, history));
-      this.#of(group).shared = goesOn ? history : own;
-      found.push({ group, own, version, goesOn });
+      const continues = version >= history.upTo && (await this.#endsAlike(group, own, history));
+      this.#of(group).shared = continues ? history : own;
+      found.push({ group, own, version, continues });
     }
-    if (found.every(({ goesOn }) => goesOn)) return 'continues';
+    if (found.every(({ continues }) => continues)) return 'continues';
     for (const { group, own, version } of found) {
       if ((await this.#replayed(group, own, version))?.written !== own.written) return 'newer';
     }
     return 'equal';
   }
 
-  /** For a new chain. `sharesWrites`: the archive's other copies may go on in it, too. */
+  /**
+   * The first point of a new chain. With `sharesWrites` it continues the archived checksums, so
+   * that other copies of the store can also continue the chain.
+   */
   async startAt(group: number, version: number, sharesWrites: boolean): Promise<HistoryPoint> {
     const own = this.#of(group);
     const { shared } = own;
@@ -128,18 +137,19 @@ export class StoreHistories {
   }
 
   /**
-   * Stores the points of the segment after `head`. A store that takes no writes is still shipped,
-   * since its log leads to these points, too. That does not hold for the start of a chain.
+   * Records in each shard the point of the segment after `head`. A failed record is ignored, since
+   * replaying the log reaches the same point. At the start of a chain it does not, so a failure
+   * throws.
    */
   async record(head: number, shards: readonly ShardProgress[], isStart: boolean): Promise<void> {
     const written = shards.map(async ({ group, history }) => {
       const own = this.#of(group);
       const { recorded, shared } = own;
       const points = shared === null ? [history] : [shared, history];
-      // The first segment of an earlier attempt may still arrive, and only its start leads to it.
+      // Keep earlier starts: the first segment of an earlier attempt may still arrive.
       if (isStart) points.unshift(...own.points);
       else own.points = points;
-      // A record takes a version itself.
+      // The record itself uses up one version.
       const isNear = recorded !== null && history.upTo <= recorded.upTo + 1;
       if (!isStart && isNear && haveSameCommands(recorded, history)) return;
       try {
@@ -176,24 +186,27 @@ export class StoreHistories {
     const { points } = this.#of(group);
     const origin = points.length === 0 ? await this.#logs.originOf(group) : null;
     if (origin !== null) points.push(originPoint(origin));
-    // The nearest first; one after the archive's end cannot show that the logs end alike.
+    // Nearest first. A point past the archive's end cannot prove that both logs end alike.
     const rank = ({ upTo }: HistoryPoint): number => (upTo > archived.upTo ? -1 : upTo);
     points.sort((a, b) => rank(b) - rank(a));
     for (const [at, start] of points.entries()) {
       const point = await this.#replayed(group, start, archived.written);
       if (point === null) continue;
-      // A fenced store compares again and again, but reads its log once.
+      // Keep the replayed point: a fenced store compares repeatedly, and should read its log once.
       points[at] = point;
       if (haveSameWrites(point, archived)) return point;
     }
     return null;
   }
 
-  /** A command where another copy logged an election would never be shipped. */
+  /**
+   * Whether both logs have the same commands up to the archive's end. Otherwise a command at a
+   * version where another copy logged an election would never be shipped.
+   */
   async #endsAlike(group: number, own: HistoryPoint, archived: HistoryPoint): Promise<boolean> {
     const end = await this.#replayed(group, own, archived.upTo);
     if (end !== null) return haveSameCommands(end, archived);
-    // The log of a quiet shard may begin after its last record.
+    // An idle shard may have truncated its log just after its last record.
     return archived.upTo === own.upTo + 1 && haveSameCommands(own, archived);
   }
 

@@ -1,6 +1,6 @@
 /**
- * The history of a shard: checksums chained over the commands of its log. A copy of a store that
- * only runs logs entries of its own, so writes and upkeep (probes, expiries) are chained apart.
+ * The history of a shard: checksums chained over the commands of its log. Even an idle copy of a
+ * store logs probes and expiries, so this upkeep and the user's writes have separate checksums.
  */
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
@@ -61,7 +61,7 @@ export class LogHistory {
     this.point = point;
   }
 
-  /** Adds the commands of the log's next page up to a version, except those that it has. */
+  /** Adds the page's commands up to a version. Skips commands that the point already covers. */
   add({ memory, commands }: ChangePage, upTo: number): void {
     if (upTo <= this.point.upTo) return;
     let { written, writes, upkeep } = this.point;
@@ -88,7 +88,7 @@ function isWrite(memory: Uint8Array, start: number): boolean {
   let at = start + commandHeaderBytes;
   for (let left = commandOperations(memory, start); left > 0; left--) {
     const keyAt = at + operationHeaderBytes;
-    // Nearly every key is decided by its first byte, without a view.
+    // Only keys that begin with 0xff can be internal; this test allocates no view.
     if (memory[keyAt] !== 0xff) return true;
     if (belongsToData(memory.subarray(keyAt, keyAt + operationKeyBytes(memory, at)))) return true;
     at = nextOperation(memory, at);

@@ -1,4 +1,4 @@
-/** Objects that are missing within the spans, as far as lists of names show them. */
+/** Finds the times that cannot be restored because an object is missing. It only lists names. */
 import { isThemisError, type ThemisError } from '../../../runtime/base/index.js';
 import { type ArchiveObjects, missing } from './archive-objects.js';
 import { type BaseName, hasExpired, missingPart, readBase } from './bases.js';
@@ -10,7 +10,7 @@ export type TimeSpan = Pick<ArchiveSpan, 'fromMs' | 'toMs'>;
 export interface WholeTimes {
   /** Oldest first. */
   readonly times: readonly TimeSpan[];
-  /** Of the oldest hole. */
+  /** The error for the oldest missing object. */
   readonly damage: ThemisError | null;
 }
 

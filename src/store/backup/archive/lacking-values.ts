@@ -4,8 +4,8 @@
  *
  *   lacking/<name of the value>   in an envelope: one command, the key with its reference
  *
- * A failed read cannot tell a lost value from one whose nodes are away, so none is given up: it is
- * tried while its key has it. Once it is copied, all moments that name it are whole.
+ * A failed read does not distinguish a lost value from one whose nodes are down. So the copy is
+ * retried until the key is overwritten. Once it succeeds, all moments with the value are complete.
  */
 
 import {
@@ -37,7 +37,7 @@ import {
 import { commandOf } from './runs.js';
 import type { HeldCut } from './store-cuts.js';
 
-/** The value is a reference. */
+/** A large value in the archive; `value` is its reference. */
 export interface ArchivedBlob {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -51,13 +51,13 @@ export interface LackingValuesDeps {
 }
 
 const keysNamedMax = 20;
-/** Retries are this many milliseconds apart at least, and take one part in this many of the time. */
+/** The shortest retry interval in milliseconds. Retries may use 1/retryShare of the time. */
 const [retryMs, retryShare] = [10_000, 10];
 
 /** Copies large values, and keeps track of those that the store has and the archive lacks. */
 export class LackingValues {
   readonly #deps: LackingValuesDeps;
-  /** The key of each, by the name of the value. */
+  /** The key of each lacking value, by the value's name. */
   readonly #keys = new Map<string, string>();
   #retryAtMs = Infinity;
 
@@ -76,12 +76,14 @@ export class LackingValues {
     return this.#deps.clock.monotonicMs() >= this.#retryAtMs;
   }
 
-  /** Takes up the notes of earlier writers. */
+  /** Schedules a retry if an earlier writer left notes. */
   async load(archive: ArchiveObjects): Promise<void> {
     if (this.#retryAtMs === Infinity && (await listNotes(archive)).length > 0) this.#retryAtMs = 0;
   }
 
-  /** Copies a value, or else notes it. `earlier` names a copy of it in an earlier chain. */
+  /**
+   * Copies a value, or writes a note if it is unreadable. `earlier` is its name in an older chain.
+   */
   async copy(
     archive: ArchiveObjects,
     held: HeldCut,
@@ -90,7 +92,7 @@ export class LackingValues {
   ): Promise<void> {
     const { clock, events } = this.#deps;
     if (await this.#copied(archive, value, held.readLarge(manifestIn(value)))) return;
-    // A snapshot that has expired no longer protects the value; this throws then.
+    // Throws if the snapshot has expired: the value may then have been collected, not lost.
     await held.entry(key);
     if (earlier !== undefined) {
       const chunks = readValue(archive, earlier);
@@ -105,7 +107,7 @@ export class LackingValues {
     events.record('warn', 'archive lacks value', message);
   }
 
-  /** Tries the noted values that their keys still have. */
+  /** Retries each noted value that is still the current value of its key. */
   async retry(archive: ArchiveObjects, held: HeldCut): Promise<void> {
     const { clock, signal } = this.#deps;
     const beganMs = clock.monotonicMs();
@@ -173,7 +175,7 @@ export async function lackingKeys(archive: ArchiveObjects): Promise<Uint8Array[]
     try {
       keys.add(nameOf((await readNote(archive, name)).key));
     } catch (error) {
-      // The value may have come meanwhile, or its note has expired.
+      // The value may have been copied meanwhile, or its note has expired.
       if (await isLacking(archive, name)) throw error;
     }
   });

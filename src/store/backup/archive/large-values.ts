@@ -5,7 +5,7 @@
  *
  *   values/<name>-<index>   in an envelope: 4 MiB of the value; the last part is shorter
  *
- * Part 0 is written last and removed first, so a value that has it is whole. One that the store
+ * Part 0 is written last and removed first, so it marks a complete value. A value that the store
  * could not read has a note instead: see lacking-values.ts.
  */
 import { createHash } from 'node:crypto';
@@ -16,7 +16,7 @@ import { digitsOf } from './segments.js';
 const partBytes = 4 * MiB;
 const [segmentDigits, identityDigits] = [12, 32];
 
-/** Large values that are copied at once. */
+/** Large values that are copied concurrently. */
 export const largeAtOnce = 8;
 
 export interface ValuePart {
@@ -27,7 +27,7 @@ export interface ValuePart {
 }
 
 export interface ValueNote {
-  /** Of the value. */
+  /** The name of the value. */
   readonly name: string;
   readonly segment: number;
   readonly identity: string;
@@ -37,7 +37,7 @@ export function referenceOf(segment: number, manifest: Uint8Array): Buffer {
   return Buffer.concat([Buffer.from(digitsOf(segment)), manifest]);
 }
 
-/** False for a bare manifest, as the store logged it. A reference follows before the next moment. */
+/** False for a bare manifest from the store's log. Its reference follows before the next moment. */
 export function isReference(value: Uint8Array): boolean {
   return /^\d{12}$/.test(bufferOf(value).toString('latin1', 0, segmentDigits));
 }
@@ -66,7 +66,7 @@ export function writeValue(
 }
 
 /** Replaces the parts that are damaged or missing. Returns the bytes of the value. */
-export function mendValue(
+export function repairValue(
   archive: ArchiveObjects,
   valueName: string,
   chunks: AsyncIterable<Buffer>,

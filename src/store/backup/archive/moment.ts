@@ -30,7 +30,9 @@ export interface MomentChoice {
   readonly sortBytes?: number | undefined;
 }
 
-/** Commands after the newest moment so far. Those that are not kept are read again. */
+/**
+ * Commands after the newest moment replayed so far. Null if dropped to save memory, and read again.
+ */
 interface OpenCommands {
   readonly number: number;
   readonly start: number;
@@ -53,7 +55,10 @@ export class ArchiveMoment {
     this.timeMs = base.timeMs;
   }
 
-  /** Reads and checks the log. Its reads throw THEMIS_ARCHIVE_CORRUPT, and _SPAN once it expires. */
+  /**
+   * Replays and verifies the log. Reads throw THEMIS_ARCHIVE_CORRUPT, or THEMIS_ARCHIVE_SPAN once
+   * retention has removed the moment.
+   */
   static async read(archive: ArchiveObjects, choice: MomentChoice): Promise<ArchiveMoment> {
     const base = await readBase(archive, choice.base).catch(async (error: unknown) => {
       throw advised(archive, await causeOfFailure(archive, choice.base, error));
@@ -72,7 +77,7 @@ export class ArchiveMoment {
     }
   }
 
-  /** Expired entries included. */
+  /** The entries in key order, including expired ones. */
   async *entries(range: KeyRange = {}): Run {
     const base = this.#explained(readRun(this.#archive, this.base.run, range));
     const isIn = ({ key }: CommandOperation): boolean => isInRange(nameOf(key), range);
@@ -84,7 +89,7 @@ export class ArchiveMoment {
     }
   }
 
-  /** `floor`: see ArchiveHeader. */
+  /** `floor` is the store's version floor record, in base64. */
   source(floor: string | null): RestoreSource {
     return {
       location: this.#archive.location,
@@ -102,7 +107,7 @@ export class ArchiveMoment {
     return this.#log.close();
   }
 
-  /** `key`: that of the large value which is read. */
+  /** Adds the cause and a remedy to read errors. `key` is given when a large value is read. */
   async *#explained<T>(read: AsyncIterable<T>, key?: Uint8Array): AsyncGenerator<T> {
     try {
       yield* read;

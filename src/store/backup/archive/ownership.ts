@@ -3,9 +3,9 @@ import { ThemisError } from '../../../runtime/base/index.js';
 import { type ArchiveObjects, archiveAway, noArchive } from './archive-objects.js';
 import { type ArchiveHeader, type ArchiveSegment, appendSegment, readHead } from './segments.js';
 
-/** Former owners that a header lists. An earlier one is refused as foreign. */
+/** Most former owners that a header lists. An older owner is refused as foreign. */
 const fencedMax = 16;
-/** A running writer takes the next number about once a second. */
+/** Attempts of a handover. It races with a running writer, which appends about once a second. */
 const attemptsMax = 50;
 
 /** Throws THEMIS_ARCHIVE_FENCED and THEMIS_ARCHIVE_FOREIGN. */
@@ -23,7 +23,7 @@ export function requireOwner(location: string, head: ArchiveSegment | null, id: 
   throw new ThemisError('THEMIS_ARCHIVE_FOREIGN', message);
 }
 
-/** For a store that has the owner's id, and another history. */
+/** The error for a store that has the owner's id, but another history. */
 export function fencedByCopy(location: string, what: string): ThemisError {
   const message =
     `The archive ${location} ${what}, so this store does not write to it. If this is a stale ` +
@@ -32,7 +32,7 @@ export function fencedByCopy(location: string, what: string): ThemisError {
   return new ThemisError('THEMIS_ARCHIVE_FENCED', message);
 }
 
-/** For a store that gives way to a running copy with the same writes. */
+/** The error for a store that yields to a running copy with the same writes. */
 export function sharedWithCopy(location: string): ThemisError {
   const message =
     `Another running copy of this store writes to the archive ${location}, which has all writes ` +
@@ -50,7 +50,7 @@ export async function releaseArchive(archive: ArchiveObjects): Promise<string> {
   throw archiveAway(archive.location, 'a copy of its store writes to it; stop that one first');
 }
 
-/** False if somebody else has written the segment after `head`. */
+/** Returns false if another writer has written the segment after `head`. */
 async function endChain(
   archive: ArchiveObjects,
   head: ArchiveSegment,

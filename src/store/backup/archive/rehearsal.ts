@@ -17,18 +17,18 @@ import { type ArchiveContents, type ArchiveSpan, readContents, spanAt, timeText 
 
 export interface RehearsalReport {
   readonly spans: readonly ArchiveSpan[];
-  /** Restores whose state had the hash of the store's, and the time of the newest. */
+  /** How many restores matched the store's hash. `hashedMs` is the time of the newest. */
   readonly hashes: number;
   readonly hashedMs: number;
-  /** At the newest moment. */
+  /** The number of entries at the newest moment. */
   readonly entries: number;
   readonly largeValues: number;
   /** The keys whose values that moment lacks. */
   readonly lacking: readonly Buffer[];
 }
 
-/** How often a rehearsal begins, if the retention removes all bases that it has listed. */
-const beginningsMax = 3;
+/** Attempts of a rehearsal. It restarts when retention removes all the bases that it has listed. */
+const attemptsMax = 3;
 
 /**
  * Reads everything that a restore may need, and leaves out the moments that expire meanwhile.
@@ -39,7 +39,7 @@ export async function rehearse(
   onStep: (timeMs: number) => void,
 ): Promise<RehearsalReport> {
   const rehearsal = new Rehearsal(archive, onStep);
-  for (let beginnings = 1; ; beginnings++) {
+  for (let attempts = 1; ; attempts++) {
     const contents = await readContents(archive);
     if (contents.spans.length === 0) spanAt(archive.location, contents, null);
     const expired = await rehearsal.run(contents);
@@ -49,7 +49,7 @@ export async function rehearse(
     });
     if (contents.damage !== null) throw contents.damage;
     if (spans.length > 0) return { spans, ...rehearsal.report };
-    if (beginnings === beginningsMax) throw expired?.error;
+    if (attempts === attemptsMax) throw expired?.error;
   }
 }
 
@@ -82,7 +82,9 @@ class Rehearsal {
     return expired;
   }
 
-  /** With the large values of the moments between those that are rehearsed. */
+  /**
+   * Verifies the segments, and the large values that only moments between the rehearsed ones have.
+   */
   async #readLog(first: number, last: number): Promise<void> {
     const read = (number: number) => readSegment(this.#archive, number);
     let previous: string | null = null;

@@ -1,4 +1,6 @@
-/** Memory that is filled again and again: a buffer for each segment would burden the collector. */
+/**
+ * A growing buffer that is reused, since one buffer per segment would load the garbage collector.
+ */
 import { limits } from '../../../runtime/config/index.js';
 
 export class ReusedBytes {
@@ -25,7 +27,7 @@ export class ReusedBytes {
     this.#length = end;
   }
 
-  /** Frees the memory that a very long command took. */
+  /** Empties the buffer, and frees it if a very long command has enlarged it. */
   clear(): void {
     this.#length = 0;
     if (this.#memory.length > 3 * limits.archiveObjectBytes) this.#memory = Buffer.alloc(0);

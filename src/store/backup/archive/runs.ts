@@ -28,7 +28,7 @@ export type Run = AsyncIterable<readonly CommandOperation[]>;
 export interface StoredRun {
   /** The parts are named `<name>-<index>`. */
   readonly name: string;
-  /** The first key of each part, a character for each byte. */
+  /** The first key of each part, as a Latin-1 string. */
   readonly firstKeys: readonly string[];
   readonly entries: number;
   readonly bytes: number;
@@ -100,7 +100,7 @@ export async function* readAhead<T>(
   for (let next = first; ; ) {
     while (next <= last && reads.length < ahead) {
       const begun = read(next++);
-      begun.catch(() => undefined); // It is thrown at its turn.
+      begun.catch(() => undefined); // Rethrown when it is awaited below.
       reads.push(begun);
     }
     const oldest = reads.shift();
@@ -109,7 +109,7 @@ export async function* readAhead<T>(
   }
 }
 
-/** One run of several, oldest first: the newest operation of each key wins. */
+/** Merges runs, given oldest first. The newest operation of each key wins. */
 export function mergedRuns(runs: readonly [Run, ...Run[]]): Run {
   if (runs.length === 1) return runs[0];
   const half = (from: number, to?: number) => mergedRuns(runs.slice(from, to) as [Run, ...Run[]]);
@@ -136,12 +136,12 @@ async function* mergedPair(olderRun: Run, newerRun: Run): Run {
   }
 }
 
-/** A scan no longer returns values that expire while it runs, so the hash leaves those out. */
+/** A scan skips values that expire while it runs, so the hash omits all that expire this soon. */
 const hashedAfterMs = 24 * 3_600_000;
 
 /**
- * The SHA-256 of a state at a moment: of its entries as operations of a command, a large value by
- * its manifest, without those that expire within a day of the moment.
+ * The SHA-256 of the state at a moment. It hashes the entries in their command encoding, and a
+ * large value by its manifest. Entries that expire within a day are left out.
  */
 export class MomentHash {
   readonly #hash = createHash('sha256');

@@ -1,6 +1,6 @@
 /**
  * The log of an archive: segments with consecutive numbers. A writer creates the next number only
- * if it is free, so a segment of anybody else stops it.
+ * if it is free, so a segment of another writer fences it.
  *
  *   log/<first 9 digits>/<last 3 digits>   in an envelope:
  *
@@ -17,21 +17,23 @@ import type { HistoryPoint } from './history.js';
 import type { ReusedBytes } from './reused-bytes.js';
 
 export interface ArchiveHeader {
-  /** Id of the store that may write the next segment, and of those that no longer may. */
+  /** The id of the store that may write the next segment. `fenced` lists former owners. */
   readonly owner: string;
   readonly fenced: readonly string[];
-  /** The last restore that took the archive over: its moment, and the segment that it wrote. */
+  /**
+   * The last restore that took over the archive: the restored time, and the segment that it wrote.
+   */
   readonly restored?: { readonly timeMs: number; readonly segment: number } | undefined;
-  /** Random for each open or leadership; `term` rises with the leaderships of a cluster. */
+  /** A random id for each ArchiveWriter. `term` is the metadata leader's term in a cluster. */
   readonly writer: string;
   readonly term: number;
   /** Fingerprint of the previous segment; empty in the first. */
   readonly previous: string;
   /** Number of the first segment of the chain. */
   readonly chain: number;
-  /** `end` is an offset in the commands. Times rise. */
+  /** The restorable points in time, ascending. `end` is an offset into the segment's commands. */
   readonly moments: readonly { readonly timeMs: number; readonly end: number }[];
-  /** Of the newest moment, in this segment or before it. */
+  /** The time of the newest moment, in this segment or an earlier one. */
   readonly timeMs: number;
   /** Empty in a segment that hands the archive over or releases it. */
   readonly shards: readonly ShardProgress[];
@@ -47,7 +49,7 @@ export interface ShardProgress {
   readonly group: number;
   /** The version at the newest moment; null for a shard that was split off after it. */
   readonly marked: number | null;
-  /** Of the commands that are in the archive; they may reach beyond that moment. */
+  /** The checksums of the archived commands, which may reach beyond that moment. */
   readonly history: HistoryPoint;
 }
 
@@ -83,7 +85,7 @@ export async function readSegment(
   return { number, header, fingerprint, commands: contents.subarray(end) };
 }
 
-/** Null if somebody else has written the segment after `head`. */
+/** Returns null if another writer has written the segment after `head`. */
 export async function appendSegment(
   archive: ArchiveObjects,
   head: ArchiveSegment | null,

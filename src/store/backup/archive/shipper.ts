@@ -1,7 +1,7 @@
 /**
- * Appends the changes between cuts to one chain. After any failure it is dropped, and the next one
- * continues from the newest moment in the archive: the commands after that moment are then there
- * twice, which changes no later state.
+ * Appends the changes between cuts to one chain. After any failure the writer discards its shipper,
+ * and the next shipper continues from the archive's newest moment. The commands after that moment
+ * are then archived twice, which does not change any later state.
  */
 
 import {
@@ -9,7 +9,7 @@ import {
   nameOf,
   readCommand,
 } from '../../../protocols/transaction/index.js';
-import { bufferOf, inLanes, must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, bufferOf, inLanes, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   commandHeaderBytes,
@@ -52,20 +52,24 @@ interface ShippedShard {
   marked: number | null;
 }
 
+/**
+ * Invariants: the times of moments rise strictly, and every large value of a moment is archived, or
+ * noted as lacking, before the moment is marked.
+ */
 export class Shipper {
   head: ArchiveSegment | null;
   readonly chain: number;
-  /** Of the newest moment, which may not be durable yet. */
+  /** The time of the newest moment, which may not be durable yet. */
   timeMs: number;
-  /** Goes into the next segment. */
+  /** The state hash for the header of the next segment. */
   check: StateCheck | null;
-  /** Whether a large value was written; only a cut with its snapshot can ship one. */
+  /** Whether the log had a large value. Shipping one needs the snapshot of a cut. */
   hasMetLarge = false;
   readonly #deps: ShipperDeps;
   readonly #shards = new Map<number, ShippedShard>();
-  /** Keys whose newest operation names a manifest, and not a value in the archive. */
+  /** Keys whose large value is still to be copied to the archive, with their logged operation. */
   readonly #large = new Map<string, CommandOperation>();
-  /** One of those values was replaced before it could be read. */
+  /** A key of `#large` whose value was overwritten before it could be copied. */
   #lostLarge: string | null = null;
   #floor: string | null;
   readonly #commands = new ReusedBytes();
@@ -107,8 +111,8 @@ export class Shipper {
   }
 
   /**
-   * Adds the changes up to a cut. Returns false if the cut is no moment: the archive is past it, or
-   * one of its large values is not in `held`, a snapshot of this cut or a later one.
+   * Adds the changes up to a cut. `held` is a snapshot of this cut or a later one. Returns false if
+   * the cut cannot be a moment: the archive is past it, or `held` lacks one of its large values.
    */
   async add(cut: CutVersions, held: HeldCut | null): Promise<boolean> {
     if (this.#isPast(cut)) return false;
@@ -128,7 +132,7 @@ export class Shipper {
     return true;
   }
 
-  /** Writes a segment. Throws THEMIS_ARCHIVE_UNAVAILABLE if somebody else has written it. */
+  /** Writes a segment. Throws THEMIS_ARCHIVE_UNAVAILABLE if another writer has taken its number. */
   async flush(): Promise<ArchiveSegment> {
     const { archive, author, histories, shipped } = this.#deps;
     const { head, chain, timeMs, check } = this;
@@ -182,8 +186,9 @@ export class Shipper {
   }
 
   #mark({ timeMs, floor }: CutVersions): void {
+    assert(this.#large.size === 0, 'a moment has no large value left to ship');
     this.#floor = floor;
-    // The wall clock may step back, and the next leader has another one.
+    // Moments must rise, even if the clock steps back or the next leader's clock is behind.
     this.timeMs = Math.max(timeMs, this.timeMs + 1);
     this.#moments.push({ timeMs: this.timeMs, end: this.#commands.length });
   }
@@ -196,7 +201,10 @@ export class Shipper {
     return shard;
   }
 
-  /** The log of a new shard begins with copies of entries, which its parent's log had first. */
+  /**
+   * Follows a shard that was split off. Skips the start of its log, which repeats its parent's
+   * entries.
+   */
   async #addSplit(group: number): Promise<ShippedShard> {
     const origin = await this.#deps.logs.originOf(group);
     if (origin === null) {
@@ -227,7 +235,7 @@ export class Shipper {
       }
       if (!isConcerned) continue;
       for (const operation of readCommand(memory, start)) {
-        // An expiry may concern an earlier value.
+        // An expiry may be that of an older value of the key.
         if (operation.type === 'del' && operation.expiresMs !== undefined) continue;
         const name = nameOf(operation.key);
         if (name === this.#lostLarge) this.#lostLarge = null;
@@ -238,7 +246,9 @@ export class Shipper {
     }
   }
 
-  /** Follows each manifest with an operation that names the value in the archive. */
+  /**
+   * Copies the pending large values, and appends for each an operation with its archive reference.
+   */
   async #shipLarge(cut: CutVersions, held: HeldCut): Promise<boolean> {
     const { archive, lacking } = this.#deps;
     if (this.#lostLarge !== null && held.cut !== cut) return false;
@@ -265,7 +275,7 @@ export class Shipper {
   }
 }
 
-/** A copy lets the page of the log go. */
+/** Copies the bytes, so that the log page can be reused. */
 function copyOfBlob(key: Uint8Array, { value }: { readonly value: Uint8Array }): CommandOperation {
   return { type: 'blob', key: Buffer.from(key), value: Buffer.from(value) };
 }

@@ -19,9 +19,9 @@ import { belongsToData, type KeyRange, lapsedCount } from '../../../storage/stat
 import { ArchiveObjects } from './archive-objects.js';
 import { commandsIn, mergedRuns, type Run, readRun, type StoredRun, writeRun } from './runs.js';
 
-/** Memory of an operation beside its bytes. */
+/** Heap bytes of an operation, in addition to its key and value. */
 const operationOverheadBytes = 320;
-/** Stored runs of one level that are merged into one of the next. */
+/** This many stored runs of one level are merged into one run of the next level. */
 const fanIn = 8;
 const pageEntries = 4_096;
 
@@ -64,7 +64,7 @@ export class SortedLog {
   #addCommand(command: Uint8Array): void {
     const operations = readCommand(command, 0);
     const [first] = operations;
-    // A value whose expiry is not certain to have deleted it still has its time.
+    // Apply only the certain deletions of an expiry. The other values keep their expiry time.
     const isExpiry = first?.type === 'del' && first.expiresMs !== undefined;
     const lapsed = isExpiry ? operations.slice(1, 1 + (lapsedCount(command) ?? 0)) : null;
     for (const operation of lapsed?.map(({ key }) => ({ type: 'del', key }) as const) ??

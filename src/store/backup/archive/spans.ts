@@ -14,12 +14,12 @@ export interface ArchiveSpan {
 }
 
 export interface ArchiveContents {
-  /** The newest segment that can be read, and the number of the newest. */
+  /** The newest readable segment. `newest` is the number of the newest segment, readable or not. */
   readonly head: ArchiveSegment | null;
   readonly newest: number;
   /** Oldest first. */
   readonly spans: readonly ArchiveSpan[];
-  /** Of a segment that would have ended a span. */
+  /** The error of the newest unreadable segment that would have ended a span. */
   readonly damage: ThemisError | null;
   /** Whether that segment is after the newest span, so that the newest moment is unknown. */
   readonly isEndDamaged: boolean;
@@ -38,13 +38,13 @@ export async function readContents(archive: ArchiveObjects): Promise<ArchiveCont
 
 async function contentsWith(archive: ArchiveObjects, listed: BaseName[]): Promise<ArchiveContents> {
   let left = listed;
-  // The segment of a base is there, unless the end of the log was cut off.
+  // A base's segment exists, unless the end of the log was lost.
   const newest = Math.max(await newestNumber(archive), left.at(-1)?.segment ?? 0);
   const spans: ArchiveSpan[] = [];
   let head: ArchiveSegment | null = null;
   let damage: ThemisError | null = null;
   let isEndDamaged = false;
-  // Listed after the first damage: a long run of missing segments is not asked for one by one.
+  // Listed after the first error, so that missing segments are not requested one by one.
   let present: Set<number> | undefined;
   for (let number = newest; number >= (left[0]?.segment ?? Math.max(1, newest)); number--) {
     if (present?.has(number) === false) continue;
@@ -66,7 +66,7 @@ async function contentsWith(archive: ArchiveObjects, listed: BaseName[]): Promis
   return { head, newest, spans, damage, isEndDamaged };
 }
 
-/** The moment that the archive's owner was restored to, until that store has written a base. */
+/** The time to which the archive's owner was restored; null once that store has written a base. */
 export function restoredMsOf({ head, spans }: ArchiveContents): number | null {
   const restored = head?.header.restored;
   if (restored === undefined) return null;
@@ -77,7 +77,9 @@ export function timeText(ms: number): string {
   return new Date(ms).toISOString();
 }
 
-/** The span with a time, or the newest for null. Throws THEMIS_ARCHIVE_SPAN and _CORRUPT. */
+/**
+ * The span that contains `atMs`, or the newest for null. Throws THEMIS_ARCHIVE_SPAN and _CORRUPT.
+ */
 export function spanAt(
   location: string,
   contents: ArchiveContents,

@@ -2,7 +2,7 @@
 
 import { groupOf } from '../../../protocols/metadata/index.js';
 import type { CommandOperation } from '../../../protocols/transaction/index.js';
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, must, ThemisError } from '../../../runtime/base/index.js';
 import { type Clock, pause } from '../../../runtime/io/index.js';
 import {
   asInternal,
@@ -34,7 +34,7 @@ export function logsOf({ watches }: ArchivedStore): WatchedLogs {
   return must(watches.logs, 'the store is in this process');
 }
 
-/** One version of each shard. It pins nothing. */
+/** A consistent cut: one version of each shard. It holds no snapshot. */
 export interface CutVersions {
   /** The cut has no write that was called after this time. */
   readonly timeMs: number;
@@ -42,11 +42,14 @@ export interface CutVersions {
   readonly versions: ReadonlyMap<number, number>;
   /** Writes of committed transactions that their shards log after these versions. */
   readonly later: readonly CommandOperation[];
-  /** See ArchiveHeader. */
+  /** The store's version floor record, in base64. */
   readonly floor: string | null;
 }
 
-/** A cut with its snapshot, which keeps its entries and large values readable. */
+/**
+ * A cut with its snapshot, which keeps its entries and large values readable. Invariant: the
+ * snapshot is held exactly while the cut has users.
+ */
 export class HeldCut {
   readonly cut: CutVersions;
   readonly #store: ArchivedStore;
@@ -59,7 +62,7 @@ export class HeldCut {
     this.cut = cut;
   }
 
-  /** Throws THEMIS_RESTORE_UNFINISHED: such a state must not become a moment. */
+  /** Throws THEMIS_RESTORE_UNFINISHED, since a half-restored state must not be archived. */
   static async take(store: ArchivedStore, clock: Clock): Promise<HeldCut> {
     const snapshot = store.acquireSnapshot();
     try {
@@ -85,17 +88,19 @@ export class HeldCut {
     }
   }
 
-  /** Adds a user, who calls `release` once. */
+  /** Adds a user, which must call `release` once. */
   share(): this {
+    assert(this.#users > 0, 'a released cut is not shared');
     this.#users++;
     return this;
   }
 
   release(): void {
+    assert(this.#users > 0, 'each user releases a cut once');
     if (--this.#users === 0) this.#store.releaseSnapshot(this.#snapshot);
   }
 
-  /** The value of a `blob` is its manifest. */
+  /** The entries at the cut. The value of a `blob` operation is its manifest. */
   async *entries(range = dataRange): Run {
     let page: CommandOperation[] = [];
     const cursor = this.#store.iterate(asInternal(range), this.#snapshot);
@@ -151,7 +156,9 @@ export class ShardLogReader {
   /** The first command of the page that was not returned. */
   #next = 0;
 
-  /** `history` reaches `after` or further, and gets the commands that follow it. */
+  /**
+   * `history` must cover the log up to `after` at least. The reader adds the later commands to it.
+   */
   constructor(logs: WatchedLogs, group: number, after: number, history: LogHistory) {
     this.history = history;
     this.#logs = logs;

@@ -1,10 +1,11 @@
 /**
- * A base refers to large values that were copied long before it, so one that rots would spoil
- * every later base. They are read again, and mended under their names, which makes the earlier
- * moments whole, too.
+ * Scrubs archived large values. A base reuses values that were copied long ago, so one corrupt
+ * value would spoil every later base. A corrupt value is rewritten under its name, which also
+ * repairs earlier moments.
  *
- * Each value has a fixed place in a period, by its identity. A scrub reads those whose place has
- * come since the base before, so it needs no state; then the next ones, up to a number of bytes.
+ * A value's identity fixes its offset in the scrub period. A scrub reads the values whose offset
+ * has passed since the previous base, so it needs no state. It then continues with the next values,
+ * up to a budget of bytes.
  */
 
 import { keyOf } from '../../../protocols/transaction/index.js';
@@ -12,35 +13,35 @@ import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { ArchiveObjects } from './archive-objects.js';
 import { keysText, type LackingValuesDeps } from './lacking-values.js';
-import { mendValue, readValue } from './large-values.js';
+import { readValue, repairValue } from './large-values.js';
 import type { HeldCut } from './store-cuts.js';
 
 export interface ReusedValue {
-  /** A character for each byte. */
+  /** The key as a Latin-1 string. */
   readonly key: string;
   readonly name: string;
 }
 
 export interface ScrubPlan {
   readonly values: readonly ReusedValue[];
-  /** The times of the base before, and of the one that names the values. */
+  /** The times of the previous base and of the new base. */
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** In the order in which their places come after `fromMs`. */
+/** Sorts the values by how soon after `fromMs` each is due. */
 export function scrubOrder({
   values,
   fromMs,
   toMs,
 }: ScrubPlan): (ReusedValue & { readonly isDue: boolean })[] {
   const periodMs = limits.archiveScrubMs;
-  const placed = values.map((value) => {
-    const placeMs = Number.parseInt(value.name.slice(-12), 16) % periodMs;
-    const inMs = (placeMs + periodMs - (fromMs % periodMs)) % periodMs;
+  const timed = values.map((value) => {
+    const offsetMs = Number.parseInt(value.name.slice(-12), 16) % periodMs;
+    const inMs = (offsetMs + periodMs - (fromMs % periodMs)) % periodMs;
     return { ...value, inMs, isDue: inMs < toMs - fromMs };
   });
-  return placed.sort((a, b) => a.inMs - b.inMs);
+  return timed.sort((a, b) => a.inMs - b.inMs);
 }
 
 /** `held` is the moment of the base. */
@@ -56,13 +57,13 @@ export async function scrubValues(
     try {
       for await (const chunk of readValue(archive, value.name)) bytes += chunk.length;
     } catch (error) {
-      if (isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) await mend(deps, archive, held, value);
+      if (isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) await repair(deps, archive, held, value);
       else if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw error;
     }
   }
 }
 
-async function mend(
+async function repair(
   { events, shipped }: LackingValuesDeps,
   archive: ArchiveObjects,
   held: HeldCut,
@@ -72,7 +73,7 @@ async function mend(
   if (entry.type !== 'blob') return;
   const damaged = `The archive's copy of ${keysText([entry.key])} was damaged`;
   try {
-    shipped(await mendValue(archive, name, held.readLarge(entry.value)));
+    shipped(await repairValue(archive, name, held.readLarge(entry.value)));
     events.record('warn', 'archive value mended', `${damaged}, and is written again.`);
   } catch (error) {
     if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw error;
