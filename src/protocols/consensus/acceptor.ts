@@ -13,6 +13,7 @@ import type { Accept, Fetch, GroupMessage, OfGroup, SnapshotPart } from './messa
 
 type Installed = Extract<GroupEvent, { type: 'snapshotInstalled' }>;
 
+/** Invariant: it acknowledges only entries that are durable and match the promised leader's log. */
 export class Acceptor {
   readonly #state: GroupState;
   /** The followed leader's ballot; this log matches the leader's up to `matched`. */
@@ -23,7 +24,8 @@ export class Acceptor {
   #baseSequence = 0;
   /** The last answer sent to the leader. */
   #answered = { index: 0, round: 0 };
-  #owes = false;
+  /** Whether the leader still needs an answer for matched entries. */
+  #owesAnswer = false;
 
   constructor(state: GroupState) {
     this.#state = state;
@@ -54,7 +56,7 @@ export class Acceptor {
 
   /** Reports newly durable entries to the leader. */
   durable(): void {
-    if (this.#owes) this.#answer();
+    if (this.#owesAnswer) this.#answer();
   }
 
   /** Continues after a snapshot from the leader has been installed. */
@@ -65,7 +67,7 @@ export class Acceptor {
     this.#baseSequence = this.#state.journal.sequence;
     if (this.#ballot !== this.#state.promised) return;
     this.#matched = Math.max(this.#matched, index);
-    this.#owes = true;
+    this.#owesAnswer = true;
     this.#answer();
   }
 
@@ -102,7 +104,7 @@ export class Acceptor {
       this.#matched = Math.max(this.#matched, message.block.lastIndex);
     }
     state.commit(Math.min(message.commitIndex, this.#matched));
-    this.#owes = true;
+    this.#owesAnswer = true;
     const isAppended = state.journal.sequence > sequence;
     if (!isAppended || round > this.#answered.round) this.#answer();
   }
@@ -119,7 +121,7 @@ export class Acceptor {
     this.#matched = 0;
     this.#round = 0;
     this.#answered = { index: 0, round: 0 };
-    this.#owes = false;
+    this.#owesAnswer = false;
   }
 
   /** Whether the log has this entry. Discarded entries count, because they are committed. */
@@ -134,7 +136,7 @@ export class Acceptor {
   #answer(): void {
     const state = this.#state;
     if (this.#ballot !== state.promised) {
-      this.#owes = false;
+      this.#owesAnswer = false;
       return;
     }
     const needed = Math.max(state.promiseSequence, this.#baseSequence);
@@ -145,7 +147,7 @@ export class Acceptor {
     const isWhole = durableIndex === this.#matched;
     if (!isNew && !isWhole) return;
     this.#answered = { index: durableIndex, round: this.#round };
-    this.#owes = !isWhole;
+    this.#owesAnswer = !isWhole;
     state.send(this.#leaderNode, {
       type: 'accepted',
       group: state.group,

@@ -1,7 +1,7 @@
 /**
  * Decides whose messages a replica accepts. An acceptor that lost its disk has lost its promises,
- * and a removed one lacks later decisions: messages under the old name of either are dropped
- * (docs/CONSENSUS.md, Membership).
+ * and a removed member lacks later decisions, so messages of both are dropped (docs/CONSENSUS.md,
+ * Membership).
  */
 import type { MemberName, Membership } from './membership.js';
 import type { GroupMessage, Message, StateHashMessage } from './message.js';

@@ -1,8 +1,7 @@
 /**
- * The ballot ceiling (docs/CONSENSUS.md, Durability). No replica of a node promises a ballot at or
- * above the ceiling before a higher one is durable in the superblock; so a replica whose journal
- * lost records promises the ceiling, and breaks no lost promise. It is raised in steps, so that few
- * elections wait for the superblock.
+ * The ballot ceiling (docs/CONSENSUS.md, Durability) is stored in the superblock, and is above
+ * every promise of the node. A replica whose journal has lost records promises the ceiling, and so
+ * breaks no lost promise. It rises in steps, so that few elections wait for the superblock.
  */
 import { assert } from '../../runtime/base/index.js';
 import { type Ballot, ballotOf, epochMax, epochOf } from './ballot.js';

@@ -1,6 +1,8 @@
 /**
- * A candidate: promises to itself, asks the others, and makes the best log its own (phase-one.ts
- * says how). It asks only when its own promise is durable: a ballot must never be used twice.
+ * A candidate: it promises its ballot, collects the promises of others, and adopts the best log
+ * (phase-one.ts).
+ *
+ * Invariant: it sends `prepare` only once its own promise is durable, so no ballot is used twice.
  */
 import { type Ballot, ballotAbove } from './ballot.js';
 import type { GroupState } from './group-state.js';
@@ -91,7 +93,7 @@ export class Candidacy {
     const state = this.#state;
     const { group } = state;
     const { ballot } = this;
-    // Its own promise is the first: before it is durable nothing is decided.
+    // Decide nothing before the candidate's own promise is durable.
     if (!this.#phase.promises.has(state.self.node)) return;
     for (;;) {
       const step = this.#phase.next(state.log, state.commitIndex);
@@ -123,15 +125,16 @@ export class Candidacy {
   }
 
   /**
-   * The best log holds another membership: prepares its members, too. False if this is no voter.
+   * Switches to the best log's membership, and prepares its members. False if this node is no
+   * voter.
    */
   #adopt(): boolean {
     const { membership, self } = this.#state;
     this.#phase.adopt(membership, this.#state.logEnd());
-    const mayGoOn = isVoter(membership, self);
-    if (mayGoOn) this.#prepare();
+    const isStillVoter = isVoter(membership, self);
+    if (isStillVoter) this.#prepare();
     else this.outcome = 'failed';
-    return mayGoOn;
+    return isStillVoter;
   }
 
   #entries(from: MemberName, { first, blocks }: Entries): void {

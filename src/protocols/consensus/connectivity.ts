@@ -77,7 +77,7 @@ export class Connectivity implements ClusterView {
   /** The view as of the last heartbeat, and when a heartbeat last found it changed. */
   #beatVersion = -1;
   #changedAtMs = Number.NEGATIVE_INFINITY;
-  /** A group was stepped since the last heartbeat, and between the two before. */
+  /** Whether a group was stepped in the current heartbeat interval, and in the previous one. */
   #isWorking = false;
   #wasWorking = false;
   #lastMs = Number.NEGATIVE_INFINITY;
@@ -166,7 +166,7 @@ export class Connectivity implements ClusterView {
   }
 
   receive(from: number, heartbeat: Heartbeat, nowMs: number): void {
-    this.#pass(nowMs);
+    this.#discountStall(nowMs);
     const peer = this.#peers.get(from);
     if (peer === undefined || isOld(heartbeat, peer)) return;
     const { boot, sequence, fit } = heartbeat;
@@ -185,12 +185,12 @@ export class Connectivity implements ClusterView {
     }
     for (const node of heard) if (!before.has(node)) this.#change(node);
     for (const node of before) if (!heard.has(node)) this.#change(node);
-    if (heartbeat.pace === 'resting') this.#fallIn(nowMs);
+    if (heartbeat.pace === 'resting') this.#alignBeat(nowMs);
   }
 
   /** Expires peers whose heartbeats have stopped. */
   tick(nowMs: number): void {
-    this.#pass(nowMs);
+    this.#discountStall(nowMs);
     for (const peer of this.#peers.values()) {
       if (peer.fresh && nowMs >= this.#expiryOf(peer)) this.#silence(peer);
     }
@@ -224,13 +224,16 @@ export class Connectivity implements ClusterView {
     return changed;
   }
 
-  /** A resting heartbeat that is due in half a period goes now: peers then share their wake-ups. */
-  #fallIn(nowMs: number): void {
+  /** Sends a resting heartbeat up to half a period early, so that peers wake up together. */
+  #alignBeat(nowMs: number): void {
     const halfMs = (this.#timing.resting?.heartbeatMs ?? Number.POSITIVE_INFINITY) / 2;
     if (nowMs >= this.#lastBeatMs + halfMs) this.#nextBeatMs = Math.min(this.#nextBeatMs, nowMs);
   }
 
-  /** Called once a heartbeat. A single burst of work, such as a probe, does not end the rest. */
+  /**
+   * The resting timing, if it applies. Call it once per heartbeat. One burst of work, such as a
+   * probe, does not end the rest.
+   */
   #restingAt(nowMs: number): BeatTiming | undefined {
     const { resting } = this.#timing;
     const isBusy = this.#isWorking && this.#wasWorking;
@@ -251,7 +254,9 @@ export class Connectivity implements ClusterView {
     return peer.heardAtMs + this.#timingOf(peer).heartbeatTimeoutMs;
   }
 
-  /** The nodes that the sender reports. This node counts only if the echo is of this start. */
+  /**
+   * The nodes that the sender receives. This node counts only if the echo is from its current boot.
+   */
   #heardOf(from: number, { heard, echo }: Heartbeat): ReadonlySet<number> {
     const nodes = new Set(heard).add(from);
     if (echo < 1 || echo > this.#sequence) nodes.delete(this.#self);
@@ -262,7 +267,7 @@ export class Connectivity implements ClusterView {
    * Discounts time during which this node was stalled: heartbeats of its peers may still wait to be
    * read.
    */
-  #pass(nowMs: number): void {
+  #discountStall(nowMs: number): void {
     const stillMs = nowMs - this.#lastMs;
     this.#lastMs = Math.max(this.#lastMs, nowMs);
     if (stillMs === Number.POSITIVE_INFINITY || stillMs < this.#timing.heartbeatTimeoutMs) return;
@@ -290,7 +295,7 @@ export class Connectivity implements ClusterView {
   #change(node: number): void {
     this.#changed.add(node);
     this.#version++;
-    // Elections wait for this node's report.
+    // Other nodes' elections depend on this node's report, so end the rest.
     this.#nextBeatMs = Math.min(this.#nextBeatMs, this.#lastBeatMs + this.#timing.heartbeatMs);
   }
 }

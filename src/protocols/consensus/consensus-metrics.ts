@@ -1,7 +1,7 @@
 /**
- * The thirteen `themis_paxos_*` instruments. All have the label `shard_id`; it is bounded: shards
- * beyond limits.measuredShardsMax share `other`, which has no gauges, since they would overwrite
- * each other.
+ * The thirteen `themis_paxos_*` instruments, all with the label `shard_id`. Shards beyond
+ * `limits.measuredShardsMax` share the label value `other`. It has no gauges, since the shards
+ * would overwrite each other's values.
  */
 import { limits } from '../../runtime/config/index.js';
 import {

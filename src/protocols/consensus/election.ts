@@ -15,7 +15,7 @@ export interface ConsensusTiming {
   readonly electionMaxMs: number;
   /** Extra wait of a restarted replica for a message from a leader. */
   readonly firstElectionMs: number;
-  /** A candidate without progress gives up after this. */
+  /** A candidate without progress aborts after this. */
   readonly phaseOneMs: number;
   /** An unanswered message is resent after this. */
   readonly retryMs: number;
@@ -49,8 +49,8 @@ export function backoffAfter(elections: number): number {
 }
 
 /**
- * A random delay, in milliseconds. Where many groups have no leader it is longer by one for each:
- * thousands of candidates at once would repeatedly all miss their deadlines.
+ * A random delay, in milliseconds. Its range grows by 1 ms for each leaderless group above
+ * `electionsAtOnce`: thousands of simultaneous candidates would all miss their deadlines.
  */
 export function electionDelay(
   timing: ConsensusTiming,

@@ -60,7 +60,7 @@ const frameHeaderBytes = 32;
 const version = 1;
 const at = { payloadCrc: 4, ballot: 8, client: 16, clientSequence: 24, kind: 28 } as const;
 
-/** Payloads whose checksums take one call of the kernel: a call costs more than a short payload. */
+/** Payloads checked by one kernel call, since a call costs more than checking a short payload. */
 const checkedAtOnce = 256;
 const payloadRanges = new Uint32Array(2 * checkedAtOnce);
 const payloadCrcs = new Uint32Array(checkedAtOnce);
@@ -170,7 +170,9 @@ export class EntryBlock {
     }
   }
 
-  /** Entries that open or use a session; of several in a row of one session, its newest. */
+  /**
+   * The entries that open or use a session. Of consecutive entries of one session, only the last.
+   */
   sessionEntries(): SessionEntry[] {
     const view = this.#frameView;
     const entries: SessionEntry[] = [];

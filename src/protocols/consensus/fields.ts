@@ -49,7 +49,7 @@ export class FieldWriter {
     this.#at += bytes.length;
   }
 
-  /** Something else wrote up to here. */
+  /** Continues after bytes that other code has written. */
   skipTo(at: number): void {
     this.#at = at;
   }

@@ -3,13 +3,15 @@
  * and pipelining). Each member has its own window, so a slow or failed one does not delay the
  * others.
  *
- *   probe      the match point is unknown: one accept, then an answer
- *   replicate  accepts follow one another, as far as the window allows
- *   snapshot   it needs entries that the log has discarded; the driver streams a snapshot
+ *   probe      the match point is unknown: send one accept, and wait for its answer
+ *   replicate  send accepts back to back, as far as the window allows
+ *   snapshot   the member needs entries that the log has discarded; the driver sends a snapshot
  *
  * Entries are sent again only after a refusal or a restart. A late answer may mean a slow link,
  * which every repetition would make slower.
  */
+
+import { assert } from '../../runtime/base/index.js';
 import type { MemberName } from './membership.js';
 
 export interface WindowLimits {
@@ -25,31 +27,45 @@ interface SentAccept {
 
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
+/**
+ * Invariants:
+ * - `matchIndex` and `round` never fall.
+ * - `nextIndex` is above `matchIndex` after every acknowledgement. Unlike in Raft, a refusal may
+ *   take it lower, because a member can lose durable entries to damage.
+ * - Entries are sent only while `hasRoom`.
+ * - `#inFlight` ascends by index, and `#inFlightBytes` is the sum of its bytes.
+ */
 export class FollowerProgress {
   readonly name: MemberName;
   readonly #limits: WindowLimits;
   state: ProgressState = 'probe';
   /** The member's log is durable and matches the leader's up to here. */
   matchIndex = 0;
+  /** The next entry to send. */
   nextIndex: number;
-  /** Where sending began. For a new learner, the entry that made it one lies before. */
+  /** The first `nextIndex`. For a new learner, the entry that added it is below this index. */
   readonly firstIndex: number;
-  /** The last commit index sent to it, and the last one that it acknowledged. */
+  /** The last commit index sent to the member, and the highest that it has acknowledged. */
   sentCommit = 0;
   knownCommit = 0;
   commitSentAtMs = 0;
   /** When the oldest unanswered message was sent; Infinity for none. */
   waitingSinceMs = Number.POSITIVE_INFINITY;
-  /** The newest round that it answered, and the one that it was asked for last. */
+  /** The newest read round (read-index.ts) that the member has answered. */
   round = 0;
-  #askedRound = 0;
-  /** Its boot number as last seen; a restart may have lost messages in flight. */
+  /** The read round of the last accept sent. */
+  #sentRound = 0;
+  /** The member's boot number as last seen, or 0. A restart may have lost messages in flight. */
   boot: number;
-  #enoughFrom = 0;
+  /** In state `snapshot`: the lowest `nextIndex` that the leader's log can serve. */
+  #logFirstIndex = 0;
+  /** Where the current probe began. A refusal that leads back here is a duplicate. */
   #probedFrom: number;
-  #isAsked = false;
-  #sent: SentAccept[] = [];
-  #bytes = 0;
+  /** Whether the current probe carries no entries: see `probeEmpty`. */
+  #isEmptyProbe = false;
+  /** Accepts with entries that are not acknowledged yet. */
+  #inFlight: SentAccept[] = [];
+  #inFlightBytes = 0;
 
   constructor(name: MemberName, nextIndex: number, boot: number, limits: WindowLimits) {
     this.name = name;
@@ -60,25 +76,29 @@ export class FollowerProgress {
     this.#limits = limits;
   }
 
+  /** Whether the state and the window allow another accept with entries. */
   get hasRoom(): boolean {
     if (this.state === 'snapshot') return false;
     if (this.state === 'probe') return this.waitingSinceMs === Number.POSITIVE_INFINITY;
-    return this.#sent.length < this.#limits.blocksMax && this.#bytes < this.#limits.bytesMax;
+    return (
+      this.#inFlight.length < this.#limits.blocksMax && this.#inFlightBytes < this.#limits.bytesMax
+    );
   }
 
-  /** False for the probe of `ask`. */
+  /** False during an empty probe. */
   get takesEntries(): boolean {
-    return this.state !== 'probe' || !this.#isAsked;
+    return this.state !== 'probe' || !this.#isEmptyProbe;
   }
 
   /** Records a sent accept; `lastIndex` is nextIndex - 1 for one without entries. */
-  sent(lastIndex: number, bytes: number, round: number, nowMs: number): void {
-    this.#askedRound = round;
+  recordSent(lastIndex: number, bytes: number, round: number, nowMs: number): void {
+    assert(bytes === 0 || this.hasRoom, 'entries are sent within the window');
+    this.#sentRound = round;
     if (this.waitingSinceMs === Number.POSITIVE_INFINITY) this.waitingSinceMs = nowMs;
     if (lastIndex < this.nextIndex) return;
     this.nextIndex = lastIndex + 1;
-    this.#sent.push({ lastIndex, bytes });
-    this.#bytes += bytes;
+    this.#inFlight.push({ lastIndex, bytes });
+    this.#inFlightBytes += bytes;
   }
 
   /** The member has acknowledged everything up to `durableIndex`. */
@@ -86,52 +106,53 @@ export class FollowerProgress {
     this.round = Math.max(this.round, round);
     this.matchIndex = Math.max(this.matchIndex, durableIndex);
     this.nextIndex = Math.max(this.nextIndex, this.matchIndex + 1);
-    const isEnough = this.state !== 'snapshot' || this.nextIndex >= this.#enoughFrom;
-    if (isEnough) this.state = 'replicate';
+    const canReplicate = this.state !== 'snapshot' || this.nextIndex >= this.#logFirstIndex;
+    if (canReplicate) this.state = 'replicate';
     let answered = 0;
-    for (const { lastIndex, bytes } of this.#sent) {
+    for (const { lastIndex, bytes } of this.#inFlight) {
       if (lastIndex > this.matchIndex) break;
-      this.#bytes -= bytes;
+      this.#inFlightBytes -= bytes;
       answered++;
     }
-    if (answered > 0) this.#sent.splice(0, answered);
+    if (answered > 0) this.#inFlight.splice(0, answered);
+    assert(this.#inFlight.length > 0 || this.#inFlightBytes === 0, 'an empty window has no bytes');
     // The accept that asked for a round may be lost while the answer to an earlier one arrives.
-    const isOpen = this.#sent.length > 0 || this.round < this.#askedRound;
+    const isOpen = this.#inFlight.length > 0 || this.round < this.#sentRound;
     this.waitingSinceMs = isOpen ? nowMs : Number.POSITIVE_INFINITY;
   }
 
   /**
-   * The member lacks the entry before the accept: resume after its committed prefix, which may have
-   * shrunk, because files can be damaged at any time. Repeated refusals of earlier accepts are
-   * ignored. A member that has the entry before the log's first needs no snapshot.
+   * The member lacks the entry before an accept, so probe again after its committed prefix. That
+   * prefix may have shrunk, because files can be damaged at any time. A duplicate refusal is
+   * ignored. A member that waits for a snapshot leaves that state only if the log can serve it.
    */
   refused(nextIndex: number): void {
     const isWaiting = this.waitingSinceMs !== Number.POSITIVE_INFINITY;
-    const needsSnapshot = this.state === 'snapshot' && nextIndex < this.#enoughFrom;
+    const needsSnapshot = this.state === 'snapshot' && nextIndex < this.#logFirstIndex;
     if (needsSnapshot) this.waitingSinceMs = Number.POSITIVE_INFINITY;
     else if (this.state !== 'probe' || !isWaiting || nextIndex !== this.#probedFrom) {
       this.probe(nextIndex);
     }
   }
 
-  /** Messages in flight may be lost: searches for the match point again. */
+  /** Enters the state `probe`, and forgets the accepts in flight, which may be lost. */
   probe(nextIndex = this.matchIndex + 1): void {
     this.state = 'probe';
-    this.#isAsked = false;
+    this.#isEmptyProbe = false;
     this.nextIndex = nextIndex;
     this.#probedFrom = nextIndex;
     this.waitingSinceMs = Number.POSITIVE_INFINITY;
-    this.#sent = [];
-    this.#bytes = 0;
+    this.#inFlight = [];
+    this.#inFlightBytes = 0;
   }
 
   /**
-   * Probes without entries: the last ones may still be on their way, and a member that was away
-   * must learn of the leaders of all its groups before it stands, however slow its link is.
+   * Probes without entries, since the last ones may still be in flight. On a slow link, a returning
+   * member must also receive a message from each of its leaders before it starts elections.
    */
-  ask(): void {
+  probeEmpty(): void {
     this.probe(this.state === 'probe' ? this.#probedFrom : undefined);
-    this.#isAsked = true;
+    this.#isEmptyProbe = true;
   }
 
   /** The member restarted: messages in flight may be lost, and its commit index was not durable. */
@@ -139,15 +160,17 @@ export class FollowerProgress {
     if (this.boot !== 0) {
       this.knownCommit = 0;
       this.sentCommit = 0;
-      if (this.state !== 'snapshot') this.ask();
+      if (this.state !== 'snapshot') this.probeEmpty();
     }
     this.boot = boot;
   }
 
-  /** It needs a snapshot, unless it turns out to have everything before `firstIndex`. */
-  snapshot(firstIndex: number): void {
+  /**
+   * Enters the state `snapshot`. `firstIndex` is the first entry that the leader's log still has.
+   */
+  awaitSnapshot(firstIndex: number): void {
     this.probe();
     this.state = 'snapshot';
-    this.#enoughFrom = firstIndex;
+    this.#logFirstIndex = firstIndex;
   }
 }

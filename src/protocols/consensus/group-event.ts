@@ -22,9 +22,9 @@ export type GroupEvent =
   | { readonly type: 'transfer'; readonly to: number }
   | { readonly type: 'changeMembership'; readonly change: MembershipChange }
   /**
-   * The state or a snapshot is durable to here: the log may be shortened. `sessions` are those of
-   * that index. Its entry may not be kept any more: `nameAt` had its ballot and chain value when
-   * the snapshot was begun.
+   * The state or a snapshot is durable up to `index`, so the log may be truncated. `sessions` is
+   * the session table at that index. The event carries the entry's ballot and chain value, because
+   * the entry may have left memory since the snapshot began.
    */
   | {
       readonly type: 'compact';
@@ -32,7 +32,10 @@ export type GroupEvent =
       readonly entryBallot: Ballot;
       readonly chain: number;
       readonly sessions: Uint8Array;
-      /** No entry leaves memory. Snapshots are frequent then, and a member that lags needs none. */
+      /**
+       * Keep all entries in memory, so that a lagging member needs no snapshot when they are
+       * frequent.
+       */
       readonly keepsEntries?: boolean;
     }
   /** A snapshot from the leader is complete, durable and checked. */
@@ -73,8 +76,8 @@ export interface RecoveredGroup {
   readonly sequence: number;
   readonly sessions: Uint8Array;
   /**
-   * The data of this replica was deleted, because the membership of this epoch has removed it.
-   * Entries that it had accepted are before any newer membership that it is part of.
+   * The epoch of the membership that removed this replica, after which its data was deleted. Every
+   * entry that it had accepted precedes any newer membership that includes it.
    */
   readonly leftEpoch?: number;
 }

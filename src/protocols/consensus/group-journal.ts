@@ -12,7 +12,7 @@ import type { GroupMessage } from './message.js';
 
 /** Records with entries that the log still has. */
 interface Written {
-  /** Of the oldest and of the newest record. */
+  /** The sequences of the oldest and of the newest record. */
   readonly sequence: number;
   newest: number;
   readonly firstIndex: number;
@@ -33,7 +33,10 @@ interface HeldMessage {
 export class GroupJournal {
   #sequence: number;
   #durable: number;
-  /** Durable ones, in runs, and those that are not, each by sequence. */
+  /**
+   * Durable records, joined into runs, and records that are not durable yet. Both ascend by
+   * sequence.
+   */
   #settled: Written[] = [];
   #pending: Written[] = [];
   #lastIndex: number;
@@ -57,7 +60,7 @@ export class GroupJournal {
     }
   }
 
-  /** Of the newest record. */
+  /** The sequence of the newest record. */
   get sequence(): number {
     return this.#sequence;
   }
@@ -108,7 +111,7 @@ export class GroupJournal {
     this.#pending = this.#pending.filter((written) => written.sequence > sequence);
   }
 
-  /** The log is durable up to here, as far as it is `whole`. */
+  /** The index up to which the log is durable, capped at `whole`. */
   durableIndex(whole: number): number {
     let index = whole;
     for (const { firstIndex } of this.#pending) index = Math.min(index, firstIndex - 1);

@@ -17,7 +17,7 @@ const staleBlocksMax = 1_024;
 export class GroupLog {
   #base: EntryName;
   #blocks: (EntryBlock | undefined)[];
-  /** Blocks before this place are gone; their places are emptied, so that they take no memory. */
+  /** Blocks before this position are discarded, and their array elements are cleared. */
   #from = 0;
   #bytes = 0;
   #holes: IndexRange[];
@@ -54,7 +54,7 @@ export class GroupLog {
     return this.#bytes;
   }
 
-  /** The same with the objects that hold them. */
+  /** `bytes` plus the heap objects of the blocks. */
   get memoryBytes(): number {
     return this.#bytes + (this.#blocks.length - this.#from) * limits.blockObjectBytes;
   }

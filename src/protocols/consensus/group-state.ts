@@ -56,6 +56,10 @@ interface LoggedMembership {
   readonly membership: Membership;
 }
 
+/**
+ * Invariants: the promise and the commit index never fall; no committed entry is replaced;
+ * `#memberships` is never empty, and ascends by index.
+ */
 export class GroupState {
   readonly group: number;
   readonly self: MemberName;
@@ -75,14 +79,16 @@ export class GroupState {
   isStateUsable = true;
   /** The journal's record of the newest promise. */
   promiseSequence = 0;
-  /** Ballots that were promised since there was a leader. */
+  /** How many ballots were promised since there was a leader. */
   elections = 0;
   nowMs = Number.NEGATIVE_INFINITY;
   effects: GroupEffect[] = [];
   readonly #keptBytesMax: number;
-  /** Entries that damage hides are of lower ballots: one of this or a higher proves the end. */
+  /**
+   * Entries that damage may hide have ballots below this. Accepting a higher one proves the tail.
+   */
   #hiddenBelow: Ballot;
-  /** See RecoveredGroup; without one no membership proves the end. */
+  /** RecoveredGroup.leftEpoch, or Infinity: then no membership proves the tail. */
   #leftEpoch: number;
   #promised: Ballot;
   #tailKnown: boolean;
@@ -94,7 +100,7 @@ export class GroupState {
    * node may step a group twice at one instant before its driver consumes anything.
    */
   #takenCommit: number;
-  /** Of the base of the log, then those of entries, in order. */
+  /** The membership at the log's base, then those in its entries. */
   #memberships: LoggedMembership[];
   #reportedMembership: LoggedMembership | null = null;
   #sessions: Uint8Array;
@@ -126,7 +132,7 @@ export class GroupState {
     this.highest = recovered.promised;
     this.#tailKnown = recovered.tailKnown;
     this.#isDamageNoted = recovered.tailKnown;
-    // An unsafe recovery may have given up the entries behind a hole, although they were committed.
+    // An unsafe recovery may have discarded committed entries after a hole.
     this.#commitIndex = Math.max(Math.min(recovered.commitIndex, this.log.wholeTo), index);
     this.#reportedCommit = index;
     this.#takenCommit = index;
@@ -174,7 +180,7 @@ export class GroupState {
     return this.#commitIndex;
   }
 
-  /** Up to here everything is committed, and known without a hole. */
+  /** The highest index up to which all entries are committed and present. */
   get wholeCommit(): number {
     return Math.min(this.#commitIndex, this.log.wholeTo);
   }
@@ -192,7 +198,7 @@ export class GroupState {
     return this.#tailKnown;
   }
 
-  /** How this log ends, for a candidate. */
+  /** The end of this log, as a promise reports it to a candidate. */
   logEnd(): PromisedLog {
     const { log } = this;
     const holes = log.holes.slice(0, limits.promiseHolesMax);
@@ -259,9 +265,9 @@ export class GroupState {
   }
 
   /**
-   * Merges entries of an authoritative log that matches this one before the block: equal entries
-   * stay, holes are filled, others are replaced. False, and an effect, when that would replace a
-   * committed entry.
+   * Merges entries of an authoritative log that matches this log before the block. Equal entries
+   * stay, holes are filled, and other entries are replaced. If that would replace a committed
+   * entry, it emits `diverged` and returns false.
    */
   merge(whole: EntryBlock): boolean {
     const { log } = this;
@@ -322,7 +328,7 @@ export class GroupState {
 
   /** Cuts the log at the first hole: later entries were never chosen, the hole's may have been. */
   cutAtHole(): void {
-    // Slots of the hole may be known to be committed: they come back from other logs.
+    // Skips the check of `cutAfter`: committed slots in the hole come back from other logs.
     this.#cut(this.log.wholeTo);
     this.#tailKnown = false;
     this.#leftEpoch = Number.POSITIVE_INFINITY;
@@ -375,7 +381,7 @@ export class GroupState {
     return this.#journalBase.index;
   }
 
-  /** The state, or its snapshot, is durable up to an entry that may not be kept any more. */
+  /** Moves the journal's base to `name`, up to which the state or its snapshot is durable. */
   compact(name: EntryName, sessions: Uint8Array, keepsEntries = false): void {
     const { index, chain } = name;
     if (index <= this.#journalBase.index) return;

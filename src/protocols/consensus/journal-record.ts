@@ -24,9 +24,9 @@ export type JournalRecord =
   | BaseRecord;
 
 /**
- * The journal's own snapshot (PaxosSnapshot): it makes earlier records obsolete, except for entries
- * above `index`. Written when the log is shortened, when a snapshot was installed, and by idle
- * groups whose newest one would keep an old segment alive.
+ * The journal's checkpoint. It makes earlier records obsolete, except for entries above `index`. It
+ * is written when the log is truncated, after a snapshot is installed, and by an idle group whose
+ * last base would pin an old segment.
  */
 export interface BaseRecord {
   readonly type: 'base';

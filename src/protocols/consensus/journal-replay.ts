@@ -30,8 +30,8 @@ import { RaisedBase } from './raised-base.js';
 import { ReplayedBlocks } from './replayed-blocks.js';
 
 /**
- * Sequences whose records may be lost; a null end is unbounded. Where the log has damage that may
- * have hidden a whole stream, and shows nothing of it, that is everything from 1.
+ * A range of sequences whose records may be lost; a null end is unbounded. If damage may have
+ * hidden the whole stream, the range is everything from 1.
  */
 export interface LostSequences {
   readonly firstIndex: number;
@@ -113,11 +113,9 @@ export class JournalReplay {
   }
 
   /**
-   * The replica, or null when nothing was ever journalled. Throws THEMIS_LOG_CORRUPT when the
-   * journal has lost its base: the replica must come back as a new member.
-   *
-   * When the end is unknown, `sequence` leaves out one number, so that the next recovery sees, too,
-   * that something is missing there.
+   * Returns the replica, or null if nothing was ever journalled. Throws THEMIS_LOG_CORRUPT if the
+   * journal has lost its base; the replica must then rejoin as a new member. If the tail is
+   * unknown, `sequence` skips one number, so that the next recovery also sees a gap.
    */
   finish(end: JournalEnd): RecoveredGroup | null {
     const first = this.#firstSequence;
@@ -202,12 +200,17 @@ export class JournalReplay {
     this.#commit(commitIndex, previous.index);
   }
 
-  /** A record replaced the entries after `keptIndex`; after an unsafe recovery, committed ones. */
+  /**
+   * Updates the commit index after a record has replaced the entries after `keptIndex`. After an
+   * unsafe recovery, those may have been committed.
+   */
   #commit(commitIndex: number, keptIndex: number): void {
     this.#commitIndex = Math.max(Math.min(this.#commitIndex, keptIndex), commitIndex);
   }
 
-  /** A journal that frees old segments repeats its entries; this replay may have discarded all. */
+  /**
+   * A rebase journals entries again. Returns whether this replay has already discarded all of them.
+   */
   #repeatsDiscarded({ lastIndex }: EntryBlock): boolean {
     return lastIndex === this.#discardedIndex && lastIndex === this.#base?.index;
   }

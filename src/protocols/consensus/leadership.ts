@@ -30,6 +30,15 @@ const nothing = new Uint8Array(0);
 
 type PendingTransfer = { readonly to: number; readonly deadlineMs: number; asked: boolean };
 
+/**
+ * Invariants:
+ * - `#progress` has every member but this node.
+ * - Counting copies commits only entries of this ballot; earlier entries commit with them.
+ * - Once `isOver`, it stays so, and sends no more entries.
+ *
+ * A leader steps down when it meets a higher ballot (paxos-group.ts), or sets `isOver`: it has had
+ * no quorum for `quorumLossMs`, its log or state is unfit, or its removal is committed.
+ */
 export class Leadership {
   readonly ballot: Ballot;
   readonly #state: GroupState;
@@ -182,11 +191,11 @@ export class Leadership {
   tick(): void {
     const state = this.#state;
     const { nowMs, timing, view } = state;
-    if (view.version !== this.#viewVersion) this.#seeView();
+    if (view.version !== this.#viewVersion) this.#applyView();
     for (const progress of this.#progress.values()) {
       const isLate = nowMs >= progress.waitingSinceMs + timing.retryMs;
       if (!isLate || !view.hears(progress.name.node)) continue;
-      if (progress.state === 'probe') progress.ask();
+      if (progress.state === 'probe') progress.probeEmpty();
       else {
         // The member refuses this if earlier accepts were lost.
         progress.waitingSinceMs = nowMs;
@@ -205,7 +214,7 @@ export class Leadership {
   pump(): void {
     if (this.#isOver) return;
     const state = this.#state;
-    if (state.view.version !== this.#viewVersion) this.#seeView();
+    if (state.view.version !== this.#viewVersion) this.#applyView();
     const isNoticeDue = state.nowMs >= this.#noticeAtMs;
     if (isNoticeDue) this.#noticeAtMs = never;
     for (const progress of this.#progress.values()) {
@@ -256,12 +265,12 @@ export class Leadership {
     this.#noticeAtMs = Math.min(this.#noticeAtMs, nowMs + timing.retryMs);
   }
 
-  /** The next block that waits; false when the member needs a snapshot. */
+  /** Sends the next block. Returns false if the member needs a snapshot instead. */
   #sendEntries(progress: FollowerProgress): boolean {
     const { log, effects } = this.#state;
     const first = progress.nextIndex;
     if (first <= log.base.index) {
-      progress.snapshot(log.firstIndex);
+      progress.awaitSnapshot(log.firstIndex);
       effects.push({ type: 'sendSnapshot', to: progress.name.node });
       // A snapshot takes time, so announce the leader at once.
       this.#sendAccept(progress);
@@ -295,7 +304,7 @@ export class Leadership {
     });
     progress.sentCommit = commitIndex;
     progress.commitSentAtMs = state.nowMs;
-    progress.sent(
+    progress.recordSent(
       block?.lastIndex ?? nextIndex - 1,
       block?.bytes ?? 0,
       this.#reads.round,
@@ -325,19 +334,20 @@ export class Leadership {
     this.#confirm();
   }
 
-  /** Hands over once the receiver has everything and nothing is open. */
+  /** Asks the target of a transfer to take over, once it has every entry and all are committed. */
   #handOver(): void {
     const transfer = this.#transfer;
     if (transfer === null || transfer.asked) return;
     const { log, commitIndex, group } = this.#state;
-    const isEven = this.#matchOf(transfer.to) === log.lastIndex && commitIndex === log.lastIndex;
-    if (!isEven) return;
+    const isCaughtUp =
+      this.#matchOf(transfer.to) === log.lastIndex && commitIndex === log.lastIndex;
+    if (!isCaughtUp) return;
     transfer.asked = true;
     this.#state.send(transfer.to, { type: 'transfer', group, ballot: this.ballot });
   }
 
   /** Reacts to changed connectivity: probes restarted members, and steps down without a quorum. */
-  #seeView(): void {
+  #applyView(): void {
     const state = this.#state;
     const { view, membership, self } = state;
     this.#viewVersion = view.version;
@@ -380,7 +390,7 @@ export class Leadership {
     const next =
       end === undefined ? log.lastIndex + 1 : Math.min(end.commitIndex, log.lastIndex) + 1;
     const progress = new FollowerProgress(name, next, view.bootOf(name.node), window);
-    if (!view.hears(name.node)) progress.ask();
+    if (!view.hears(name.node)) progress.probeEmpty();
     this.#progress.set(name.node, progress);
   }
 
@@ -396,7 +406,7 @@ export class Leadership {
     }
   }
 
-  /** The index up to which a member has this log durable. */
+  /** The index up to which a member has stored this log durably. */
   readonly #matchOf = (node: number): number => {
     const { self, durableIndex } = this.#state;
     return node === self.node ? durableIndex : (this.#progress.get(node)?.matchIndex ?? 0);
@@ -404,7 +414,7 @@ export class Leadership {
 
   #isCaughtUp(node: number): boolean {
     const progress = this.#progress.get(node);
-    // In a short log, a learner that has nothing yet lacks few entries.
+    // In a short log even an empty learner has little lag, so it must have reached its first entry.
     if (progress?.state !== 'replicate' || progress.matchIndex + 1 < progress.firstIndex)
       return false;
     return this.#state.log.lastIndex - progress.matchIndex <= limits.caughtUpEntries;

@@ -30,8 +30,8 @@ export function isBetter(
 }
 
 /**
- * The voter with the best log, or null as long as the promises do not suffice to choose. Of equal
- * logs `preferred` has the best, and then the one with fewer holes.
+ * The voter with the best log; null while the promises do not suffice. A tie goes to `preferred`,
+ * then to the log with fewer holes.
  */
 export function bestOf(
   promises: ReadonlyMap<number, PromisedLog>,
@@ -72,7 +72,7 @@ function isPreferred(
 /** Whether a voter holds the best log's entry at a slot. */
 export type Holding = 'holds' | 'never' | 'unknown';
 
-/** From the promise alone; a voter that has something at the slot may have something else there. */
+/** Judges by the promise alone. A voter that has an entry at the slot may have a different one. */
 export function holdingOf(promise: PromisedLog, index: number): Holding {
   if (index > promise.lastIndex) return promise.tailKnown ? 'never' : 'unknown';
   if (promise.holes.some(({ first, last }) => first <= index && index <= last)) return 'unknown';

@@ -1,11 +1,10 @@
 /**
- * Validates a change of membership and computes its result (Ongaro, chapter 4, changes of one
- * server at a time). Pure.
+ * Validates a change of membership and computes its result (Ongaro, chapter 4: one server at a
+ * time). Pure. A change is refused if it would leave fewer reachable voters than a quorum, like
+ * etcd's strict reconfiguration check.
  *
- * A change is refused if it would leave fewer reachable voters than a quorum (etcd's strict
- * reconfiguration check). That a change waits for the one before, and for an entry of the leader's
- * own ballot (the bug of single-server changes, raft-dev, July 2015), is checked by the leader
- * (paxos-group.ts).
+ * leadership.ts checks two more rules: the previous change is committed, and so is an entry of the
+ * leader's own ballot (the bug of single-server changes, raft-dev, July 2015).
  */
 import { nodeMax } from './ballot.js';
 import type { MembershipChange } from './group-event.js';
@@ -82,7 +81,7 @@ function without(membership: Membership, node: number): Membership {
   return {
     epoch: membership.epoch,
     members: membership.members.filter((member) => member.node !== node),
-    // The newest name of a node stands for all before it: at most one for each node.
+    // One record for each node: its newest removed incarnation implies all earlier ones.
     removed: [...membership.removed.filter((name) => name.node !== node), { node, incarnation }],
   };
 }

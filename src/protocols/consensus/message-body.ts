@@ -102,7 +102,7 @@ export function putBody(writer: FieldWriter, message: Message, kernel: Kernel): 
   }
 }
 
-/** Types of a few numbers. */
+/** Writes the message types that have only a few numeric fields. */
 function putSmall(
   writer: FieldWriter,
   message: Exclude<GroupMessage, Promised | Entries | Accept | SnapshotPart>,

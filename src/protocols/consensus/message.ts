@@ -15,7 +15,7 @@ import type { Ballot } from './ballot.js';
 import type { EntryBlock } from './entry-block.js';
 import type { MemberName } from './membership.js';
 
-/** In front of every message. */
+/** The addressing that precedes every message. */
 export interface Envelope {
   readonly from: MemberName;
   readonly to: number;
@@ -41,7 +41,7 @@ export interface Heartbeat {
   readonly heard: readonly number[];
   /** The sender's log makes progress: it may lead. */
   readonly fit: boolean;
-  /** `resting`: the next heartbeat comes later. Absent for releases that know one interval only. */
+  /** `resting` announces a longer interval. Absent in releases that have only one interval. */
   readonly pace?: 'usual' | 'resting';
 }
 
@@ -137,7 +137,7 @@ export interface Accepted {
   readonly round: number;
 }
 
-/** The entry before the block is not here, is another one, or is a hole. */
+/** The sender lacks the entry before the block, or has a different entry or a hole there. */
 export interface Refused {
   readonly type: 'refused';
   readonly round: number;
@@ -166,7 +166,7 @@ export interface SnapshotPart {
 export interface SnapshotProgress {
   readonly type: 'snapshotProgress';
   readonly index: number;
-  /** Bytes that the receiver has durable; all of them and `installed` once it uses the snapshot. */
+  /** Bytes that the receiver has stored durably. `installed` is set once it uses the snapshot. */
   readonly receivedBytes: number;
   readonly installed: boolean;
 }

@@ -19,21 +19,22 @@ import type { GroupMessage } from './message.js';
 
 const never = Number.POSITIVE_INFINITY;
 
+/** Invariant: at most one of `#candidacy` and `#leadership` is set; with neither, it follows. */
 export class PaxosGroup implements GroupReplica {
   readonly #state: GroupState;
   readonly #acceptor: Acceptor;
   #candidacy: Candidacy | null = null;
   #leadership: Leadership | null = null;
   #electionAtMs = never;
-  /** The leader that is followed may be lost; it is followed again when it is not. */
+  /** Whether the followed leader seems lost. This is reset if its connectivity returns. */
   #isLost = false;
-  /** When it asked another one to lead. */
+  /** When this replica, as a candidate, last asked another node to lead. */
   #yieldedAtMs = Number.NEGATIVE_INFINITY;
   /** The first election after a start waits longer: a leader may already exist. */
   #hasWaited = false;
-  /** Nothing was stepped yet: the first tick is wanted at once. */
+  /** True before the first step, so that the first tick is due at once. */
   #isNew = true;
-  /** Roles change in steps only. */
+  /** The role of the last `role` effect. */
   #reportedRole: GroupRole;
 
   constructor(deps: GroupDeps) {
@@ -62,7 +63,7 @@ export class PaxosGroup implements GroupReplica {
     return this.#isLost ? null : (this.#state.leader?.node ?? null);
   }
 
-  /** Of the leader that this replica follows; 0 when it follows none. */
+  /** The ballot of the followed leader; 0 without one. */
   get followedBallot(): Ballot {
     return this.#state.leader?.ballot ?? 0;
   }
@@ -88,7 +89,7 @@ export class PaxosGroup implements GroupReplica {
     return this.#state.commitIndex;
   }
 
-  /** A snapshot up to here is not needed: the log has all committed entries up to it. */
+  /** The log has all committed entries up to here, so an older snapshot is not needed. */
   get wholeCommit(): number {
     return this.#state.wholeCommit;
   }
@@ -99,8 +100,8 @@ export class PaxosGroup implements GroupReplica {
   }
 
   /**
-   * A replica without entries that keeps the promises of this one: it replaces a member that the
-   * membership of this epoch has removed, when its data is deleted.
+   * The state of an empty replica that keeps this replica's promises. It replaces this replica when
+   * its data is deleted, after the membership of `leftEpoch` has removed it.
    */
   emptied(leftEpoch: number): RecoveredGroup {
     const { promised, membership, journal, self } = this.#state;
@@ -134,12 +135,14 @@ export class PaxosGroup implements GroupReplica {
     return this.#leadership?.storedBy(node) ?? 0;
   }
 
-  /** Of its entries. */
+  /** The memory of the log's entries. */
   get memoryBytes(): number {
     return this.#state.log.memoryBytes;
   }
 
-  /** See GroupState. Between steps only, when the driver has consumed their commits. */
+  /**
+   * See GroupState.trim. Call it only between steps, when the driver has consumed their commits.
+   */
   trim(index: number, bytesMax: number): void {
     this.#state.trim(index, bytesMax);
   }
@@ -157,7 +160,7 @@ export class PaxosGroup implements GroupReplica {
     this.#isNew = false;
     this.#apply(event, nowMs);
     this.#leadership?.pump();
-    this.#watch(nowMs);
+    this.#planElection(nowMs);
     this.#state.end();
     const after = this.role;
     if (isSameRole(this.#reportedRole, after)) return;
@@ -178,7 +181,7 @@ export class PaxosGroup implements GroupReplica {
         state.journal.durable(event.sequence, state.effects);
         this.#acceptor.durable();
         this.#candidacy?.durable();
-        this.#become();
+        this.#endCandidacy();
         this.#leadership?.durable();
         break;
       case 'propose':
@@ -235,7 +238,7 @@ export class PaxosGroup implements GroupReplica {
       if (message.ballot !== state.promised) return;
       this.#candidacy?.answer(from, message);
       this.#leadership?.answer(from, message);
-      this.#become();
+      this.#endCandidacy();
       return;
     }
     if (message.type === 'transfer') {
@@ -277,14 +280,14 @@ export class PaxosGroup implements GroupReplica {
     if (this.#candidacy !== null) {
       if (this.#candidacy.isLate) this.#candidacy = null;
       else this.#candidacy.tick();
-      this.#become();
+      this.#endCandidacy();
     }
-    this.#watch(nowMs);
-    if (nowMs >= this.#electionAtMs) this.#stand(nowMs);
+    this.#planElection(nowMs);
+    if (nowMs >= this.#electionAtMs) this.#startElection(nowMs);
   }
 
   /** Schedules an election while there is no leader, and cancels it when there is one. */
-  #watch(nowMs: number): void {
+  #planElection(nowMs: number): void {
     const state = this.#state;
     if (this.#leadership?.isOver === true) this.#stepDown(0);
     const { leader, view, membership, self } = state;
@@ -293,15 +296,15 @@ export class PaxosGroup implements GroupReplica {
     const hasLeader = leader !== null && !this.#isLost;
     if (hasLeader) this.#hasWaited = true;
     const isAlone = quorumsOf(membership).voters === 1;
-    const mayStand = mayLead(view, membership, self) && (this.#state.isStateUsable || !isAlone);
-    if (isBusy || hasLeader || !mayStand) {
+    const mayRun = mayLead(view, membership, self) && (this.#state.isStateUsable || !isAlone);
+    if (isBusy || hasLeader || !mayRun) {
       this.#electionAtMs = never;
       return;
     }
     if (this.#electionAtMs !== never) return;
     this.#waitForElection(this.#hasWaited ? 0 : state.timing.firstElectionMs);
     this.#hasWaited = true;
-    // A sole voter that has yielded to a learner would otherwise stand again without end.
+    // A sole voter that has yielded to a learner would otherwise start elections in a loop.
     if (isAlone) this.#electionAtMs = Math.max(nowMs, this.#yieldedAtMs + state.timing.phaseOneMs);
   }
 
@@ -313,16 +316,16 @@ export class PaxosGroup implements GroupReplica {
   }
 
   /**
-   * Stands at once when asked to lead, unless it has just yielded: that prevents endless transfers.
+   * Starts an election on a transfer. Not right after yielding, or transfers could go in circles.
    */
   #takeOver(nowMs: number): void {
     const { isStateUsable, timing } = this.#state;
     if (!isStateUsable || nowMs < this.#yieldedAtMs + timing.phaseOneMs) return;
-    this.#stand(nowMs);
+    this.#startElection(nowMs);
   }
 
   /** Becomes a candidate, if it may. */
-  #stand(nowMs: number): void {
+  #startElection(nowMs: number): void {
     this.#electionAtMs = never;
     const { view, membership, self } = this.#state;
     if (this.#leadership !== null || !mayLead(view, membership, self)) return;
@@ -331,12 +334,12 @@ export class PaxosGroup implements GroupReplica {
       return;
     }
     this.#candidacy = new Candidacy(this.#state, nowMs);
-    this.#become();
+    this.#endCandidacy();
   }
 
   /**
-   * A former leader that cannot lead asks another voter to stand, because the others cannot
-   * distinguish it from an idle leader.
+   * Asks another voter to start an election. The others cannot distinguish a former leader with an
+   * unusable state from an idle leader.
    */
   #askAnother(): void {
     const { group, view, membership, self, promised: ballot, random } = this.#state;
@@ -348,18 +351,19 @@ export class PaxosGroup implements GroupReplica {
   }
 
   /** Acts on the outcome of a finished candidacy. */
-  #become(): void {
+  #endCandidacy(): void {
     const candidacy = this.#candidacy;
     if (candidacy === null || candidacy.outcome === 'open') return;
     this.#candidacy = null;
     if (candidacy.outcome === 'yielded') this.#yieldedAtMs = this.#state.nowMs;
     if (candidacy.outcome === 'lead') {
+      assert(this.#leadership === null, 'a candidate does not lead');
       this.#state.elections = 0;
       this.#leadership = new Leadership(this.#state, candidacy.ballot, candidacy.ends);
     }
   }
 
-  /** `ballot` is the one that ends this replica's; 0 when it ends by itself. */
+  /** Ends the candidacy or leadership. `ballot` is the higher ballot that caused it, or 0. */
   #stepDown(ballot: Ballot): void {
     const leadership = this.#leadership;
     this.#candidacy = null;

@@ -33,11 +33,11 @@ export interface PaxosNodeDeps {
 interface NodeGroup<Replica> {
   readonly group: number;
   readonly replica: Replica;
-  /** Under which leader the group is listed; 0 for none. */
+  /** The group's key in `#led`: its leader, or 0 for none. */
   leader: number;
   /** The membership as of the last step. */
   membership: Membership;
-  /** Whether its nodes are peers; not while the group has never had a replica here. */
+  /** Whether its members count as peers. False until the group has had a replica on this node. */
   isCounted: boolean;
   hashes: StateHashes | null;
 }
@@ -45,6 +45,7 @@ interface NodeGroup<Replica> {
 const none: ReadonlySet<never> = new Set();
 const bootsOfIncarnation = 2 ** 32;
 
+/** Invariants: a group has one replica on this node, and no message is addressed to this node. */
 export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   readonly #self: MemberName;
   readonly #connectivity: Connectivity;
@@ -53,13 +54,13 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   readonly #wakes = new WakeQueue<NodeGroup<Replica>>();
   /** Groups by their leader. */
   readonly #led = new Map<number, Set<NodeGroup<Replica>>>();
-  /** In how many groups of this node a name is a member: by node, by incarnation. */
+  /** By node and incarnation: the number of local groups that have this member. */
   readonly #members = new Map<number, Map<number, number>>();
   /** Incarnations, by node, that sent a request to a group whose membership lacks them. */
   readonly #newer = new Map<number, number>();
   /** Nodes that send heartbeats here but are in no known membership. */
   readonly #guests = new Set<number>();
-  /** Incarnations of guests that are not known to have ended; saves a pass over all. */
+  /** The admitted incarnation of each guest. This cache saves a pass over all groups. */
   readonly #admitted = new Map<number, number>();
   /** Messages of this step, by receiver. */
   #outgoing = new Map<number, Envelope[]>();
@@ -140,7 +141,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
         break;
     }
     this.#tickConcerned(nowMs, effects);
-    for (const [to, heartbeat] of this.#connectivity.beats(nowMs)) this.#say(to, 0, heartbeat);
+    for (const [to, heartbeat] of this.#connectivity.beats(nowMs)) this.#send(to, 0, heartbeat);
     if (this.#outgoing.size === 0) return;
     for (const [to, envelopes] of this.#outgoing) effects.push({ type: 'send', to, envelopes });
     this.#outgoing = new Map();
@@ -154,7 +155,8 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     if (message.type === 'heartbeat') {
       const isMember = this.#members.has(from.node);
       if (isMember ? !this.#isKnown(from) : !this.#isGuest(from)) return false;
-      // Each incarnation counts its starts from 1, and groups must notice its first one, too.
+      // Each incarnation counts its boots from 1. Combine both, so that groups notice its first
+      // boot.
       const boot = (from.incarnation - 1) * bootsOfIncarnation + message.boot;
       this.#connectivity.receive(from.node, { ...message, boot }, nowMs);
       return true;
@@ -198,7 +200,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     this.#observer?.stepped(group, replica, event, own, nowMs);
     for (const effect of own) {
       if (effect.type !== 'send') effects.push({ type: 'group', group, effect });
-      else this.#say(effect.to, this.incarnationOf(effect.to, replica), effect.message);
+      else this.#send(effect.to, this.incarnationOf(effect.to, replica), effect.message);
     }
     this.#wakes.plan(hosted, replica.wakeAtMs);
     const leader = replica.leader ?? 0;
@@ -219,7 +221,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     return this.#newer.size === 0 ? known : Math.max(known, this.#newer.get(node) ?? 0);
   }
 
-  #say(to: number, toIncarnation: number, message: Message): void {
+  #send(to: number, toIncarnation: number, message: Message): void {
     assert(to !== this.#self.node, 'a node sends nothing to itself');
     const envelope = { from: this.#self, to, toIncarnation, message };
     const envelopes = this.#outgoing.get(to);
@@ -233,7 +235,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     if (hosted === undefined) return;
     const message: StateHashMessage = { type: 'stateHash', group, index, hash };
     for (const { node, incarnation } of hosted.replica.membership.members) {
-      if (node !== this.#self.node) this.#say(node, incarnation, message);
+      if (node !== this.#self.node) this.#send(node, incarnation, message);
     }
     this.#compare(hosted, this.#self, message, effects);
   }
@@ -254,7 +256,10 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     return { type: 'group', group, effect: { type: 'stateDiverged', index } };
   }
 
-  /** A group without a replica here is not listed: it would count as one that needs an election. */
+  /**
+   * Adds the group to `#led`. An uncounted group without a leader is left out: it needs no
+   * election.
+   */
   #list(hosted: NodeGroup<Replica>): void {
     if (!hosted.isCounted && hosted.leader === 0) return;
     const groups = this.#led.get(hosted.leader);
@@ -295,9 +300,9 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   }
 
   /**
-   * An unknown node may have become a member through an entry that no local log has yet, and may
-   * lead. It needs heartbeats from this node, or it would never send that entry. That includes one
-   * that another group has removed, but no incarnation that has ended.
+   * Admits an unknown node as a guest, unless its incarnation has ended. An entry that no local log
+   * has yet may have made it a member, and it may lead. Without heartbeats from this node it would
+   * never send that entry. This also holds for a node that another group has removed.
    */
   #isGuest({ node, incarnation }: MemberName): boolean {
     if (this.#admitted.get(node) === incarnation && this.#guests.has(node)) return true;

@@ -34,7 +34,7 @@ export interface Asked {
   readonly from: number;
   readonly first: number;
   readonly last: number;
-  /** For a hole of the own log; otherwise for the best log's next piece. */
+  /** True for a hole in the candidate's log; false for the next piece of the best log. */
   readonly forHole: boolean;
 }
 
@@ -43,16 +43,16 @@ export class PhaseOne {
   /** The membership whose voters decide. */
   #membership: Membership;
   #voters: ReadonlySet<number>;
-  /** Of voters and learners; only those of voters are counted. */
+  /** The promises of voters and learners. Only those of voters count towards a quorum. */
   readonly #promises = new Map<number, PromisedLog>();
   /** The node whose log is taken over, once that is known. */
   #best: number | null = null;
-  /** This log is the best one up to here. */
+  /** The candidate's log equals the best log up to here. */
   #takenTo = 0;
   /** By slot: nodes that have another entry there, or cannot give it. */
   readonly #without = new Map<number, Map<number, 'other' | 'unknown'>>();
   #asked: Asked | null = null;
-  /** Of a hole, entries from here on fit one answer. */
+  /** Where the next fetch for a hole begins, so that its answer reaches the hole's end. */
   #askFrom = 0;
 
   constructor(self: number, membership: Membership) {
@@ -73,13 +73,13 @@ export class PhaseOne {
     return this.#promises;
   }
 
-  /** The own log's end has changed: the best log is chosen again. */
+  /** The end of the candidate's log has changed, so the best log is chosen again. */
   replaceOwn(end: PromisedLog): void {
     this.#promises.set(this.#self, end);
     this.#best = null;
   }
 
-  /** The own log holds a newer membership: its voters decide. */
+  /** The candidate's log has a newer membership, whose voters now decide. */
   adopt(membership: Membership, end: PromisedLog): void {
     this.#membership = membership;
     this.#voters = nodesOf(membership);
@@ -115,7 +115,10 @@ export class PhaseOne {
     return this.#ask({ from: best, first, last: end.lastIndex, forHole: false });
   }
 
-  /** Fetches entries for the own log's first hole; the block after it validates them. */
+  /**
+   * Fetches the entries of the first hole in the candidate's log; the block after it validates
+   * them.
+   */
   #fill(log: GroupLog): PhaseOneStep | null {
     const hole = log.holes[0];
     if (hole === undefined) return null;
@@ -159,7 +162,7 @@ export class PhaseOne {
     return asked;
   }
 
-  /** The answer for a hole ended before it: the next one begins there. */
+  /** An answer ended before the hole's end, so the next fetch begins at `first`. */
   narrow(first: number): void {
     this.#askFrom = first;
   }
@@ -171,7 +174,7 @@ export class PhaseOne {
     this.#without.set(index, without);
   }
 
-  /** The own log is the best one up to here. */
+  /** Records that the candidate's log equals the best log up to `index`. */
   taken(index: number): void {
     this.#takenTo = Math.max(this.#takenTo, index);
   }

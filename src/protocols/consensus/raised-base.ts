@@ -13,7 +13,7 @@ export class RaisedBase {
   readonly #kernel: Kernel;
   readonly #sessionsMax: number | undefined;
   #record: BaseRecord;
-  /** Null while those of the record are up to date. */
+  /** Null while the sessions of the record are current. */
   #sessions: SessionTable | null = null;
 
   constructor(record: BaseRecord, kernel: Kernel, sessionsMax?: number) {

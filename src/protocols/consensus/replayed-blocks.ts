@@ -87,7 +87,7 @@ export class ReplayedBlocks {
   dropFirst(): void {
     this.#bytes -= this.first?.bytes ?? 0;
     this.#head++;
-    // Dropped blocks take memory until then.
+    // Compact the array once a quarter of it is dropped blocks.
     if (this.#head * 4 < this.#blocks.length) return;
     this.#blocks = this.all();
     this.#head = 0;

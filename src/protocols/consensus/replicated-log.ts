@@ -27,9 +27,11 @@ export interface ReplicatedLog {
    * delete. `isPromised`: a step of an accepted transaction, which is refused last.
    */
   reserve(commandBytes: number, isDelete?: boolean, isPromised?: boolean): number;
-  /** Throws as `reserve` does for more than deletes. Absent where no transaction is prepared. */
+  /**
+   * Throws as `reserve` does for a command that adds data. Absent where no transaction is prepared.
+   */
   checkGrowth?(): void;
-  /** The same for deletes. */
+  /** Throws as `reserve` does for a command that only deletes. */
   checkDeletes?(): void;
   /** Proposes the reserved command, for a session if it has one; returns its index. */
   propose(commandBytes: number, number?: WriteNumber): number;

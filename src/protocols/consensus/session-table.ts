@@ -34,9 +34,9 @@ const sessionBytes = 24;
 const what = 'A table of sessions';
 
 export interface Session {
-  /** Of its newest command; 0 for none. */
+  /** The sequence of the session's newest command; 0 for none. */
   readonly sequence: number;
-  /** Of that command's entry, or of the one that opened the session. */
+  /** The log index of that command, or of the entry that opened the session. */
   readonly index: number;
 }
 
@@ -59,12 +59,12 @@ export class SessionTable {
     return this.#sessions.get(client);
   }
 
-  /** Further committed entries. */
+  /** Applies further committed entries. */
   committed(blocks: readonly EntryBlock[]): void {
     for (const block of blocks) for (const entry of block.sessionEntries()) this.step(entry);
   }
 
-  /** The next committed entry. */
+  /** Applies the next committed entry. */
   step({ index, kind, client, clientSequence }: SessionEntry): void {
     if (kind === entryKinds.sessionStart) this.#open(index);
     const session = this.#sessions.get(client);
@@ -92,8 +92,8 @@ export class SessionTable {
   }
 
   /**
-   * The table that was encoded; no bytes are an empty one. Throws THEMIS_MESSAGE_INVALID. Every
-   * replica of a group needs the same `max`.
+   * Decodes a table; no bytes give an empty table. Throws THEMIS_MESSAGE_INVALID. Every replica of
+   * a group needs the same `max`.
    */
   static decode(bytes: Uint8Array, kernel: Kernel, max: number = limits.sessionsMax): SessionTable {
     const table = new SessionTable(max);

@@ -1,7 +1,7 @@
 /** Marks in a group's log: its members compare their states there (state-hashes.ts). */
 import { type EntryBlock, type EntryDraft, entryKinds } from './entry-block.js';
 
-/** A no-op like that of a new leader, but for its payload. */
+/** A no-op entry whose payload distinguishes it from a new leader's no-op. */
 export const stateMark: EntryDraft = {
   kind: entryKinds.noop,
   payload: Uint8Array.of(1),
