@@ -39,7 +39,7 @@ export function utf8Bytes(string: string): Buffer {
 /** Below this, a loop beats making a view of the source. */
 const loopBytesMax = 192;
 
-/** Copies bytes of a memory to a place in the target. */
+/** Copies a range of bytes to an offset in the target. */
 export function copyBytes(
   target: Uint8Array,
   targetAt: number,

@@ -130,7 +130,7 @@ export interface ErrorHints {
   readonly retryAfterMs?: number | undefined;
   /** False when the other end has received nothing of the call. */
   readonly wasSent?: false | undefined;
-  /** The connection was given up because nothing arrived on it. */
+  /** The connection was closed because nothing arrived on it. */
   readonly wasSilent?: true | undefined;
   /** For THEMIS_SESSION_GAP: a transaction has locked a key of this write. */
   readonly isLocked?: true | undefined;
@@ -200,7 +200,7 @@ export function messageOf(error: unknown): string {
   return error.message.replace(unnamedText, () => String(codeOf(error)));
 }
 
-/** Whether the error, or one of its causes, is that of a connection on which nothing arrived. */
+/** Whether the error, or one of its causes, reports a connection on which nothing arrived. */
 export function fellSilent(error: unknown): boolean {
   return isThemisError(error) && (error.hints.wasSilent === true || fellSilent(error.cause));
 }

@@ -1,4 +1,4 @@
-/** Characters that steer a terminal: controls, line separators and the marks that reorder text. */
+/** Characters that control a terminal: control codes, line separators and bidirectional marks. */
 export const steeringCharacters = '[\\p{Control}\\p{Bidi_Control}\\u2028\\u2029]';
 
 const inLine = new RegExp(steeringCharacters, 'gu');

@@ -4,7 +4,7 @@ export const eventLevels = ['debug', 'info', 'warn', 'error'] as const;
 
 export type EventLevel = (typeof eventLevels)[number];
 
-/** A JSON log has them beside `time`, `level`, `event`, `node` and `message`. */
+/** Extra fields. A JSON log prints them beside `time`, `level`, `event`, `node` and `message`. */
 export type EventDetails = Readonly<Record<string, string | number | boolean | null>>;
 
 export interface ThemisEvent {

@@ -2,7 +2,7 @@
 const isoTime =
   /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d{1,9})?)?)(Z|[+-]\d\d(?::?\d\d)?)?$/i;
 
-/** Without a zone, `ms` is that of UTC. Null for other text, and for impossible days. */
+/** Parses an ISO time, as UTC if it has no zone. Null for other strings and impossible dates. */
 export function isoTimeOf(text: string): { ms: number; hasZone: boolean } | null {
   const [, day = '', time = '', zone] = isoTime.exec(text) ?? [];
   const offset = zone

@@ -1,4 +1,4 @@
-/** Steps to take back, newest first: when opening fails half way, and when a store shuts down. */
+/** Cleanup steps, run newest first: when an open fails halfway, and when a store shuts down. */
 export class Undo {
   readonly #steps: (() => Promise<void>)[] = [];
 
@@ -6,12 +6,12 @@ export class Undo {
     this.#steps.push(step);
   }
 
-  /** Takes every step after a failure that the caller throws: it is the cause of further ones. */
+  /** Runs every step and ignores their errors, since the caller throws the original failure. */
   async runAfterFailure(): Promise<void> {
     await this.run().catch(() => undefined); // The caller throws their cause.
   }
 
-  /** Takes every step, also when one fails; then throws the first failure. */
+  /** Runs every step, even after one fails, and then throws the first failure. */
   async run(): Promise<void> {
     const failures: unknown[] = [];
     for (let step = this.#steps.pop(); step !== undefined; step = this.#steps.pop()) {

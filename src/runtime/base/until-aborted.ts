@@ -1,7 +1,9 @@
 /** Waits that end with a signal. */
 import { ThemisError } from './errors.js';
 
-/** Waits for work that cannot be stopped, but no longer than until the signal: THEMIS_ABORTED. */
+/**
+ * Waits for work that cannot be cancelled. Rejects with THEMIS_ABORTED if the signal fires first.
+ */
 export function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(new ThemisError('THEMIS_ABORTED', 'interrupted'));

@@ -8,7 +8,9 @@ export class BodyWriter {
   #bytes: Buffer;
   at = 0;
 
-  /** Writes into memory that is given, and takes more when that is full. */
+  /**
+   * `room` is the initial size, or a buffer to write into. The writer grows beyond it as needed.
+   */
   constructor(room: number | Buffer) {
     // Not from Node's pool: a frame is kept until it was sent.
     this.#bytes = typeof room === 'number' ? Buffer.allocUnsafeSlow(room) : room;
@@ -92,7 +94,7 @@ export class BodyWriter {
   }
 }
 
-/** A body of its own, as `write` makes it. */
+/** Returns the bytes that `write` produces, in a new buffer. */
 export function bodyOf(write: (body: BodyWriter) => void, roomBytes = 256): Buffer {
   const body = new BodyWriter(roomBytes);
   write(body);

@@ -11,7 +11,7 @@ export interface Codec<T, Written = T> {
   read(body: BodyReader): T;
 }
 
-/** Of each field, in the order in which they are written. */
+/** A codec for each field, in the order in which the fields are written. */
 export type FieldCodecs<T> = { readonly [Name in keyof T]-?: Codec<T[Name]> };
 
 /** A whole number from 0. */
@@ -39,7 +39,7 @@ export const text: Codec<string> = {
   read: (body) => body.text(),
 };
 
-/** Prefixed with their length. */
+/** Bytes, prefixed with their length. */
 export const bytes: Codec<Uint8Array> = {
   write: (body, value) => body.blob(value),
   read: (body) => Buffer.from(body.blob()),
@@ -51,7 +51,7 @@ export const lastBytes: Codec<Uint8Array> = {
   read: (body) => Buffer.from(body.rest()),
 };
 
-/** Ends the body. */
+/** JSON that extends to the end of the body. */
 export function json<T>(): Codec<T> {
   return {
     write: (body, value) => body.rest(Buffer.from(JSON.stringify(value))),
@@ -72,7 +72,7 @@ export function orNull<T, Written = T>({
   };
 }
 
-/** Prefixed with their count. */
+/** A list, prefixed with its length. */
 export function listOf<T>({ write, read }: Codec<T>): Codec<T[], readonly T[]> {
   return {
     write: (body, values) => {
@@ -115,7 +115,7 @@ export function fields<T extends object>(codecs: FieldCodecs<T>): Codec<T> {
   };
 }
 
-/** Of each kind, all fields but `kind`. */
+/** For each kind, the codecs of all fields except `kind`. */
 export type KindCodecs<T extends { readonly kind: string }> = {
   readonly [Kind in T['kind']]: FieldCodecs<Omit<Extract<T, { readonly kind: Kind }>, 'kind'>>;
 };

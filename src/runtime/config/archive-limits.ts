@@ -17,17 +17,17 @@ export const archiveBaseMsMax = 24 * 3_600_000;
 export const archiveBaseLogBytes = 1 * GiB;
 /** Each large value in the archive is read again once in this time, a share after each base. */
 export const archiveScrubMs = 7 * 24 * 3_600_000;
-/** A share of fewer bytes is filled up with the next values. */
+/** A scrub that has fewer bytes due continues with the next values, up to this. */
 export const archiveScrubBytes = 1 * GiB;
 /** How long a segment waits until the store has recorded its history. */
 export const archiveRecordMs = 2_000;
-/** Earlier attempts to begin a chain whose first segment a store recognizes if it arrives late. */
+/** Starts of chains that a store remembers, in case the first segment of one arrives late. */
 export const archiveStartsKept = 16;
 /** A writer that has added no segment for this long has stopped. */
 export const archiveSilenceMs = 15_000;
 /** Interval at which the writer lists its newest base and segments. */
 export const archiveLookMs = 10_000;
-/** It lists all that the newest moment needs after one such interval for this many names. */
+/** A full check of the chain waits one such interval for each this many names that it lists. */
 export const archiveLookNames = 1_000;
 export const archiveLookAllMsMax = 600_000;
 /** Size at which an object is written. A longer command is not split. */

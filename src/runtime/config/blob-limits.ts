@@ -9,7 +9,7 @@ export const slabBytesMax = 1 * GiB;
 export const shardsMax = 256;
 /** Prepared reconstructions that a coder keeps. */
 export const codingPlansMax = 256;
-/** Their coefficients, one for each shard read and each one written. */
+/** Coefficients of those plans in all: shards read times shards written. */
 export const codingCoefficientsMax = 65_536;
 
 /** Devices that one store has at once, spares included. */

@@ -38,31 +38,33 @@ export const leaderRetryMsMax = 250;
 export const unbudgetedRetryMs = 1_000;
 /** Times that a session is attached without any answer to its writes before they fail. */
 export const fruitlessAttachmentsMax = 32;
-/** One whose connection fell silent has taken seconds, and counts as this many. */
+/** An attachment whose connection fell silent has taken seconds, and counts as this many. */
 export const silentAttachmentWeight = 6;
 /** A leader that answers nothing for this long, and for four usual answers, is suspected. */
 export const leaderSilenceMs = 100;
-/** Its replicas are asked for another leader at that interval for as long as an election takes. */
+/** For this long, about one election, a suspected leader's replicas are polled at that interval. */
 export const leaderElectionMs = 1_000;
-/** Longest interval at which they are asked afterwards. */
+/** Longest interval at which the replicas are polled afterwards. */
 export const leaderSilenceMsMax = 1_600;
 /** Interval at which a leader is pinged while only watches and waiters for leases call it. */
 export const leaderPingMs = 1_000;
 /** Interval in which the calls to a shard are counted. */
 export const loadIntervalMs = 100;
-/** A queue is long from this wait on, plus two usual answers. */
+/** A shard's queue counts as long when calls wait this long, plus two usual answer times. */
 export const overloadWaitMs = 250;
-/** It is overloaded when it then keeps growing for this long. */
+/** A long queue is overloaded when it keeps growing for this long. */
 export const overloadAfterMs = 500;
 /** An overloaded queue is then kept to this wait, plus two usual answers. */
 export const overloadedWaitMs = 10;
-/** The same where calls waited long under ordinary load. */
+/** Upper bound of that wait, for shards whose calls wait long under ordinary load. */
 export const overloadedWaitMsMax = 45;
 /** Calls that an overloaded queue always takes. */
 export const overloadedCallsMin = 32;
-/** A node refuses calls only while so many clients wait at the shard: fewer judge by themselves. */
+/**
+ * A node sheds load only while this many clients wait at a shard. Fewer clients limit themselves.
+ */
 export const overloadClientsMin = 8;
-/** So does a client with more open calls than this at a shard; each KiB counts as a call. */
+/** A client with more open calls than this at a shard is not refused; each KiB counts as a call. */
 export const burstCalls = 1_024;
 /** An overload is over after this long without a refusal. */
 export const overloadEndsMs = 1_000;

@@ -16,15 +16,13 @@ export const nodeFileBytesMax = 1 * MiB;
 export const startGossipMs = 100;
 /** Gossip interval afterwards. */
 export const gossipMs = 1_000;
-/**
- * Nodes that one asks in a round, on average; the leader of the metadata shard gossips with all.
- */
+/** Peers that a node asks per gossip round, on average. The metadata leader gossips with all. */
 export const peersOfRoundMax = 8;
 /** Rounds of gossip without a change after which a healthy node is calm, and skips rounds. */
 export const calmAfterRounds = 10;
-/** A calm node gossips in one of so many rounds, and whenever its journals have grown. */
+/** A calm node gossips once in this many rounds, and whenever its journals have grown. */
 export const calmGossipRounds = 5;
-/** It collects reports and checks the directory in one of so many. */
+/** A calm node collects reports and checks the directory once in this many rounds. */
 export const calmDutyRounds = 15;
 /** Consecutive rounds with writes that end the calm; one probe touches two at most. */
 export const loadRounds = 3;
@@ -40,7 +38,7 @@ export const nodesOfClusterMax = 5;
 export const nodeNumberMax = 255;
 /** Shards of a cluster of nodes, without the metadata shard. Every node has a journal of each. */
 export const shardsOfClusterMax = 1_024;
-/** The same in one process, which holds every replica. */
+/** Shards of an embedded cluster, whose one process holds every replica. */
 export const embeddedShardsMax = 64;
 /** The highest shard that a split makes: each takes a range of versions (version-floor.ts). */
 export const splitShardsMax = 64;
@@ -62,11 +60,11 @@ export const loopStallMs = 1_000;
 export const unfitMs = 1_000;
 /** Interval at which a node checks which groups pin old segments of its log. */
 export const pinnedPollMs = 1_000;
-/** The same at a node whose snapshots are links. */
+/** That interval at a node whose snapshots are hard links. */
 export const linkingPollMs = 250;
 /** Such a node keeps one full segment for each this many of its groups, beside the current one. */
 export const groupsPerSegment = 16;
-/** It writes this many bytes of its journals again, at most, to free a segment. */
+/** Such a node rewrites at most this many bytes of its journals to free a segment. */
 export const linkingRebaseBytes = 1 * MiB;
 /** Removed members that a membership records. */
 export const removedMembersMax = 4_096;
@@ -87,7 +85,9 @@ export const groupEntriesBytesMax = 64 * MiB;
 export const heartbeatMs = 50;
 /** How long after its last heartbeat a node counts as reachable. */
 export const heartbeatTimeoutMs = 250;
-/** The same two for a node that rests: its groups are idle, and its peers do not change. */
+/**
+ * Heartbeat interval and timeout of a resting node: its groups are idle, and its peers are stable.
+ */
 export const restingHeartbeatMs = 250;
 export const restingTimeoutMs = 500;
 /** A node does not rest for this long after its view of the others has changed. */
@@ -107,7 +107,7 @@ export const usualElections = 3;
 export const electionBackoffDoublingsMax = 3;
 /** Extra delay before a restarted replica's first election: a leader may still contact it. */
 export const firstElectionMs = 300;
-/** A candidate that has not become leader by then gives up, in milliseconds. */
+/** A candidate that has not become leader by then aborts, in milliseconds. */
 export const phaseOneMs = 500;
 /** Delay before an unanswered message to a member is resent. */
 export const acceptRetryMs = 300;
@@ -115,7 +115,7 @@ export const acceptRetryMs = 300;
 export const quorumLossMs = 500;
 /** Longest delay before the leader notifies followers of a commit. */
 export const commitNoticeMs = 50;
-/** A transfer of leadership that takes longer is given up, in milliseconds. */
+/** A transfer of leadership that takes longer is aborted, in milliseconds. */
 export const transferMs = 2_000;
 /** Bytes of entries of one accept, or of one answer to a fetch, unless one block is longer. */
 export const acceptBytesMax = 1 * MiB;

@@ -17,23 +17,23 @@ export const eventFileCloseMs = 1_000;
 export const eventKeyBytesMax = 64;
 /** Bytes of its key that are shown for a lost large value. */
 export const lostKeyBytesMax = 256;
-/** Lost values of a shard that events name, until all are whole or deleted. */
+/** Lost values of a shard that events name, until all of them are repaired or deleted. */
 export const lostKeysNamedMax = 20;
 
 /** Interval at which a node collects the reports of the others; shorter until it is ready. */
 export const healthPollMs = 1_000;
 export const healthPollStartMs = 200;
-/** The shorter interval is at least this for each shard, since reports list their replicas. */
+/** Minimum of the shorter interval per shard, since reports grow with the number of replicas. */
 export const healthPollShardMs = 4;
 /** A node that does not report within this time counts as silent. */
 export const reportWaitMs = 2_000;
-/** Reports that are further apart may be from both sides of an election, and are renewed. */
+/** Reports taken further apart than this may straddle an election, and are requested again. */
 export const reportsApartMs = 250;
 /** A shard may be between two leaders for so long, if a majority of its voters hear each other. */
 export const leaderChangeMs = 2_000;
 /** A replica has caught up when it has all that its leader had committed this long ago. */
 export const caughtUpMs = 2_500;
-/** It has fallen behind when it lacks an entry that was committed this long ago. */
+/** A replica has fallen behind when it lacks an entry that was committed this long ago. */
 export const behindMs = 5_000;
 /** A lag of so many entries never counts: followers learn of commits with the next message. */
 export const lagEntriesIgnored = 8;
@@ -44,7 +44,7 @@ export const problemsInSentenceMax = 3;
 
 /** Longest body of a call to the admin API. */
 export const adminBodyBytesMax = 4_096;
-/** Its calls fail after this time, before the HTTP server closes an idle connection. */
+/** Timeout of a call to the admin API; shorter than the HTTP server's idle timeout. */
 export const adminCallMs = 4_500;
 /** Sagas in one answer. */
 export const adminSagasMax = 1_000;

@@ -4,7 +4,7 @@ import { assert } from '../base/index.js';
 /** How long a lease lasts without a renewal, unless its holder says otherwise. */
 export const leaseTtlMs = 10_000;
 export const leaseTtlMsMin = 100;
-/** A holder that has died blocks its lease for this long at most. */
+/** Longest TTL, and so the longest time for which a crashed holder blocks its lease. */
 export const leaseTtlMsMax = 3_600_000;
 /** Longest name of a lease, and of its holder, in bytes of UTF-8. */
 export const leaseNameBytesMax = 256;
@@ -12,9 +12,11 @@ export const leaseNameBytesMax = 256;
 export const leaseIdBytesMax = 64;
 /** Renewals that a holder sends within the time to live. */
 export const leaseRenewals = 4;
-/** Percent of the time to live by which a holder gives up early: timers are late, clocks drift. */
+/**
+ * Percent of the TTL by which a holder expires its lease early: timers are late, and clocks drift.
+ */
 export const leaseMarginPercent = 10;
-/** Grants to one waiter that may expire on their way, before the wait fails. */
+/** Grants that may expire before they reach their waiter, until the wait fails. */
 export const leaseLateGrantsMax = 10;
 /** How long one request waits at the leader, before its caller sends the next. */
 export const leaseRequestMs = 1_000;

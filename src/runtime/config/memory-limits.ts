@@ -2,7 +2,7 @@
 import { KiB, MiB } from '../base/index.js';
 import { shareOfMemory } from './memory.js';
 
-/** Of a process without its buffers: code, the heaps of its threads, and uncollected garbage. */
+/** Memory of a process without its buffers: code, thread heaps and uncollected garbage. */
 export const runtimeBytes = 256 * MiB;
 /** The buffers of a process get this much in the smallest container, too. */
 export const buffersBytesMin = 32 * MiB;
@@ -15,7 +15,7 @@ export const nodeMemoryBytes = shareOfMemory(3 / 4, {
 export const memoryShareBytesMin = 16 * KiB;
 /** V8's objects for one block of entries. */
 export const blockObjectBytes = 320;
-/** Reads that miss the caches of a node between two divisions of their memory. */
+/** Cache misses of a node after which its cache memory is divided again among its groups. */
 export const cacheMissesPerDivision = 256;
 /** The young generation of a thread's heap. V8's default is 48 MiB, which each would fill. */
 export const threadYoungMiB = 6;

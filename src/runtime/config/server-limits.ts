@@ -38,7 +38,7 @@ export const rpcReserveMax = 4_096;
 export const folderConnectionsMax = 64;
 /** File descriptors that a small node needs for its threads, its files and the links it makes. */
 export const ownDescriptorsMin = 192;
-/** A limit of file descriptors from which on it lowers no bound. */
+/** With this many file descriptors, no bound on connections is lowered. */
 export const descriptorsAmple = 65_536;
 /** How long the handshake of TLS may take, and the first bytes after it, in milliseconds. */
 export const rpcHandshakeMs = 10_000;
@@ -129,14 +129,18 @@ export const sloWindowSecondsMax = 30 * 86_400;
 export const sloProbeMs = 3_000;
 /** Working shards that a round probes in rotation, beside the first. */
 export const sloRotatedShards = 3;
-/** A calm node probes them in one of so many rounds. */
+/** A calm node probes the rotated shards once in this many rounds. */
 export const sloCalmRotationRounds = 6;
-/** Shards in doubt that it probes: more would add load to a cluster in trouble. */
+/** Most suspect shards that a round probes: more would add load to a cluster in trouble. */
 export const sloDoubtedShardsMax = 64;
-/** Pause between a client's reports of calls that it gave up, and the most of a kind in one. */
+/**
+ * Pause between a client's reports of abandoned calls, and the most calls of a kind in a report.
+ */
 export const sloGivenUpMs = 1_000;
 export const sloGivenUpCallsMax = 100_000_000;
-/** How long a close or a question of that client waits for such a report, in milliseconds. */
+/**
+ * How long a client's close, or its query of objectives, waits for such a report, in milliseconds.
+ */
 export const sloGivenUpWaitMs = 200;
 /** Interval of saving the windows and of measuring the folder: a crash loses so much history. */
 export const sloSaveMs = 60_000;
@@ -147,5 +151,5 @@ export const sloFileBytesMax = 128 * MiB;
 export const sloClockStepMs = 2_000;
 /** How long a first or thorough measurement of the disk is awaited; below `reportWaitMs`. */
 export const sloDiskWaitMs = 1_000;
-/** The same for a later one. */
+/** How long a later measurement of the disk is awaited. */
 export const sloScrapeWaitMs = 10;

@@ -22,7 +22,10 @@ export const clientIdleMs = 1_000;
 export const clientRefreshMs = 250;
 /** A client that cannot reach a node for this long relays its calls through other nodes. */
 export const relayAfterMs = 1_000;
-/** It then probes the node's own address, and pauses for the time it has failed, divided by this. */
+/**
+ * While relaying, a client probes the node directly. The pause is the time of failure divided by
+ * this.
+ */
 export const probePauseDivisor = 8;
 export const probePauseMsMax = 60_000;
 /** A route whose connections fall silent is the last choice for this long. */
@@ -41,11 +44,11 @@ export const clientLeadersMs = 2_000;
 export const clientDescribeEveryMs = 60_000;
 /** Longest time that a shard holds back answers for a cut, beyond the round trip between nodes. */
 export const shardPauseMs = 50;
-/** The same with the longest round trip that a node may ask for. */
+/** Upper bound of that pause, including the round trip. */
 export const shardPauseMsMax = 1_000;
 /** How long a leader records its writes after a scan, so that the next one needs one round trip. */
 export const scanRecordedMs = 2_000;
-/** Scans of a client that pause the shards at once, after several have found their range written. */
+/** After repeated conflicts, up to this many scans skip the optimistic try and pause the shards. */
 export const pausingScansMax = 15;
 /** Longest time that a caller's writes wait for a scan or snapshot that it has begun before. */
 export const readOrderMs = 5_000;
@@ -67,7 +70,7 @@ export const answersWaitingBytesMax = 16 * MiB;
 export const callerIdleMs = 60_000;
 /** How long that process waits for the store's owner to accept calls. */
 export const ownerListenMs = 500;
-/** How long it waits for the answer to its first call. */
+/** How long that process waits for the answer to its first call. */
 export const ownerAnswerMs = 10_000;
 /**
  * How long a command waits for the owner of a folder to respond. The owner does not respond while
@@ -83,7 +86,7 @@ assert(messagePartBytes * 2 <= frameBytesMax, 'a frame holds a part and what wai
 export const clockSampleMs = 10_000;
 /** Writes with a time to live wait for a new sample when the last one is this old. */
 export const clockTrustMs = 600_000;
-/** They wait this long at most. */
+/** Longest wait of those writes for a new sample. */
 export const clockWaitMs = 2_000;
-/** A larger step of the client's clock, or a longer call, asks for a new sample. */
+/** A step of the client's clock, or a sampling call, of more than this triggers a new sample. */
 export const clockErrorMs = 100;

@@ -17,7 +17,7 @@ export const commandBytesMax = 17 * MiB;
 
 /** The shared ring between the main loop, the log thread and the state thread. Power of two. */
 export const ringBytes = 64 * MiB;
-/** Bound of the part of a ring that records of usual length use; it matters in small containers. */
+/** The most of a ring that records of usual length use; it matters in small containers. */
 export const ringWindowBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 1 * GiB });
 /** A plain store's ring is this many windows. One window bounds what an open replays. */
 export const plainRingWindows = 4;
@@ -67,7 +67,7 @@ export const spareSegments = 2;
 export const batchBytesMax = 2 * MiB;
 /** A batch is cut after this many records. */
 export const batchRecordsMax = 8_192;
-/** The ballot of a plain store rises by chance, by at most this, so that its copies differ. */
+/** A plain store's ballot rises by a random step of at most this, so that its copies differ. */
 export const ballotStepMax = 2 ** 20;
 /** Space reserved for recovering from a full disk. */
 export const ballastBytes = 16 * MiB;

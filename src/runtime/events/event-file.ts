@@ -1,6 +1,6 @@
 /**
- * Keeps a node's events over restarts: a line of JSON for each. Nothing depends on the file, so
- * damaged lines are skipped, and a failed write is made up for by the next one.
+ * Persists a node's events across restarts, one JSON line each. Nothing depends on the file, so
+ * damaged lines are skipped, and after a failed write the next one replaces the file.
  */
 import { limits } from '../config/index.js';
 import { type BackgroundFiles, type Timers, within } from '../io/index.js';

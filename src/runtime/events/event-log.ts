@@ -36,7 +36,7 @@ export class EventLog implements EventRecorder {
     });
   }
 
-  /** Takes an event that another log has recorded. */
+  /** Adds an event that another log has recorded. */
   add(event: ThemisEvent): void {
     this.#kept.push(event);
     this.#trim();

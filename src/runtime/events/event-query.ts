@@ -3,7 +3,7 @@ import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type EventQuery, eventLevels, isAtLeast, type ThemisEvent } from './event.js';
 
-/** Returns the query's own fields. Throws THEMIS_CONFIG_INVALID. */
+/** Returns a copy with only the known fields. Throws THEMIS_CONFIG_INVALID. */
 export function checkEventQuery({ sinceMs, level, limit }: EventQuery): EventQuery {
   if (sinceMs !== undefined && !Number.isFinite(sinceMs)) {
     throw invalid('sinceMs must be a number of milliseconds since 1970.');

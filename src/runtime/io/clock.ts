@@ -48,7 +48,9 @@ export function heldPause(
   return pause(timers, ms).then(release);
 }
 
-/** Waits for `work`, which goes on, for `ms` at most. After that it settles as `late` does. */
+/**
+ * Waits for `work` for at most `ms`, and then settles with the result of `late`. `work` continues.
+ */
 export function within<T, Late = undefined>(
   timers: Pick<Timers, 'after'>,
   ms: number,

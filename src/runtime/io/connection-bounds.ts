@@ -5,15 +5,15 @@ import { limits } from '../config/index.js';
 
 /** The most connections that are accepted at once. */
 export interface ConnectionBounds {
-  /** The limit that the others follow from. */
+  /** The process's limit of file descriptors, from which the other fields derive. */
   readonly descriptors: number;
   readonly http: number;
   readonly folderSocket: number;
-  /** Of a node's listener, whoever calls. */
+  /** Connections of a node's listener, from all callers together. */
   readonly rpc: number;
-  /** Clients get no place once so many are taken. The rest is kept for operators and nodes. */
+  /** Clients are refused once this many are open. The rest is reserved for operators and nodes. */
   readonly rpcClients: number;
-  /** The same for operators. */
+  /** Operators are refused once this many are open. */
   readonly rpcOperators: number;
 }
 

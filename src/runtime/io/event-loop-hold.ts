@@ -1,7 +1,6 @@
 /**
- * Keeps the process alive while a call waits for an answer of a cluster. Its nodes talk by
- * timers, and no timer of a store keeps a process alive: with every packet delivered and every log
- * synced, an operation that waits for the next election would end with the process.
+ * Keeps the process alive while a call waits for a cluster. A store's timers do not keep a process
+ * alive, so without this it would exit while a call waits for the next election.
  */
 import type { Runtime, TimerHandle } from './clock.js';
 
@@ -22,7 +21,7 @@ export class EventLoopHold {
     this.#deps = deps;
   }
 
-  /** To be called for every operation, so it costs next to nothing. */
+  /** Called for every operation; it returns at once if the process is already held. */
   keep(): void {
     if (this.#release !== null) return;
     const { hold, timers, isAsked } = this.#deps;

@@ -24,10 +24,11 @@ const hole = Buffer.alloc(holeBytes);
 
 /**
  * Copies a folder recursively; durable when it resolves. Immutable files become hard links; other
- * files share blocks where the file system can (btrfs, XFS). Follows symbolic links, so that the
- * copy is self-contained, and private to its owner.
- * `gapBytesOf` bounds the zeros that may lie before more data of a file, and `isCopied` selects
- * among the entries of `source` itself.
+ * files share blocks where the file system can (btrfs, XFS). It follows symbolic links, so the copy
+ * is self-contained. The copy is private to its owner.
+ *
+ * `gapBytesOf` gives the longest run of zeros that may precede more data in a file. `isCopied`
+ * selects among the direct entries of `source`.
  */
 export async function copyFolder(
   source: string,

@@ -30,7 +30,7 @@ export function answerCalls(
 ): () => void {
   let stopListening: (() => void) | null = null;
   const listen = (): void => {
-    // Removing the folder changes the file, too, and must not find a new socket there.
+    // Removing the folder also fires the watcher, and a new socket would block the removal.
     if (!fs.existsSync(bell)) return;
     try {
       stopListening ??= listenIn(folder, answer, () => {

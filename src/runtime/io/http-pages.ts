@@ -94,7 +94,7 @@ export async function serveHttpPages(
 
 /** Hands each connection to HTTP, at once or after its TLS handshake. */
 class Connections {
-  /** Those without a request. */
+  /** Connections that have sent no request yet. */
   readonly silent = new SilentSockets();
   secure: ((socket: Socket) => void) | null = null;
   readonly serve: (socket: Socket) => void;
@@ -115,7 +115,7 @@ class Connections {
     this.silent.add(socket);
     this.#open.add(socket);
     socket.once('close', () => this.#open.delete(socket));
-    // Idle connections must not keep a probe out. If all others have asked, the newest goes.
+    // Idle connections must not lock out a probe. If none is idle, the newest one is closed.
     if (this.#open.size > this.#openMax) {
       this.#open.delete(must(this.silent.destroyOldest(), 'the newest one is silent'));
     }

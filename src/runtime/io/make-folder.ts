@@ -21,7 +21,10 @@ export function makeFolder(fileSystem: FileSystem, path: string): void {
   }
 }
 
-/** THEMIS_IO, as for any drive that is away: the data may be intact. */
+/**
+ * The error for a dangling link: THEMIS_IO, as for an unmounted drive, since the data may be
+ * intact.
+ */
 export function deadLink(path: string): ThemisError {
   const message = `${path} is a link that leads nowhere. Is its drive mounted and its folder made?`;
   return new ThemisError('THEMIS_IO', message);

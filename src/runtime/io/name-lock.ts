@@ -1,9 +1,7 @@
 /**
- * Claims of a folder that one holder on this machine can have: a listening socket in Linux's
- * abstract namespace, named after the folder's device and inode. The kernel ends a claim with its
- * process. It needs no file, and no addon.
- *
- * Containers with networks of their own do not see each other's claims.
+ * An exclusive claim on a folder within this machine: a listening socket in Linux's abstract
+ * namespace, named after the folder's device and inode. The kernel ends a claim with its process.
+ * It needs no file and no addon. Containers with separate networks do not see each other's claims.
  */
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { Server } from 'node:net';
@@ -21,7 +19,7 @@ export type ReleaseClaim = () => Promise<void>;
 export async function claimFolder(path: string): Promise<ReleaseClaim | null> {
   const nothing = async (): Promise<void> => undefined;
   if (process.platform !== 'linux') return nothing;
-  // Held open: the inode of a deleted folder would otherwise go to a new one, with its claim.
+  // Keep the folder open, or a new folder could reuse the inode of a deleted one, and its claim.
   const descriptor = openSync(path, 'r');
   const { dev, ino } = fstatSync(descriptor, { bigint: true });
   const name = `themis:${dev}:${ino}`.padEnd(nameLength, '-');

@@ -14,7 +14,7 @@ import type { ObjectStore } from './object-store.js';
 /** A crash may leave files here; they can be removed like objects. */
 export const partialFolder = 'partial';
 
-/** Only an object at the top creates `root`: nothing is written below a drive that is gone. */
+/** Only a top-level object creates `root`, so nothing is written under an unmounted drive. */
 export function objectFolder(root: string): ObjectStore {
   const queue = new SerialQueue();
   const found = <T>(name: string, work: (path: string) => Promise<T>): Promise<T | null> => {
@@ -59,7 +59,7 @@ async function create(root: string, name: string, bytes: Uint8Array): Promise<bo
   }
 }
 
-/** Returns the innermost one. */
+/** Creates nested folders, and returns the innermost. */
 async function makeFolders(top: string, names: readonly string[]): Promise<string> {
   let parent = top;
   for (const name of names) {

@@ -1,13 +1,14 @@
 /**
- * Deadlines in time that the process ran. A debugger, a closed laptop or SIGSTOP stops the process
- * with everybody in it who could have answered; its timers are all due at once when it goes on.
+ * Deadlines that count only the time in which the process ran. A debugger, a suspend or SIGSTOP
+ * also pauses the in-process peers that would have answered, and afterwards all timers fire at
+ * once.
  */
 import type { TimerHandle, Timers } from './clock.js';
 
-/** A standstill counts as so many milliseconds at most. */
+/** A pause of the process counts as this many milliseconds at most. */
 const stepMs = 250;
 
-/** Timers for limits on the silence of others: each delay is a RunDeadline. */
+/** Timers for timeouts of peers: each delay is a RunDeadline. */
 export function runTimers(timers: Timers): Pick<Timers, 'after'> {
   return { after: (delayMs, passed) => new RunDeadline(timers, delayMs, passed) };
 }

@@ -33,8 +33,8 @@ function isExecutable(path: string): boolean {
 }
 
 /**
- * Kills a process group if this process ends before it calls the result, even by SIGKILL: the
- * shell's input then ends without a line.
+ * Kills a process group if this process exits, even by SIGKILL, before it calls the returned
+ * function. A guard shell detects the exit as the end of its input.
  */
 function guardGroup(pid: number): () => void {
   const script = 'read line || kill -s KILL -- "-$0"';

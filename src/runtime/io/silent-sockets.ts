@@ -1,4 +1,4 @@
-/** Accepted sockets whose peer has yet to speak. */
+/** Accepted sockets that have received nothing yet. */
 import type { ByteSocket } from './byte-socket.js';
 
 /** The address of the other end, which a TLS socket shares with the socket below it. */
@@ -9,7 +9,7 @@ export function peerOf({ remoteAddress, remotePort }: ByteSocket): string {
 export class SilentSockets {
   readonly #byPeer = new Map<string, { readonly socket: ByteSocket; remove(): void }>();
 
-  /** `removed` is called when the socket is heard or closes. */
+  /** `removed` is called when the socket receives data or closes. */
   add(socket: ByteSocket, removed?: () => void): void {
     const peer = peerOf(socket);
     const remove = (): void => {

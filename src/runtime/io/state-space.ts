@@ -1,13 +1,13 @@
 /**
- * Space that is left free on a disk for the state. LevelDB takes some before it gives any back: a
- * compaction writes new tables, and only then deletes those that they replace.
+ * Disk space that is kept free for the state. LevelDB needs space in order to free space: a
+ * compaction writes new tables before it deletes the old ones.
  */
 import { codeOf, MiB } from '../base/index.js';
 import type { FileSystem, Space } from './file-system.js';
 
 /** One table with all that it overlaps one level below: about a dozen of 16 MiB. */
 const compactionBytes = 256 * MiB;
-/** A small file system is used up to this part; the state keeps its tables small there. */
+/** On a small file system only this fraction is kept free, and the state uses small tables. */
 const smallestPart = 1 / 8;
 /**
  * With small tables a compaction still takes the first level whole (10 MiB), and the tables above

@@ -34,8 +34,8 @@ export function writeWhole(
 }
 
 /**
- * readWhole for files that have copies elsewhere: false when the file ends before, or when the disk
- * cannot read it (EIO), which is damage like any other. Other errors are thrown.
+ * Like `readWhole`, for files that have copies elsewhere. Returns false if the file is too short or
+ * unreadable (EIO); both count as damage. Throws other errors.
  */
 export function readDamaged(
   file: FileHandle,

@@ -71,7 +71,7 @@ export interface LevelCalls {
    * returns that length; -1 if there is none, -2 if `read` is needed.
    */
   peek(level: number, memory: Uint8Array, keyBytes: number): number;
-  /** An entry without a key for each of the keys. */
+  /** Resolves with one entry for each key; the entries omit the keys. */
   read(level: number, keys: Uint8Array): Promise<Buffer>;
   /**
    * Writes a small batch synchronously and returns undefined, unless a compaction is due. Otherwise
@@ -79,7 +79,7 @@ export interface LevelCalls {
    */
   write(level: number, entries: Uint8Array): Promise<Buffer> | undefined;
   snapshot(level: number): number;
-  /** This and `end` do nothing where there is nothing left to close. */
+  /** `release` and `end` are idempotent. */
   release(level: number, snapshot: number): void;
   /** `to` is not in the range. Without a snapshot, the scan sees the store as it is now. */
   scan(

@@ -183,7 +183,7 @@ function sum(
   for (let i = whole; i < count; i++) sumByte(view, at + i, stride, i, group);
 }
 
-/** One byte of the lanes, `i`: of the last three in a shard. */
+/** Computes byte `i` of the lanes, for the up to three bytes after a shard's last whole word. */
 function sumByte(
   view: DataView,
   at: number,

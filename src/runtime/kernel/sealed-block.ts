@@ -28,7 +28,7 @@ const trailerBytes = 4;
 const sound: BlockSeal = { kind: 'sound' };
 const bad: BlockSeal = { kind: 'bad' };
 
-/** Puts the frame around a block whose fields are in their places. */
+/** Adds the header and the checksum to a block whose fields are already written. */
 export function sealBlock(kernel: Kernel, block: Uint8Array, format: BlockFormat): void {
   const view = viewOf(block);
   bufferOf(block).write(format.magic, 0, 'latin1');

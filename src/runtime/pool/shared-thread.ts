@@ -22,7 +22,7 @@ interface Running {
 export class ThreadUser {
   readonly #running: Running;
   readonly #left: () => void;
-  /** Whether this user loads the thread so much that later users get another one. */
+  /** Whether this user keeps the thread so busy that later users get another thread. */
   isBusy: () => boolean = () => false;
 
   constructor(running: Running, left: () => void) {
@@ -41,13 +41,13 @@ export class ThreadUser {
     return this.#running.words;
   }
 
-  /** Runs a task of the thread's own. */
+  /** Runs a task that is addressed to the thread as a whole. */
   async run<T>(task: string, argument: unknown): Promise<T> {
     await this.#running.started;
     return this.#running.thread.request<T>(task, argument);
   }
 
-  /** A part of the thread, to be opened. */
+  /** Creates a part of the thread; `open` must follow. */
   part(): ThreadPart {
     return this.#running.thread.part();
   }
@@ -108,7 +108,7 @@ export class SharedThread {
     const thread = new ResidentThread(this.#options);
     const words = new Int32Array(new SharedArrayBuffer(4 * (this.#options.wordsCount ?? 0)));
     const started = thread.start<null>(words);
-    // Every user awaits it.
+    // Each user awaits `started`, and gets the error there.
     started.catch(() => undefined);
     const running: Running = { thread, words, started, users: new Set(), ending: null };
     thread.onExit = () => {

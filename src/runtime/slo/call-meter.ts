@@ -1,7 +1,7 @@
 /**
  * Counts and times calls on the hot path. Every call is counted. Reading the clock and following a
- * promise would cost a cached read a tenth of its time, so above about 1,000 calls a second only
- * some are timed, and each stands for those that were left out.
+ * promise would add a tenth to a cached read, so above about 1,000 calls a second only a sample is
+ * timed, and each sample is weighted by the calls that were skipped.
  */
 import { codeOf } from '../base/index.js';
 import type { Clock, Timers } from '../io/index.js';
@@ -50,7 +50,7 @@ export function isGivenUp(kind: number, error: unknown): boolean {
   return unanswered.has(code);
 }
 
-/** Whether a node counts the attempt that it has refused with this error. */
+/** Whether this error ends the call, so that the node counts it. Otherwise the router retries. */
 export function endsCall(kind: number, error: unknown): boolean {
   const code = codeOf(error);
   // A router then reads each key by a cursor.
@@ -58,12 +58,14 @@ export function endsCall(kind: number, error: unknown): boolean {
   return !repeated.has(code) && !isGivenUp(kind, error);
 }
 
-/** A prime, so that samples do not fall in step with a pattern of calls. */
+/**
+ * The longest stride between samples. A prime, so that it does not align with a pattern of calls.
+ */
 const strideMax = 251;
-/** In each window so many calls of a kind are all timed; then strides grow with the count. */
+/** The first calls of a kind in each window are all timed; then the stride grows with the count. */
 const windowMs = 100;
 const timedCallsMin = 100;
-/** The calls after a window's last sample are not timed: this bounds their share. */
+/** Bounds the share of calls that follow a window's last sample, and are not timed. */
 const stridesOfWindowMin = 16;
 const kindCount = Object.keys(kinds).length;
 
@@ -100,10 +102,10 @@ export class CallMeter {
   #windowEndMs = Number.NEGATIVE_INFINITY;
   #hasTimer = false;
   readonly #sumsMs = new Float64Array(kindCount);
-  /** Calls that the last timed one stands for. */
+  /** The weight of the last sample: the number of calls that it represents. */
   readonly #weights = new Int32Array(kindCount);
 
-  /** `failures`: `reported` where the store calls `failed` itself, which costs successes nothing. */
+  /** With `failures: 'reported'` the store calls `failed` itself, so successes cost nothing. */
   constructor({ clock, timers }: CallMeterDeps, failures: 'followed' | 'reported') {
     this.#clock = clock;
     this.#timers = timers;
@@ -129,13 +131,13 @@ export class CallMeter {
       this.#observe(kind, this.#clock.monotonicMs() - beganMs, this.#weights[kind] as number);
   }
 
-  /** For a call whose length is up to its caller, as that of a stream. Returns the call. */
+  /** Counts a call without timing it, since its caller sets its duration, as with a stream. */
   count<T>(kind: KindNumber, call: Promise<T>): Promise<T> {
     this.#tally.add(kind, 1);
     return this.end(kind, untimed, call);
   }
 
-  /** `begin` for one attempt of a router. It counts nothing: `endAttempt` does. */
+  /** Like `begin`, for one attempt of a router. Only `endAttempt` counts it. */
   beginAttempt(kind: KindNumber): number {
     this.#tally.add(kind, -1);
     return this.begin(kind);
@@ -185,7 +187,7 @@ export class CallMeter {
     this.#tally.add(columns.failedCalls, 1);
   };
 
-  /** The error is the caller's own, whatever its code. */
+  /** Marks an error as the caller's fault, whatever its code. */
   excuse(error: object): void {
     this.#excused.add(error);
   }
@@ -231,7 +233,9 @@ export class CallMeter {
     return nowMs;
   }
 
-  /** Calls that are skipped read no clock, so they cannot tell that a burst has ended. */
+  /**
+   * A timer resets the strides: skipped calls read no clock, so they cannot detect a burst's end.
+   */
   readonly #endStrides = (): void => {
     for (const [kind, calls] of this.#skipped.entries()) this.#tally.add(kind, calls);
     this.#skipped.fill(0);

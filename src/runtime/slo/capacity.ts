@@ -29,7 +29,7 @@ export interface NodeCapacity {
 
 export interface CapacityLimit {
   readonly limit: 'disk_80' | 'disk_90' | 'disk_full' | 'event_loop';
-  /** The node that reaches it first. */
+  /** The node that reaches the limit first. */
   readonly node: number;
   /** 0: reached. Null: the history, which may be too short, has no trend towards it. */
   readonly days: number | null;
@@ -68,7 +68,7 @@ const dayMs = 86_400_000;
 /** Queues grow steeply above this share of an event loop's time. */
 const busyMax = 0.7;
 const diskLimits = { disk_80: 0.8, disk_90: 0.9, disk_full: 1 } as const;
-/** A trend needs so much history, and a cost so many calls. */
+/** The least history for a trend, and the least number of calls for a cost. */
 const trendMsMin = 120_000;
 const costCallsMin = 1_000;
 
@@ -114,7 +114,7 @@ export function capacityReport(
 /** The replicas of a shard, and the copies of the data at each node that answered. */
 function copiesOf({ answers, silent }: Measurements) {
   const all = answers.map(({ durability }) => durability);
-  // Nodes that do not tell their copies count the replicas of the metadata shard, too.
+  // Nodes that do not report their copies include the metadata shard in their count of replicas.
   const told = all.filter(({ copies }) => copies !== undefined);
   const replicas = Math.max(1, ...(told.length > 0 ? told : all).map(({ voters }) => voters));
   const untold = replicas - sumOf(told.map(({ copies = 0 }) => copies));
@@ -126,8 +126,8 @@ function copiesOf({ answers, silent }: Measurements) {
 }
 
 /**
- * The size of one copy at each step, from the nodes that have that step. So it stays as it is when
- * replicas move, or when a history begins later or has a gap.
+ * The size of one copy at each step, from the nodes that measured that step. It does not change
+ * when replicas move, or when a node's history begins later or has a gap.
  */
 function sizesOfCopy(
   steps: readonly UsageStep[],

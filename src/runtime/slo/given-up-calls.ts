@@ -1,6 +1,6 @@
 /**
- * Calls that a client gave up. No replica has answered them, so the client counts them and tells a
- * node. The counts wait while no node answers, and are sent once at most.
+ * Calls that a client abandoned. No replica has answered them, so the client counts them and
+ * reports them to a node. The counts are kept while no node answers, and are sent at most once.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -19,7 +19,10 @@ export class GivenUpCalls implements CallTimer {
   #timer: TimerHandle | null = null;
   #isClosed = false;
 
-  /** `reach` resolves when a node takes counts, and tries another one after it has rejected. */
+  /**
+   * `reach` resolves with a sender to some node. After a rejection, its next call tries another
+   * node.
+   */
   constructor(timers: Timers, reach: () => Promise<SendCounts>) {
     this.#timers = timers;
     this.#reach = reach;

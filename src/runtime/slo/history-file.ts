@@ -51,7 +51,7 @@ const sliceLength = 32_768;
 /** Slots of 5 seconds are not kept when the file is replaced. */
 const keptTiers = [1, 2];
 
-/** The caller makes one call at a time. Methods reject with the system's errors. */
+/** Invariant: the caller makes one call at a time. Methods reject with the system's errors. */
 export class HistoryFile {
   readonly #deps: HistoryFileDeps;
   /** Monotonic time of this process's last line. */

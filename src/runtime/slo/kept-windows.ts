@@ -11,7 +11,7 @@ export class KeptWindows {
   readonly #file: HistoryFile | null;
   readonly #clock: Clock;
   readonly #queue = new SerialQueue();
-  /** Has the spans of earlier processes, too, once `#loading` has resolved. */
+  /** Includes the spans of earlier processes once `#loading` has resolved. */
   #windows = new Windows();
   #loading: Promise<void> | null = null;
   /** Spans that are not in the file, oldest first; bounded by `save`. */
@@ -69,7 +69,7 @@ export class KeptWindows {
   }
 
   async #compact(file: HistoryFile): Promise<void> {
-    // A copy, since rounds go on while it is written. It includes the unsaved spans.
+    // Write a copy, since rounds continue meanwhile. It includes the unsaved spans.
     const copy = new Windows();
     copy.include(await this.windows());
     this.#unsaved = [];

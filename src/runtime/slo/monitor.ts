@@ -1,13 +1,13 @@
 /**
- * Measures one node or embedded store in rounds: probes its shards, and adds what happened since
- * the last round to the windows.
+ * Measures one node or embedded store in rounds. A round probes the shards, and adds the
+ * measurements since the last round to the windows.
  *
- * Availability is a share of time. A shard whose probe failed was down for the whole round;
- * otherwise it was down for the share of the round's calls that failed. Counting calls alone would
- * hide an outage, in which few of them arrive.
+ * Availability is a share of time. A shard whose probe failed was down for the whole round.
+ * Otherwise it was down for the share of the round's calls that failed. Counting calls alone would
+ * hide an outage, during which few calls arrive.
  *
- * A process that stands still observes nothing, like one that is stopped. The probe of a node then
- * finds out whether others served meanwhile; the callers of an embedded store stood still with it.
+ * A paused process observes nothing. After a pause, a node's probe shows whether other nodes served
+ * meanwhile. The callers of an embedded store were paused with it.
  */
 import { defaultObjectives, limits, type Objectives } from '../config/index.js';
 import type { HostMeter, TimerHandle, Timing } from '../io/index.js';
@@ -52,13 +52,15 @@ export interface SloMonitorDeps extends Timing {
   readonly events?: { record(level: 'warn', event: string, message: string): void } | undefined;
 }
 
-/** Monotonic times. It may have begun up to a round earlier. */
+/**
+ * A pause of this process, such as SIGSTOP, in monotonic time. It may have begun a round earlier.
+ */
 export interface Standstill {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** `probed`: the shards whose state is that of a probe; absent: all. */
+/** `probed` lists the shards whose state comes from a probe. If it is absent, all do. */
 export type ProbedStates = ShardStates & { readonly probed?: ReadonlySet<number> };
 
 /** Resolves within an interval, and never rejects; null while the node cannot probe. */
@@ -69,7 +71,7 @@ export class SloMonitor {
   readonly calls: CallMeter;
   readonly disk: DiskGauge | null;
   readonly probes = { success: 0, failure: 0 };
-  /** The last time in which the process did not run its timers. */
+  /** The latest pause of this process. */
   standstill: Standstill | null = null;
   readonly #deps: SloMonitorDeps;
   readonly #history: KeptWindows;
@@ -112,13 +114,13 @@ export class SloMonitor {
       this.#dueMs = clock.monotonicMs() + this.#roundMs;
       void this.#round(used);
     });
-    // A node answers its first scrape as fast as later ones.
+    // Load ahead, so that a node answers its first scrape as fast as later ones.
     if (saves === 'all') void Promise.all([this.#history.windows(), this.disk?.measure()]);
   }
 
   /**
-   * Adds a past outage of shards, without the part that an earlier process has judged: a node that
-   * has no majority runs, but cannot record that in a probe. Times are monotonic. Never rejects.
+   * Adds a past outage of shards, except the part that an earlier process has recorded. A node
+   * without a majority runs, but cannot probe. Times are monotonic. Never rejects.
    */
   async addOutage(shards: readonly number[], fromMs: number, toMs: number): Promise<void> {
     const windows = await this.#history.windows();
@@ -174,7 +176,7 @@ export class SloMonitor {
     await this.#save((tally) => tally.get(kinds.write) + tally.get(kinds.transaction) > 0);
   }
 
-  /** Lets other work run. A simulation has no history to sum up, and no real event loop. */
+  /** Yields to the event loop. Simulations skip that: they have no history and no real loop. */
   async #breathe(): Promise<void> {
     const { host, timers } = this.#deps;
     if (host !== undefined) await new Promise<void>((resolve) => timers.defer(resolve));
@@ -204,7 +206,10 @@ export class SloMonitor {
       await this.#save(({ calls }) => calls > 0);
   }
 
-  /** Judges the time until the missed round, and spreads the calls over all of it. */
+  /**
+   * After a pause: judges availability up to the missed round, and spreads calls over the whole
+   * time.
+   */
   #endStandstill(): void {
     const { clock, events } = this.#deps;
     const [fromMs, toMs] = [this.#dueMs, clock.monotonicMs()];
@@ -255,7 +260,7 @@ export class SloMonitor {
     return total;
   }
 
-  /** The round that has not ended. */
+  /** The span of the current round. */
   #open(total: Tally): TallySpan {
     const span = this.#unjudged(total);
     span.tally.include(this.#judged(span.tally, span.toMs - span.fromMs));
@@ -281,9 +286,9 @@ export class SloMonitor {
     return { fromMs, toMs, tally };
   }
 
-  /** The time of the shards in a round with these calls. */
+  /** Computes each shard's observed and failed time for a round with these calls. */
   #judged(round: Tally, observedMs: number): Tally {
-    // They may be of an earlier round, or a fault of their caller's network.
+    // Abandoned calls may belong to an earlier round, or be the fault of the client's network.
     const givenUp = round.get(columns.givenUpCalls);
     const failed = round.get(columns.failedCalls) - givenUp;
     const failedShare = failed === 0 ? 0 : failed / Math.max(failed, round.calls - givenUp);

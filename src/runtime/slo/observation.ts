@@ -16,7 +16,7 @@ export interface SloQuestion {
   readonly slotSeconds: number;
   /** Measures the folder now, however recently that was done. */
   readonly measuresData?: boolean;
-  /** Nodes that have just left a question unanswered; a client does not wait for them again. */
+  /** Nodes that have just failed to answer; a client does not wait for them again. */
   readonly silent?: Measurements['silent'];
 }
 
@@ -49,7 +49,7 @@ export interface NodeObservation {
 export interface Measurements {
   /** At least one. */
   readonly answers: readonly NodeObservation[];
-  /** Nodes that gave none. */
+  /** Nodes that did not answer. */
   readonly silent: readonly (SloWarning & { readonly node: number })[];
 }
 

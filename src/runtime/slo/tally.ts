@@ -20,7 +20,7 @@ export const columns = {
   busyMs: 7,
   diskSamples: 8,
   dataBytes: 9,
-  /** Those of the failed calls that no replica answered, as their routers report them. */
+  /** The failed calls that no replica answered, as their routers report them. */
   givenUpCalls: 10,
   /** At nodes: see Durability. */
   copiesSamples: 11,
@@ -106,7 +106,7 @@ export class Tally {
     return callKinds.reduce((sum, kind) => sum + this.get(kinds[kind]), 0);
   }
 
-  /** Shards with a value in this column of theirs, ascending. */
+  /** The shards that have a value in this column, ascending. */
   shardsWith(column: number): number[] {
     const shards: number[] = [];
     for (let shard = 0; shardAt(shard) < this.#values.length; shard++) {
@@ -144,8 +144,8 @@ export class Tally {
 }
 
 /**
- * The tally of a cluster. Calls add up, but all nodes watch the same shards in the same time. A
- * mean would dilute an outage by the nodes that were dead in it, so the longest time counts.
+ * The tally of a cluster. Calls add up, but times do not, since all nodes watch the same shards.
+ * The longest time counts: a mean would dilute an outage with the nodes that were down.
  */
 export function tallyOfNodes(nodes: readonly Tally[]): Tally {
   const all = nodes.reduce((sum, tally) => sum.include(tally), new Tally());

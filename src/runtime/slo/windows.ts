@@ -18,7 +18,7 @@ export interface TallySpan {
   readonly tally: Tally;
 }
 
-/** A slot knows the part of its step that was measured, so that the edge of a window is exact. */
+/** A slot stores which part of its step was measured, so that the edge of a window is exact. */
 interface WindowSlot {
   fromMs: number;
   toMs: number;

@@ -31,5 +31,5 @@ export interface Collected {
   readonly values: Iterable<SampleValue>;
 }
 
-/** Families by name. Each is read when its turn comes, so that no tick reads them all. */
+/** Families by name. Each is read lazily, so that no tick reads them all. */
 export type Scrape = ReadonlyMap<string, () => Collected>;

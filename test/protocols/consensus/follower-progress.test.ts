@@ -14,7 +14,7 @@ function progressAt(nextIndex: number, blocksMax = 3, bytesMax = 100): FollowerP
 test('one accept, then an answer: more follows when it is known where the logs agree', () => {
   const progress = progressAt(5);
   assert.ok(progress.hasRoom);
-  progress.sent(7, 10, 0, 1_000);
+  progress.recordSent(7, 10, 0, 1_000);
   assert.is(progress.nextIndex, 8);
   assert.is(progress.waitingSinceMs, 1_000);
   assert.not(progress.hasRoom);
@@ -28,27 +28,27 @@ test('one accept, then an answer: more follows when it is known where the logs a
 test('the window ends at a number of blocks, and at their bytes', () => {
   const byBlocks = progressAt(1, 2, 1_000);
   byBlocks.accepted(0, 0, 0);
-  byBlocks.sent(1, 1, 0, 0);
+  byBlocks.recordSent(1, 1, 0, 0);
   assert.ok(byBlocks.hasRoom);
-  byBlocks.sent(2, 1, 0, 0);
+  byBlocks.recordSent(2, 1, 0, 0);
   assert.not(byBlocks.hasRoom);
   byBlocks.accepted(1, 0, 5);
   assert.ok(byBlocks.hasRoom);
   assert.is(byBlocks.waitingSinceMs, 5, 'one is still under way');
   const byBytes = progressAt(1, 100, 10);
   byBytes.accepted(0, 0, 0);
-  byBytes.sent(1, 10, 0, 0);
+  byBytes.recordSent(1, 10, 0, 0);
   assert.not(byBytes.hasRoom);
 });
 
 test('a refusal goes back to what the member has; the same one again moves nothing', () => {
   const progress = progressAt(20);
   progress.accepted(19, 0, 0);
-  progress.sent(20, 1, 0, 3);
+  progress.recordSent(20, 1, 0, 3);
   progress.refused(8);
   assert.equal([progress.state, progress.nextIndex], ['probe', 8]);
   assert.ok(progress.hasRoom);
-  progress.sent(20, 1, 0, 4);
+  progress.recordSent(20, 1, 0, 4);
   progress.refused(8);
   assert.is(progress.nextIndex, 21);
   assert.not(progress.hasRoom, 'what was sent is still waited for');
@@ -58,8 +58,8 @@ test('a refusal goes back to what the member has; the same one again moves nothi
 
 test('a member that waits for a snapshot has no room until it has what the log begins with', () => {
   const progress = progressAt(3);
-  progress.snapshot(11);
-  progress.sent(2, 0, 0, 50);
+  progress.awaitSnapshot(11);
+  progress.recordSent(2, 0, 0, 50);
   assert.not(progress.hasRoom);
   progress.refused(1);
   assert.equal([progress.state, progress.waitingSinceMs], ['snapshot', never]);
@@ -71,8 +71,8 @@ test('a member that waits for a snapshot has no room until it has what the log b
 
 test('a member that refuses, and has what is before the log, needs no snapshot', () => {
   const progress = progressAt(3);
-  progress.snapshot(11);
-  progress.sent(2, 0, 0, 50);
+  progress.awaitSnapshot(11);
+  progress.recordSent(2, 0, 0, 50);
   progress.refused(10);
   assert.is(progress.state, 'snapshot');
   progress.refused(11);
@@ -81,8 +81,8 @@ test('a member that refuses, and has what is before the log, needs no snapshot',
 
 test('the answer to an earlier round leaves the later one open: it is asked again', () => {
   const progress = progressAt(5);
-  progress.sent(4, 0, 1, 10);
-  progress.sent(4, 0, 2, 11);
+  progress.recordSent(4, 0, 1, 10);
+  progress.recordSent(4, 0, 2, 11);
   progress.accepted(4, 1, 12);
   assert.is(progress.waitingSinceMs, 12, 'a read waits for round 2');
   progress.accepted(4, 2, 13);
@@ -111,7 +111,7 @@ test('rounds and matches never fall, and the window is never overrun', () => {
       let [match, round, sentTo] = [0, 0, 0];
       for (const { type, value } of events) {
         if (type === 'sent' && progress.hasRoom) {
-          progress.sent(progress.nextIndex + value - 1, 10, 0, 1);
+          progress.recordSent(progress.nextIndex + value - 1, 10, 0, 1);
           sentTo = Math.max(sentTo, progress.nextIndex - 1);
         } else if (type === 'accepted') progress.accepted(Math.min(value, sentTo), value, 1);
         else if (type === 'refused') progress.refused(value);
