@@ -29,7 +29,7 @@ const acceptor: readonly SimulatedBug[] = [
     ],
     [
       `if (this.#ballot !== state.promised) {
-            this.#owes = false;
+            this.#owesAnswer = false;
             return;
         }`,
       '',

@@ -37,3 +37,18 @@ export function nodeOf(ballot: Ballot): number {
 export function ballotAbove(ballot: Ballot, priority: number, node: number): Ballot {
   return ballotOf(epochOf(ballot) + 1, priority, node);
 }
+
+/** Epochs by which the ceiling rises. */
+const stepEpochs = 1_024;
+
+/**
+ * The ballot ceiling (docs/CONSENSUS.md, Durability) is stored in the superblock, and is above
+ * every promise of the node. A replica whose journal has lost records promises the ceiling, and so
+ * breaks no lost promise. It rises in steps, so that few elections wait for the superblock.
+ * Returns the ceiling that must be durable before `ballot` may be promised.
+ */
+export function ceilingFor(ballot: Ballot): Ballot {
+  const epoch = (Math.floor(epochOf(ballot) / stepEpochs) + 1) * stepEpochs;
+  assert(epoch <= epochMax, 'ballots are not used up');
+  return ballotOf(epoch, 0, 1);
+}

@@ -4,14 +4,7 @@
  * commits are in order; a replica sends only durable state. May import: base, config, io,
  * telemetry, kernel.
  */
-export {
-  type Ballot,
-  ballotAbove,
-  ballotOf,
-  epochOf,
-  nodeOf,
-} from './ballot.js';
-export { ceilingFor } from './ballot-ceiling.js';
+export { type Ballot, ballotAbove, ballotOf, ceilingFor, epochOf, nodeOf } from './ballot.js';
 export type { ClusterView } from './cluster-view.js';
 export { type ConnectivityTiming, connectivityTiming } from './connectivity.js';
 export { ConsensusMeter } from './consensus-meter.js';

@@ -17,7 +17,6 @@ export {
   viewOf,
   writeU64,
 } from './bytes.js';
-export { Deferred } from './deferred.js';
 export {
   codeOf,
   type ErrorCode,
@@ -33,12 +32,9 @@ export { escapedCharacter, escapedLine, steeringCharacters } from './escaped-lin
 export { type EventDetails, type EventLevel, eventLevels, type ThemisEvent } from './event.js';
 export { decodeFileSlices, decodeFileText } from './file-text.js';
 export { groupBy } from './group-by.js';
-export { inLanes } from './in-lanes.js';
 export { isoTimeOf } from './iso-time.js';
 export { KeyOrder } from './key-order.js';
 export { lowerBound } from './lower-bound.js';
-export { SerialQueue } from './serial-queue.js';
+export { Deferred, inLanes, SerialQueue, untilAborted, Waiters } from './promises.js';
 export { Undo } from './undo.js';
 export { alignUp, GiB, KiB, MiB } from './units.js';
-export { untilAborted } from './until-aborted.js';
-export { Waiters } from './waiters.js';

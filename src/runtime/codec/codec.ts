@@ -2,7 +2,8 @@
  * Encodes and decodes a value. Composite codecs write their parts in sequence. Decoded values are
  * copies.
  */
-import type { BodyReader } from './body-reader.js';
+
+import { ByteReader } from '../base/index.js';
 import type { BodyWriter } from './body-writer.js';
 
 /** `Written` may be wider than the type that is read, such as a readonly list. */
@@ -144,4 +145,15 @@ export function kindsOf<T extends { readonly kind: string }>(
       return codec.read(body);
     },
   };
+}
+
+export type BodyReader = ByteReader<Buffer>;
+
+export function bodyReader(bytes: Buffer = Buffer.alloc(0)): BodyReader {
+  return new ByteReader('A message', bytes);
+}
+
+/** A view retains its whole buffer, so one that covers less than a quarter of it is copied. */
+export function retainable(view: Buffer): Buffer {
+  return view.length * 4 >= view.buffer.byteLength ? view : Buffer.from(view);
 }

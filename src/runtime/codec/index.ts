@@ -2,15 +2,16 @@
  * codec: values as bytes, for the bodies of messages and for records.
  *
  *   body-writer   writes numbers and bytes in sequence
- *   body-reader   reads them back
  *   codec         pairs of a writer and a reader, and their composition
  *
  * May import: base.
  */
-export { type BodyReader, bodyReader, retainable } from './body-reader.js';
+
 export { BodyWriter, bodyOf, jsonBody } from './body-writer.js';
 export {
   allOf,
+  type BodyReader,
+  bodyReader,
   bytes,
   type Codec,
   fields,
@@ -20,6 +21,7 @@ export {
   lastBytes,
   listOf,
   orNull,
+  retainable,
   text,
   varint,
   varintOrNull,

@@ -6,6 +6,7 @@
  * sfc32 (Chris Doty-Humphrey, PractRand) has 128 bits of state, one 32-bit counter among them,
  * so its period is at least 2^32, and no operation leaves 32-bit integers. Not for secrets.
  */
+import { randomBytes } from 'node:crypto';
 import { assert } from '../base/index.js';
 import type { Random, RandomStream } from './random.js';
 
@@ -92,4 +93,9 @@ class Sfc32Stream implements RandomStream {
       }
     }
   }
+}
+
+/** Seeds itself from the operating system. For jitter and identifiers of files; not for secrets. */
+export function systemRandom(): Random {
+  return seededRandom(randomBytes(8).readBigUInt64LE());
 }

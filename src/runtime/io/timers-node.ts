@@ -1,4 +1,6 @@
 /** Node's timers, unreferenced: a pending timer does not keep the process alive. */
+
+import { assert } from '../base/index.js';
 import type { Timers } from './clock.js';
 import {
   clearInterval,
@@ -7,7 +9,6 @@ import {
   setInterval,
   setTimeout,
 } from './real-timers.js';
-import { checkDelay, checkPeriod } from './timer-delay.js';
 
 const holdMs = 60_000;
 
@@ -33,4 +34,16 @@ export function nodeTimers(): Timers {
     },
     defer: setImmediate,
   };
+}
+
+/** Node fires longer timers at once (after 1 ms), so they are refused: about 24.8 days. */
+const timerMsMax = 2 ** 31 - 1;
+
+export function checkDelay(delayMs: number): void {
+  assert(delayMs >= 0 && delayMs <= timerMsMax, 'a delay is from 0 to timerMsMax');
+}
+
+/** A period below Node's resolution would keep a manual clock from advancing. */
+export function checkPeriod(periodMs: number): void {
+  assert(periodMs >= 1 && periodMs <= timerMsMax, 'a period is from 1 ms to timerMsMax');
 }

@@ -19,8 +19,6 @@
 export type { LevelCalls } from './addon.js';
 export { Coder } from './coder.js';
 export type { CodingKernel } from './coding-kernel.js';
-export { loadFileLock } from './file-lock.js';
-export { loadFileSystem } from './file-system.js';
 export {
   type FragmentReads,
   type FragmentRow,
@@ -33,9 +31,8 @@ export {
 } from './fragment-reads.js';
 export type { Kernel } from './kernel.js';
 export { type LoadedKernel, loadKernel } from './load.js';
+export { loadDiscard, loadFileLock, loadFileSystem, loadLevelCalls } from './load-calls.js';
 export { type LoadedCodingKernel, loadCodingKernel } from './load-coding.js';
-export { loadDiscard } from './load-discard.js';
-export { loadLevelCalls } from './load-level.js';
 export { naiveKernel } from './naive.js';
 export { naiveCoding } from './naive-coding.js';
 export { portableKernel } from './portable.js';

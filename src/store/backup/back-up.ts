@@ -33,8 +33,7 @@ import {
 import { givingUp, workFolderOf } from '../core/index.js';
 import { BackupPlace } from './backup-place.js';
 import { backupName, CopiedValues } from './copied-values.js';
-import { EntryDigest } from './entry-digest.js';
-import { digestOf, isCopyOf, Mirror } from './mirror.js';
+import { digestOf, EntryDigest, isCopyOf, Mirror } from './mirror.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 import {
   abortableSource,

@@ -9,7 +9,6 @@ import { asInternal, BlobReference, isReserved, type KeyRange } from '../../stor
 import { type PublicStore, StreamSource } from '../contract/index.js';
 import { BatchWriter, type WriteBatch } from './batch-writer.js';
 import { type CopiedValues, identityOf } from './copied-values.js';
-import { EntryDigest } from './entry-digest.js';
 import { type BackupEntry, EntryReader, type PageSize, wholeValues } from './entry-reader.js';
 import type { MirrorProgress } from './pace.js';
 import { dataOf, dataRange, type RestoreSource, readsWhole, unlessLost } from './restore-source.js';
@@ -186,4 +185,21 @@ export async function digestOf(
   });
   await reader.readAll();
   return digest.end();
+}
+
+export class EntryDigest {
+  readonly #hash = createHash('sha256');
+  readonly #lengths = Buffer.alloc(16);
+
+  /** For a large value, `value` is its identity as a string. `expiresMs` is 0 without a TTL. */
+  add(key: Uint8Array, value: Uint8Array | string, expiresMs: number): void {
+    this.#lengths.writeUInt32LE(key.length, 0);
+    this.#lengths.writeInt32LE(typeof value === 'string' ? -1 : value.length, 4);
+    this.#lengths.writeDoubleLE(expiresMs, 8);
+    this.#hash.update(this.#lengths).update(key).update(value);
+  }
+
+  end(): string {
+    return this.#hash.digest('hex');
+  }
 }

@@ -4,7 +4,7 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ceilingFor } from '../../../src/protocols/consensus/ballot-ceiling.js';
+import { ceilingFor } from '../../../src/protocols/consensus/ballot.js';
 import { joined } from '../../../src/protocols/consensus/entry-block.js';
 import {
   blockOf,

@@ -1,7 +1,7 @@
 /** Which configurations lock through the addon. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadFileLock } from '../../../src/runtime/kernel/file-lock.js';
+import { loadFileLock } from '../../../src/runtime/kernel/load-calls.js';
 import { addonFile } from './addon-file.js';
 
 test('the addon locks files on Linux, unless a kernel is forced that leaves it alone', () => {

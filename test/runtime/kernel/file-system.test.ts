@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB } from '../../../src/runtime/base/index.js';
-import { loadFileSystem } from '../../../src/runtime/kernel/file-system.js';
+import { loadFileSystem } from '../../../src/runtime/kernel/load-calls.js';
 import { withSmallDisk } from '../../crash/small-disk.js';
 import { addonFile } from './addon-file.js';
 

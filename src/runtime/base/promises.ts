@@ -1,0 +1,92 @@
+/** Small tools for promises: settling from outside, waiting, queueing, bounded concurrency. */
+import { ThemisError } from './errors.js';
+
+const ignore = (): void => undefined;
+
+/** A promise that is settled from outside. Its rejection never counts as unhandled. */
+export class Deferred<T = void> {
+  resolve: (value: T) => void = ignore;
+  reject: (error: unknown) => void = ignore;
+  readonly promise: Promise<T> = new Promise((resolve, reject) => {
+    this.resolve = resolve;
+    this.reject = (error) => {
+      this.promise.catch(ignore);
+      reject(error);
+    };
+  });
+}
+
+/** A condition variable for promises. */
+export class Waiters {
+  #resolves: (() => void)[] = [];
+
+  /** Resolves with the next `wake`. */
+  wait(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#resolves.push(resolve);
+    });
+  }
+
+  wake(): void {
+    if (this.#resolves.length === 0) return;
+    const resolves = this.#resolves;
+    this.#resolves = [];
+    for (const resolve of resolves) resolve();
+  }
+}
+
+/** Runs tasks one at a time: each starts when the previous one has resolved or rejected. */
+export class SerialQueue {
+  #last: Promise<unknown> = Promise.resolve();
+
+  take<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#last.then(work);
+    // The caller gets the failure.
+    this.#last = done.catch(() => undefined);
+    return done;
+  }
+
+  /** Resolves when all tasks queued so far have ended. */
+  async ended(): Promise<void> {
+    await this.#last;
+  }
+}
+
+/**
+ * Calls `work` with 0 to count - 1 in order, at most `lanes` calls at a time. After a failure it
+ * starts no further call, waits for the running ones and throws the first failure.
+ */
+export async function inLanes(
+  count: number,
+  lanes: number,
+  work: (index: number) => Promise<void>,
+): Promise<void> {
+  let next = 0;
+  const failures: unknown[] = [];
+  const lane = async (): Promise<void> => {
+    while (next < count) {
+      const index = next;
+      next += 1;
+      try {
+        await work(index);
+      } catch (error) {
+        failures.push(error);
+        next = count;
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: Math.min(count, lanes) }, lane));
+  if (failures.length > 0) throw failures[0];
+}
+
+/**
+ * Waits for work that cannot be cancelled. Rejects with THEMIS_ABORTED if the signal fires first.
+ */
+export function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(new ThemisError('THEMIS_ABORTED', 'interrupted'));
+    if (signal.aborted) abort();
+    signal.addEventListener('abort', abort, { once: true });
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
+  });
+}

@@ -1,0 +1,31 @@
+/** Loaders of the addon's calls that are no arithmetic: LevelDB, file locks, quotas, memory. */
+
+import { type FileLockCall, type FileSystem, nodeFileSystem } from '../io/index.js';
+import type { Addon, LevelCalls } from './addon.js';
+import { findAddon } from './find-addon.js';
+import { needsNoAddon } from './load.js';
+
+/** Null without an addon, or if `force` names a kernel that must not load it. */
+function addonFor(force: string | undefined): Addon | null {
+  return force !== undefined && needsNoAddon(force) ? null : findAddon(undefined).addon;
+}
+
+export function loadLevelCalls(force: string | undefined): LevelCalls | null {
+  return addonFor(force)?.level ?? null;
+}
+
+export function loadFileLock(force: string | undefined): FileLockCall | null {
+  return addonFor(force)?.fileLock ?? null;
+}
+
+/** Without the addon, the file system lacks quotas and `allocate`. */
+export function loadFileSystem(force: string | undefined): FileSystem {
+  const { subvolume, userQuotas, allocate } = addonFor(force) ?? {};
+  const hasCalls = subvolume !== undefined && userQuotas !== undefined;
+  return nodeFileSystem(hasCalls ? { subvolume, userQuotas } : null, allocate);
+}
+
+/** Returns a function that frees the pages of a view, and leaves its contents undefined. */
+export function loadDiscard(force: string | undefined): (bytes: Uint8Array) => void {
+  return addonFor(force)?.discard ?? (() => undefined);
+}
