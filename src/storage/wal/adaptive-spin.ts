@@ -9,7 +9,7 @@ export class AdaptiveSpin {
   #misses = 0;
   #skip = 0;
 
-  /** Whether to spin this time; `ended` must follow when it does. */
+  /** Whether to spin this time. If true, the caller must call `ended` afterwards. */
   isDue(): boolean {
     if (this.#skip === 0) return true;
     this.#skip--;

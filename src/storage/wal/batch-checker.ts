@@ -20,7 +20,7 @@ export class BatchChecker {
   readonly sound: Uint8Array;
   /** Number of leading records whose headers are verified. */
   known = 0;
-  /** Known records before the first one with a damaged payload. */
+  /** Number of leading records whose headers and payloads are both verified. */
   intact = 0;
   /** The chain value after the known records. */
   chain = 0;

@@ -29,9 +29,9 @@ export interface Damage {
   readonly what: string;
   /** Damaged records with a good header. */
   readonly known: readonly RecordName[];
-  /** Every record that this damage may have cost, `known` included. */
+  /** Every record that this damage may have destroyed, including `known`. */
   readonly lost: readonly LostRange[];
-  /** May there be lost records of streams that `lost` does not name? */
+  /** True if streams that `lost` does not list may have lost records too. */
   readonly blind: boolean;
 }
 
@@ -44,7 +44,7 @@ export interface StreamRange {
 interface OpenRange {
   firstIndex: number;
   lastIndex: number;
-  /** Blind damages that were found before the stream was last seen. */
+  /** Number of `blind` damages that had been found when the stream was last seen. */
   blindSeen: number;
 }
 
@@ -66,17 +66,17 @@ export class DamageLedger {
     return this.#range.blindSeen < this.#blind.length;
   }
 
-  /** A record with a good header, intact or named in a damage. */
+  /** Registers a record with a valid header, whether or not its payload is intact. */
   see(stream: number, index: number): void {
     if (stream !== this.#stream) this.#switchTo(stream, index);
     const range = this.#range;
     if (range.blindSeen < this.#blind.length) this.#closeGap(stream, range, index);
-    // The chain is intact here: the writer made this jump (restartStream).
+    // The chain is intact, so the writer skipped indexes on purpose (restartStream).
     else if (index !== range.lastIndex + 1) range.firstIndex = index;
     range.lastIndex = index;
   }
 
-  /** Before all other calls: records that are in the log, and are not read. */
+  /** Registers records that the scan skips. Must precede all other calls. */
   assume(stream: number, { firstIndex, lastIndex }: StreamRange): void {
     this.#switchTo(stream, firstIndex);
     this.#range.lastIndex = lastIndex;

@@ -8,7 +8,7 @@ export interface Identity {
   readonly clusterId: Uint8Array;
   /** 16 random bytes of this node alone. */
   readonly nodeId: Uint8Array;
-  /** Of a replica's state and snapshots; those that 0.1.0b wrote do not name it. */
+  /** The replica's group, in its state and snapshots. Absent from files of 0.1.0b. */
   readonly group?: number | undefined;
 }
 

@@ -56,7 +56,7 @@ export class MarkMaker {
   }
 }
 
-/** Can the bytes at `at`, which are not a valid batch, only be this mark? */
+/** Whether the invalid batch at `at` can only be a damaged copy of this mark. */
 export function isDamagedMark(bytes: Uint8Array, at: number, mark: Uint8Array): boolean {
   let wrong = 0;
   for (let i = 0; i < markBytes; i++) if (bytes[at + i] !== mark[i]) wrong++;

@@ -24,7 +24,7 @@ import { StreamIndexes } from './stream-indexes.js';
 import { openInMode, type SyncMode, syncModes } from './sync-mode.js';
 import type { LentTail, TailLoan } from './tail-loan.js';
 
-/** A longer write takes so long that the wake-ups do not matter. */
+/** Above this size the write takes so long that the saved wake-ups do not matter. */
 const batchBytesMax = 128 * KiB;
 
 export interface InlineCommitDeps {
@@ -35,7 +35,7 @@ export interface InlineCommitDeps {
   /** The data folder. */
   readonly directory: string;
   readonly kernel: Kernel;
-  /** Has the origin of the log thread's clock. */
+  /** Must have the same origin as the log thread's clock. */
   readonly clock: Clock;
   /** Used only while the tail is borrowed, so it may be the log thread's. */
   readonly meter: LogMeter;
@@ -79,7 +79,7 @@ export class InlineCommit {
     }
   }
 
-  /** Closes the segment, which would keep its disk space if it were deleted. */
+  /** Closes the segment: an open file keeps its disk space after it is deleted. */
   release(): void {
     // The log thread has the file open too, and gets the errors of delayed writes.
     void outcomeOf(() => this.#segment?.handle.close());

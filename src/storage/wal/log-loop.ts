@@ -62,7 +62,7 @@ const spaceMsMin = 10;
 const spaceMsMax = 1_000;
 /** Time between two checks that the folder is still in its place; each takes two system calls. */
 const placeMs = 10;
-/** More than all programs together write to a disk in a millisecond. */
+/** Upper bound on the bytes that all programs together write to a disk in a millisecond. */
 const filledBytesMax = 64 * MiB;
 
 export class LogLoop {
@@ -118,15 +118,15 @@ export class LogLoop {
     }
   }
 
-  /** After a step that worked: lets the event loop write until the next periodic check is due. */
+  /** After a successful step: lets the event loop write until the next periodic check is due. */
   lend(): void {
     const untilMs = Math.min(this.#placeDueMs, this.#spaceDueMs);
     this.#loan?.offer(this.#writer.tail, untilMs, this.#placeChecks);
   }
 
   /**
-   * Ends `lend`; the writer must not write, sync or close before. Throws THEMIS_LOG_FAILED if a
-   * write of the event loop has failed for good.
+   * Ends `lend`; until then the writer must not write, sync or close. Throws THEMIS_LOG_FAILED if a
+   * write of the event loop has failed permanently.
    */
   reclaim(): void {
     if (this.#loan?.reclaim() !== true) return;
@@ -231,7 +231,7 @@ export class LogLoop {
   fail(): void {
     // The first failure is the one that is reported.
     void outcomeOf(() => this.reclaim());
-    // The next write must report the failure, and not that there is no space.
+    // The next write must report the failure, not a lack of space.
     this.accept();
     this.#end(logPhases.failed);
   }
@@ -293,8 +293,8 @@ export class LogLoop {
   }
 
   /**
-   * The published position, as soon as it is no longer `seen` or the producer has stopped
-   * appending.
+   * Waits until the published position passes `seen` or the producer stops appending; returns that
+   * position.
    */
   #awaitMore(seen: number, untilMs: number): number {
     for (;;) {

@@ -13,7 +13,7 @@ export interface LogTail {
   /** Where in the segment the next batch goes. */
   readonly offset: number;
   readonly chain: number;
-  /** Of the next batch. */
+  /** Number of the next batch. */
   readonly batchNumber: number;
   readonly syncedPosition: number;
   /** The segments before the current one, oldest first. */
@@ -23,8 +23,8 @@ export interface LogTail {
   /** Last indexes in the whole log, where the next records must follow; none after damage. */
   readonly lastIndexes: ReadonlyMap<number, number>;
   /**
-   * Of a log that lost its end: the position that it had reached. The first batch begins a segment
-   * after it, so that every later start detects the gap. Until then the lost files can be put back.
+   * Set if the log lost its end: the position it had reached. The next batch starts a segment after
+   * it, so every later start detects the gap. Until then the lost files can be put back.
    */
   readonly lostUpTo?: number;
   /** The log lost its end, or damage hides it: `offset` is not where it had ended. */

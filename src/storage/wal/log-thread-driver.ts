@@ -24,7 +24,7 @@ export class LogThreadDriver implements LogDriver {
   readonly #failure: Promise<unknown>;
   #preparing: Promise<void> = Promise.resolve();
 
-  /** `words`: the control block that wakes the thread, where it is not that of the log. */
+  /** `words`: the control block that wakes the thread. Default: the log's own. */
   constructor(
     thread: ThreadPart,
     control: Int32Array,

@@ -30,7 +30,7 @@ import { spaceLevels } from './space-plan.js';
 const idleMs = 20;
 /** How long until a call that lacked space, descriptors or memory is repeated. */
 const retryMs = 100;
-/** A log that can write nothing for longer refuses new records, also those that delete. */
+/** A log that is blocked for longer than this refuses new records, even deletes. */
 const blockedMs = 1_000;
 /**
  * Bytes written before the next files are prepared, so that a briefly opened store prepares none.
@@ -73,7 +73,7 @@ export class LogThread implements LogInThread {
   #idleSinceMs: number | null = null;
   #spareWanted = false;
   #sequence: number;
-  /** The current segment at the time when the file under preparation was lent. */
+  /** The segment that was current when the file being prepared was lent. */
   #lentSequence = 0;
   #dirtySinceMs = 0;
   #dirty = false;
@@ -138,7 +138,7 @@ export class LogThread implements LogInThread {
     this.#idleSinceMs = null;
     if (this.#deps.buffered) this.#syncIfDue();
     if (result.isSpaceLow && this.#shortage === null) this.#noteShortage(lowSpace());
-    // A buffered write of the event loop needs a sync that is still to come.
+    // A buffered write by the event loop still needs its periodic sync.
     if (this.#shortage === null && this.#dirty === this.#deps.buffered) this.#deps.loop.lend();
     this.#keepSpares(result.bytes);
     if (this.#hasRequests()) this.#serveRequests();
@@ -321,7 +321,7 @@ export class LogThread implements LogInThread {
     return true;
   }
 
-  /** Proves the last batch synced. */
+  /** Writes an idle mark, which proves that the last batch was synced. */
   fallIdle(): void {
     this.#deps.loop.reclaim();
     if (this.#shortage !== null) return;
@@ -353,7 +353,7 @@ export class LogThread implements LogInThread {
     else if (isLasting) loop.refuseForResources();
   }
 
-  /** Deletes can continue, and puts, too, if only descriptors or memory were missing. */
+  /** Accepts deletes again, and puts too if only descriptors or memory were short. */
   #unblocked(): void {
     if (this.#isShortageOfSpace) this.#deps.loop.refuse(spaceLevels.deletesOnly);
     this.#resourcesReturned();

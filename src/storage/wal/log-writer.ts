@@ -50,7 +50,7 @@ export interface LogWriterStatus {
   readonly position: number;
   readonly syncedPosition: number;
   readonly segments: number;
-  /** Without the short ones at the start of the log. */
+  /** Number of segments, excluding the short ones at the start of the log. */
   readonly longSegments: number;
   readonly spares: number;
   readonly ballast: 'kept' | 'released';
@@ -87,9 +87,9 @@ export class LogWriter {
   #recordsEnd = 0;
   /** Sealed bytes in the staging memory that are not completely written yet. */
   #unwrittenBytes = 0;
-  /** The next segment may already be named, so the current one accepts no more batches. */
+  /** The next segment may already have its name, so the current one accepts no more batches. */
   #isRotating = false;
-  /** See LogTail; 0 when there is no gap to leave. */
+  /** See LogTail.lostUpTo; 0 if the log did not lose its end. */
   readonly #lostUpTo: number;
 
   /** `tail` comes from recoverLog. Throws THEMIS_IO when the segment cannot be opened. */
@@ -277,8 +277,8 @@ export class LogWriter {
   }
 
   /**
-   * Makes a higher ballot ceiling durable in the superblock; returns the one in force. Until it
-   * returned a restart might find either, so nothing may be promised above the old one.
+   * Persists a higher ballot ceiling in the superblock; returns the effective ceiling. Until this
+   * returns, a restart may find either value, so nothing may be promised above the old ceiling.
    */
   raiseBallotCeiling(ballotCeiling: number): number {
     const { fileSystem, directory, kernel } = this.#deps;
@@ -293,7 +293,7 @@ export class LogWriter {
     return this.#attempt(() => this.#store.prepare(), 'prepare');
   }
 
-  /** The plan that was adopted last. */
+  /** The current space plan. */
   get spacePlan(): SpacePlan {
     return this.#store.plan;
   }
@@ -314,7 +314,7 @@ export class LogWriter {
   }
 
   /**
-   * Whether the next segment will be needed soon. While segments still grow, none is made early.
+   * Whether to prepare a spare: always at full segment size, else once the segment is half used.
    */
   get isSpareDue(): boolean {
     return this.#fileBytes >= this.#store.fullBytes || 2 * this.#offset > this.#fileBytes;
@@ -507,7 +507,7 @@ export class LogWriter {
     }
   }
 
-  /** The failure for the caller. It ends the log, unless it is transient. */
+  /** Returns the error to throw. Ends the log unless the failure is transient. */
   #failed(error: unknown, purpose: 'write' | 'prepare' = 'write'): ThemisError {
     if (isThemisError(error, 'THEMIS_LOG_FAILED')) return error;
     const failure = systemFailure(`Writing the log at ${this.#store.path(this.#sequence)}`, error);
@@ -545,8 +545,8 @@ function failedEarlier(cause: unknown): ThemisError {
 }
 
 /**
- * Throws THEMIS_FOLDER_INVALID when the path of the open file leads elsewhere: all later files
- * would be made in another store.
+ * Throws THEMIS_FOLDER_INVALID if the open file's path now names another file: all later files
+ * would be created in another store.
  */
 function requireInPlace(file: FileHandle): void {
   if (file.isNamed()) return;

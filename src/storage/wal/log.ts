@@ -26,8 +26,8 @@ export interface LogListener {
 /** A long tick publishes its appends after this many records. */
 const publishRecords = 32;
 /**
- * A writer counts as alone from this many appends in a row that found nothing in flight. The first
- * of many writers finds nothing either, and an inline write would keep the others out of its batch.
+ * A writer counts as alone after this many consecutive appends with nothing in flight. The first of
+ * many writers finds nothing too, and an inline write would keep the others out of its batch.
  */
 const loneAppendsMin = 2;
 
@@ -124,7 +124,7 @@ export class Log {
   /** Called when records arrive at a level above `ok`, and repeatedly at the level `blocked`. */
   onFull: () => void = () => undefined;
 
-  /** Whether the state waits for space: then deletes alone are accepted. */
+  /** Whether the state is waiting for disk space; only deletes are accepted meanwhile. */
   isStateFull: () => boolean = () => false;
 
   set listener(listener: LogListener) {
@@ -346,7 +346,7 @@ export class Log {
 
   #watch(): void {
     if (this.#watching || this.#inFlight.size === 0) return;
-    // Records that found no space stay in flight for good.
+    // Records that could not be written for lack of space stay in flight forever.
     if (Atomics.load(this.#control, logWords.phase) === logPhases.stopped) return;
     this.#watching = true;
     this.#driver.watch(this.#durable, () => {

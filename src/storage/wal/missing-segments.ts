@@ -1,21 +1,21 @@
 /**
- * Segments that are missing, and those that return after the log has gone on without them.
+ * Handles missing segments, and segments that reappear after the log has continued without them.
  *
- * A missing segment may be put back until its owner gives it up. An empty file
- * `<first>-<last>.lost` in the log's folder records that for good: a log with such files never uses
- * a sequence twice. A segment that is *superseded* gets the ending `.superseded`, and is not read.
+ * A missing segment may be put back until the operator accepts its loss. An empty file
+ * `<first>-<last>.lost` in the log's folder records that permanently: a log with such files never
+ * reuses a sequence. A *superseded* segment gets the suffix `.superseded` and is not read.
  */
 import type { FileSystem } from '../../runtime/io/index.js';
 import { logDirectory } from './reserve.js';
 import { segmentName } from './segment.js';
 
-/** Sequences, both included. */
+/** An inclusive range of segment sequences. */
 export interface SegmentRange {
   readonly first: number;
   readonly last: number;
 }
 
-/** The sequences from `first` to `last` that `present`, which ascends, lacks. */
+/** The ranges from `first` to `last` that are missing from `present`, which must be sorted. */
 export function gapsOf(present: readonly number[], { first, last }: SegmentRange): SegmentRange[] {
   const gaps: SegmentRange[] = [];
   let next = first;
@@ -35,7 +35,7 @@ export function missingText(ranges: readonly SegmentRange[]): string {
   return `${names.join(', ')} ${isOne ? 'is' : 'are'} missing`;
 }
 
-/** Durable when it returns, and may be repeated. Throws the system's errors. */
+/** Durably records the segments as lost. Idempotent. Throws the system's errors. */
 export function giveUpSegments(
   fileSystem: FileSystem,
   directory: string,
@@ -77,8 +77,8 @@ export function withoutRanges(
 }
 
 /**
- * Those of the ascending `sequences` that belong to the log. Retired ones do while they lead up to
- * `firstSequence` without a gap: a crash leaves them so. Where nothing else is left, all do.
+ * Filters the ascending `sequences` to the log's current segments. Retired segments count if they
+ * reach `firstSequence` without a gap, as after a crash. If none is left, all of them count.
  */
 export function currentSequences(
   sequences: readonly number[],
@@ -92,7 +92,7 @@ export function currentSequences(
   return current.length > 0 ? current : sequences;
 }
 
-/** Within its folder, which may be a drive of its own. */
+/** Renames the file within its folder, because the folder may be on a separate drive. */
 export function supersede(fileSystem: FileSystem, path: string): void {
   let aside = `${path}.superseded`;
   for (let i = 2; fileSystem.stat(aside) !== null; i++) aside = `${path}.superseded-${i}`;

@@ -54,13 +54,13 @@ export interface PreparationPool {
   close(): Promise<void>;
 }
 
-/** A sync of the log waits behind one piece at most. */
+/** Piece size; a sync of the log waits behind at most one piece. */
 const pacedStepBytes = 64 * KiB;
 /** The pause after a piece: a multiple of the piece's duration, with a cap. */
 const restShare = 9;
 const restMsMax = 20;
 
-/** More than a thread opens when it starts. */
+/** Upper bound on the file descriptors that a thread opens at startup. */
 const threadDescriptors = 16;
 
 /**
@@ -159,7 +159,7 @@ export function makeShortBallast(fileSystem: FileSystem, path: string, bytes: nu
 
 let incompressibleBytes: Uint8Array | null = null;
 
-/** Zeros would take no space where a file system compresses. Made once: it takes milliseconds. */
+/** Filler, since zeros take no space under compression. Cached: it takes milliseconds to make. */
 export function incompressible(): Uint8Array {
   if (incompressibleBytes === null) {
     incompressibleBytes = new Uint8Array(stepBytes);

@@ -39,7 +39,7 @@ export interface RecoveryScanDeps {
   readonly kernel: Kernel;
   readonly segmentBytes: number;
   readonly memory: Uint8Array;
-  /** The log ends before the damage that follows this many; infinite if it is never cut. */
+  /** Number of damages to keep; the log is cut before the next. Infinity: never cut. */
   readonly keptDamages: number;
   /** The log ends before its first record. */
   readonly dropsAll: boolean;
@@ -123,7 +123,7 @@ export class RecoveryScan {
     this.#record = new LogRecord(this.#window.bytes);
   }
 
-  /** Before the scan: takes the place of scanning the log's first segments. */
+  /** Registers the log's first segments without reading them. Call before the scan. */
   skip(stream: number, skipped: readonly SkippedSegment[]): void {
     for (const { sequence, firstIndex, lastIndex } of skipped) {
       const lastIndexes = new Map(lastIndex < firstIndex ? [] : [[stream, lastIndex]]);
@@ -189,8 +189,8 @@ export class RecoveryScan {
   }
 
   /**
-   * The damaged end of a segment may return whole after the next one has continued without it.
-   * Returns how many records of this intact batch the log kept, or null when it continues after it.
+   * A segment's damaged end may reappear intact after the next segment continued without it.
+   * Returns how many records of this batch the log kept, or null if the log continues after it.
    */
   #keptOf(batch: BatchHeader, next: FoundSegment | null): number | null {
     if (next?.header == null) return null;
@@ -218,7 +218,7 @@ export class RecoveryScan {
     } else if (this.#isAfterGap({ number: header.batchNumber, chain: header.chain })) {
       const what = 'the segment does not continue the one before';
       this.#addDamage('corrupt', path, 0, segmentDataOffset, what);
-      // That header also set the limit of the previous segment, which may hold more.
+      // That header also set the scan limit of the previous segment, which may hold more data.
       dataEnd = segment.fileBytes;
     } else {
       return null;
@@ -432,7 +432,7 @@ export class RecoveryScan {
     return names;
   }
 
-  /** Delivers the intact ones of the first `count` records and advances the chain past them. */
+  /** Delivers the intact records among the first `count`, and advances the chain past them. */
   #showBatch(segment: FoundSegment, offset: number, header: BatchHeader, count: number): void {
     if (this.#isAfterGap(header)) {
       this.#addDamage('corrupt', segment.path, offset, 0, 'batches before this one are missing');

@@ -34,7 +34,7 @@ interface StartDeps {
   readonly segmentBytes: number;
 }
 
-/** `none`: the segment has marks at most. */
+/** `none`: the segment is empty or holds only marks. */
 type FirstRecord =
   | { readonly kind: 'found'; readonly record: RecordHeader }
   | { readonly kind: 'none' }

@@ -53,7 +53,7 @@ export interface RecoverLogDeps extends SegmentStoreDeps, FindSegmentsDeps {
   readonly keptDamages?: number;
   /** Ends the log before its first record and moves all records aside. Default false. */
   readonly dropsAll?: boolean;
-  /** Ends the error for a log without segments: the ways out besides putting them back. */
+  /** Advice appended to the error for a log without segments: alternatives to restoring them. */
   readonly adviceWithoutFiles?: string;
   /** From the superblock: a log that ends before this position lost its end. Default 0. */
   readonly reachedPosition?: number;
@@ -89,7 +89,7 @@ export interface RecoveredLog {
   readonly skipped: readonly SkippedSegment[];
   /** Intact records of the scan. */
   readonly records: number;
-  /** Bytes of its intact batches. */
+  /** Total bytes of the scan's intact batches. */
   readonly bytes: number;
 }
 
@@ -117,7 +117,7 @@ function recover(deps: RecoverLogDeps): RecoveredLog {
   }
 }
 
-/** Before anything is written: the folder may be the mount point of a drive that comes back. */
+/** Runs before any write: the folder may be the mount point of a temporarily absent drive. */
 function requireSegments({ fileSystem, directory, adviceWithoutFiles = '' }: RecoverLogDeps): void {
   const folder = logDirectory(directory);
   const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
@@ -147,7 +147,7 @@ function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   }
   const skipped = skipApplied(scan, segments, store, deps);
   const stop = scanAll(scan, segments.slice(skipped.length), deps);
-  // The records after a cut may get indexes that the history has, too.
+  // Records written after a cut may reuse indexes that are in the history.
   if (stop.end.kind === 'cut') store.dropHistory();
   const missing = withoutRanges(gaps, givenUp);
   return { ...repairAll(scan, stop, segments, store, deps), missing, skipped };
@@ -165,7 +165,7 @@ function skipApplied(
   return skipped;
 }
 
-/** The segments that the superblock or their neighbours prove, and that are not there. */
+/** Segments that must exist, according to the superblock or their neighbours, but are missing. */
 function gapsIn(
   segments: readonly FoundSegment[],
   { segmentBytes }: SegmentStore,
@@ -182,7 +182,7 @@ function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   const isLost = isShort(0, deps);
   const sequence = 1;
   const place = { chain: 0, batchNumber: 1 };
-  // A new log uses the sequences of the history again.
+  // A new log reuses the history's sequences.
   store.dropHistory();
   store.take({ identity, sequence, syncedPosition: 0, segmentBytes, ...place });
   const tail = { ...startOf(sequence, segmentBytes, identity), ...place, sealed: [] };
@@ -300,7 +300,7 @@ function repairAll(
   };
 }
 
-/** Gives a header to a segment that lost its own and was emptied. */
+/** Writes a new header to a segment that lost its header and was emptied. */
 function renewHeader(
   { chain, number }: RecoveryScan,
   { path, sequence, fileBytes }: FoundSegment,

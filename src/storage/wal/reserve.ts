@@ -1,7 +1,7 @@
 /**
- * The file `log/reserve`: space for the next open. Free space that is merely left alone, and a
- * ballast that was released, go to whoever else writes to the disk. So this file stays while the
- * log runs, also on a full disk; a log without room for a segment gets a part of it.
+ * The file `log/reserve` holds disk space for the next open. Other programs can take free space and
+ * a released ballast, so this file stays while the log runs, even on a full disk. A log without
+ * room for a segment gets a part of it.
  */
 import { codeOf, isThemisError, KiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -38,7 +38,7 @@ export function isShortOfSpace(fileSystem: FileSystem, directory: string, opens:
   return space !== null && space.freeBytes < Math.min(stateSpaceOf(space), opens * openBytes);
 }
 
-/** Repeats an open that found no space without any reserve file, whatever is reported as free. */
+/** If `open` runs out of space, deletes all reserve files and retries, whatever seems free. */
 export function withWholeReserve<T>(
   fileSystem: FileSystem,
   directory: string,
@@ -106,7 +106,7 @@ export class Reserve {
     try {
       if (wantedBytes > 0) this.#grow(wantedBytes);
     } catch (error) {
-      // A fault of the disk shows in the writes that matter, and a later call tries again.
+      // Ignore the I/O error: real writes will surface a disk fault, and a later call retries.
       if (codeOf(error) === undefined) throw error;
     }
   }
@@ -125,7 +125,7 @@ export class Reserve {
     }
   }
 
-  /** Gives `bytes` back, unless less than `keptBytes` would be left. */
+  /** Frees `bytes` of the reserve, unless less than `keptBytes` would be left. */
   spend(bytes: number, keptBytes: number): boolean {
     const left = this.bytes - bytes;
     if (left < keptBytes) return false;
@@ -164,7 +164,7 @@ export class Reserve {
   }
 }
 
-/** The whole blocks within `bytes`. */
+/** Rounds `bytes` down to whole blocks. */
 function blocksOf(bytes: number): number {
   return Math.floor(bytes / limits.blockBytes) * limits.blockBytes;
 }

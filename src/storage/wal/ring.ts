@@ -126,14 +126,14 @@ export class RingReader {
 
 /**
  * The producer's end. Records stay in the first `windowBytes` of the ring, so that the rest takes
- * no memory. A long record goes beyond, and `discard` gets that memory after its release.
+ * no memory. A long record may exceed the window; `discard` frees those pages after its release.
  */
 export class RingWriter {
   readonly memory: Uint8Array;
   readonly #view: DataView;
   readonly #units: number;
   #windowUnits: number;
-  /** The units from the ring's start that may have been written since they were discarded. */
+  /** Units from the ring's start that may have been written since the last discard. */
   #touchedUnits = 0;
   #head = 0;
   #tail = 0;
@@ -149,7 +149,7 @@ export class RingWriter {
     this.#windowUnits = Math.min(windowBytes, memory.length) / unitBytes;
   }
 
-  /** Position after the last record that was advanced over. */
+  /** Position after the last record passed to `advance`. */
   get head(): number {
     return this.#head;
   }
@@ -221,7 +221,7 @@ export class RingWriter {
     if (this.#touchedUnits <= window) return;
     const between = unitsBetween(this.#tail, this.#head);
     if (between > 0 && (this.#tail & (this.#units - 1)) + between > window) return;
-    // To the end, for the page of the last header of kind `skip`.
+    // Discard to the ring's end, to include the page of the last `skip` header.
     this.discard(this.memory.subarray(window * unitBytes));
     this.#touchedUnits = window;
   }

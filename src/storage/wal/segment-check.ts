@@ -24,7 +24,7 @@ export type SegmentCheck =
  */
 export function checkSegment(deps: SegmentCheckDeps, sequence: number): SegmentCheck {
   const path = pathOf(deps, sequence);
-  // A file loses its name before it is reused, so a file that still has it was read unchanged.
+  // A file is renamed before reuse, so if it still has its name, it was not reused during the read.
   const isGone = () => deps.fileSystem.stat(path) === null;
   try {
     const check = scanSealed(deps, sequence);

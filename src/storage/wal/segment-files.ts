@@ -40,8 +40,8 @@ export interface FindSegmentsDeps {
   /** From the superblock: segments before this one were retired. Default 0. */
   readonly firstSequence?: number;
   /**
-   * The log is a node's. Only its files tell where its journals begin, and it may have had another
-   * identity before it rejoined.
+   * The log belongs to a cluster node. Only its files record where its journals begin, and the node
+   * may have had another identity before it rejoined.
    */
   readonly isOfNode?: boolean;
 }
@@ -77,7 +77,7 @@ export function findSegments(
   return found;
 }
 
-/** Files of a node's former identity may return among its own. A folder of others is refused. */
+/** Drops files of the node's former identity, but only if the folder has files of its own too. */
 function withoutFormer<T extends Pick<FoundSegment, 'header'>>(
   all: readonly T[],
   { identity, isOfNode }: FindSegmentsDeps,

@@ -17,7 +17,7 @@ export function historySequence(name: string): number | null {
 export interface SegmentHistoryDeps {
   readonly fileSystem: FileSystem;
   readonly folder: string;
-  /** The history and the sealed segments keep this many bytes together. */
+  /** Minimum bytes that the history and the sealed segments keep together. */
   readonly bytesMin: number;
   /** Removes a file from the history. */
   readonly recycle: (path: string, bytes: number) => void;
@@ -58,7 +58,7 @@ export class SegmentHistory {
     this.#currentBytes = bytes;
   }
 
-  /** Takes the oldest segment of the log. */
+  /** Moves the log's oldest segment into the history. */
   add(sequence: number): void {
     const { fileSystem, folder } = this.#deps;
     const retired = `${folder}/${segmentName(sequence)}`;
@@ -71,7 +71,7 @@ export class SegmentHistory {
     this.trim();
   }
 
-  /** Drops the oldest segments while the newer ones have `bytesMin`. */
+  /** Drops the oldest segments as long as the rest total at least `bytesMin`. */
   trim(): void {
     const { bytesMin, recycle } = this.#deps;
     for (let [oldest] = this.#kept; oldest !== undefined; [oldest] = this.#kept) {

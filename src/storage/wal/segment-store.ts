@@ -58,9 +58,9 @@ export interface SegmentStoreDeps {
   readonly ballastBytes?: number;
   /** Least size of the reserve, which grows with the log. Default: it keeps none. */
   readonly reserveBytes?: number;
-  /** The part of the reserve that no segment gets. Default: half. */
+  /** Share of the reserve that is never spent on segments. Default: half. */
   readonly keptShare?: number | undefined;
-  /** Retired segments are kept, while there is space, for this much of the newest log. Default 0. */
+  /** Bytes of the newest log to retain in retired segments, space permitting. Default 0. */
   readonly historyBytes?: number | undefined;
 }
 
@@ -99,7 +99,7 @@ export class SegmentStore {
   #plan = unmeasured;
   /** See SpaceMeasure. */
   #borrowedBytes = 0;
-  /** Whether the system has refused the shortest segment since the level was last `ok`. */
+  /** Whether even the smallest segment failed for lack of space since the level was last `ok`. */
   #wasShortestRefused = false;
   #ballast: 'kept' | 'released' = 'released';
   /** While another thread creates the ballast: whether to release it as soon as it is complete. */
@@ -156,7 +156,7 @@ export class SegmentStore {
     return this.#ballast;
   }
 
-  /** The plan that `reclaimSpace` adopted last. */
+  /** The plan from the last `reclaimSpace`. */
   get plan(): SpacePlan {
     return this.#plan;
   }
@@ -208,7 +208,7 @@ export class SegmentStore {
       .sort((a, b) => a - b);
   }
 
-  /** Spares that are ready. */
+  /** Number of spares that are ready. */
   spares(): number {
     return this.#spares.numbers('zero').length;
   }
@@ -223,10 +223,10 @@ export class SegmentStore {
   }
 
   /**
-   * Makes a spare the segment that `header` describes, with room for `roomBytes` of batches; its
-   * name is durable after `syncNames`. Fills a spare on the spot when none is ready: a short one if
-   * another thread is at work on the next, which would take too long here. A call that throws has
-   * given no segment a name.
+   * Turns a spare into the segment that `header` describes, with room for `roomBytes` of batches;
+   * its name is durable after `syncNames`. If no spare is ready, fills one synchronously: a short
+   * one if another thread is preparing the next, to avoid a long wait. If it throws, no segment was
+   * created.
    */
   begin(header: NewSegment, roomBytes = 0): void {
     const isLate = this.#spares.isLending && this.spares() === 0;
@@ -256,7 +256,7 @@ export class SegmentStore {
     else this.#reserve.fill(this.#reserveWanted);
   }
 
-  /** `begin` for a caller that gives up when anything fails; durable when it returns. */
+  /** Like `begin`, for callers that abort on any failure; durable when it returns. */
   take(header: NewSegment): void {
     this.begin(header);
     this.syncNames();
@@ -269,7 +269,7 @@ export class SegmentStore {
     return sequence;
   }
 
-  /** Makes the names of segments durable. */
+  /** Syncs the folder, which makes the segments' names durable. */
   syncNames(): void {
     this.#fileSystem.syncDirectory(this.#folder);
   }
@@ -314,7 +314,7 @@ export class SegmentStore {
     return false;
   }
 
-  /** Without a whole reserve, or on a full disk: takes the ballast, or what is left, for an open. */
+  /** With an incomplete reserve or a full disk, allocates what ballast it can for the next open. */
   keepBallast(): void {
     if (this.#ballast === 'kept' || this.#ballastBytes === 0) return;
     const isReserved = this.#reserve.bytes >= Math.max(1, this.#reserveWanted);
@@ -342,7 +342,7 @@ export class SegmentStore {
     return { kind: 'ballast', path: this.#ballastPath, bytes: this.#ballastWanted };
   }
 
-  /** Ends the loan, whether or not the other thread did the work. */
+  /** Ends `lend`, whether or not the other thread did the work. */
   returned(): void {
     this.#spares.returned();
     this.#detectBallast();
@@ -362,7 +362,7 @@ export class SegmentStore {
     const space = spaceOf(this.#fileSystem, this.#folder);
     const isHidden = space !== null && space.freeBytes > this.#neededBytes(space);
     if (isHidden && this.#ballastBytes > 0) this.#hasQuota = true;
-    // Below such a limit the reserve may have taken the space that was left to the state.
+    // Under a hidden limit such as a quota, the reserve may hold the space meant for the state.
     if (isHidden) this.#reserve.release();
     // The batch may fit without its padding.
     this.pattern.enter('written');
@@ -398,7 +398,7 @@ export class SegmentStore {
     else this.#fileSystem.unlink(path);
   }
 
-  /** Of a segment that may not have been a spare. Zeros gain nothing where every write is a copy. */
+  /** The block state of a segment that may not have been a spare. Copy-on-write needs no zeros. */
   #blocksOf(fileBytes: number): 'written' | 'allocated' {
     if (fileBytes <= quickBytes) return 'written';
     return spaceOf(this.#fileSystem, this.#folder)?.copiesOnWrite === true
@@ -423,7 +423,7 @@ export class SegmentStore {
     return Math.min(growth * Math.max(bytes, shortestSegmentBytes), this.fullBytes);
   }
 
-  /** A segment size from `bytes` on that holds a batch of `roomBytes`. */
+  /** A segment size of at least `bytes` that holds a batch of `roomBytes`. */
   #fitting(bytes: number, roomBytes: number): number {
     const shortest = this.#shortestFor(roomBytes);
     if (shortest > this.fullBytes) return shortest;
@@ -437,7 +437,7 @@ export class SegmentStore {
     return Math.min(bytes, this.#segmentBytes);
   }
 
-  /** Fills a spare on the spot: a short one, if one of the next size would take the last space. */
+  /** Fills a spare synchronously; a short one if the next size would use up the free space. */
   #makeSpare(roomBytes: number): void {
     if (!this.#hasRoomFor(this.#nextBytes)) this.#shorten(roomBytes);
     while (this.spares() === 0) {
@@ -448,14 +448,14 @@ export class SegmentStore {
         if (this.#shorten(roomBytes)) continue;
         this.#wasShortestRefused = true;
         if (this.#reserve.spend(this.#nextBytes, this.#keptShare * this.#reserveWanted)) continue;
-        // A part of a segment would only keep its space from the state.
+        // A partial spare would only withhold space from the state.
         this.#spares.discard();
         throw error;
       }
     }
   }
 
-  /** Starts again from the least size for the batch; false when the next one was that short. */
+  /** Resets the segment size to the smallest that fits the batch; false if it already is. */
   #shorten(roomBytes: number): boolean {
     const shortest = this.#shortestFor(roomBytes);
     if (shortest >= this.#nextBytes) return false;

@@ -133,8 +133,8 @@ export function decodeSegmentHeader(bytes: Uint8Array, offset: number, kernel: K
 }
 
 /**
- * 32 bits that stand for (cluster, incarnation, sequence) in every batch and record, so that the
- * bytes of another segment never pass for this one's. Never zero.
+ * A 32-bit hash of (cluster, incarnation, sequence), stored in every batch and record so that stale
+ * bytes of another segment are never accepted. Never zero.
  */
 export function segmentTag(clusterId: Uint8Array, incarnation: number, sequence: number): number {
   const view = viewOf(clusterId);

@@ -5,7 +5,7 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import { entryHeaderBytes } from './snapshot-file.js';
 import type { StateHash } from './state-hash.js';
 
-/** Numbers of an entry in an index: offset and length of its key, offset and length of its value. */
+/** Numbers per entry in an index: offset and length of its key, then of its value. */
 export const indexStride = 4;
 
 /**

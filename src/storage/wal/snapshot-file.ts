@@ -73,7 +73,7 @@ export const snapshotBlockBytes = limits.blockBytes;
 export const chunksStart = 2 * snapshotBlockBytes;
 export const chunkHeaderBytes = 24;
 export const entryHeaderBytes = 16;
-/** Longest entries of one chunk that a reader accepts. */
+/** Maximum bytes of entries in one chunk that a reader accepts. */
 export const chunkLengthMax = Math.max(
   limits.snapshotChunkBytes,
   entryHeaderBytes + limits.keyBytesMax + limits.valueBytesMax,
@@ -182,7 +182,7 @@ export function decodeFooter(kernel: Kernel, block: Uint8Array): DecodedBlock<Sn
   }));
 }
 
-/** The checksum of a sealed header block, from which the chain of the chunks starts. */
+/** The checksum of a sealed header block; it seeds the chunks' checksum chain. */
 export function sealOf(block: Uint8Array): number {
   return viewOf(block).getUint32(crcOffset, true);
 }

@@ -23,7 +23,7 @@ export interface SnapshotFile {
 }
 
 export interface SnapshotSetAside {
-  /** Its new path. */
+  /** Its path after being moved aside. */
   readonly path: string;
   readonly why: string;
 }
@@ -142,7 +142,7 @@ export function setSnapshotAside(fs: FileSystem, dir: string, path: string): str
 
 /**
  * Removes all but the newest `keep` of `valid`, as listSnapshots returned it (perhaps with a new
- * one in front); returns those that remain. Damaged ones do not count: they are not in `valid`.
+ * snapshot in front); returns the rest. Damaged snapshots are not in `valid` and do not count.
  */
 export function pruneSnapshots(
   fs: FileSystem,

@@ -165,7 +165,7 @@ function* chunksOf(
   }
 }
 
-/** Header and entries of the chunk at `position`, in memory of their own, not verified. */
+/** Reads the header and entries of the chunk at `position` into a new buffer, unverified. */
 function readChunk(file: FileHandle, path: string, position: number, end: number): Uint8Array {
   const header = new Uint8Array(chunkHeaderBytes);
   readExactly(file, path, header, position);
@@ -231,7 +231,7 @@ function repairHeader(fs: FileSystem, path: string, block: Uint8Array, copy: num
   }
 }
 
-/** The footer of the header with this CRC. */
+/** Reads the footer, which must belong to the header with this CRC. */
 function readFooter(
   fs: FileSystem,
   path: string,

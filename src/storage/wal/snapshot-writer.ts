@@ -51,7 +51,7 @@ export class SnapshotWriter {
   #file: FileHandle | null;
   #chunk: Uint8Array;
   #view: DataView;
-  /** Bytes of entries in the chunk, and how many they are. */
+  /** Bytes of entries in the current chunk, and their count. */
   #used = 0;
   #chunkEntries = 0;
   #lastKey: Uint8Array | null = null;
@@ -155,7 +155,7 @@ export class SnapshotWriter {
     assert(ascends, 'keys of a snapshot ascend');
   }
 
-  /** Makes room for one entry; only an entry that fills a chunk alone needs more than there is. */
+  /** Makes room for one entry; the buffer grows only for an entry that is larger than a chunk. */
   #reserve(bytes: number): void {
     if (chunkHeaderBytes + this.#used + bytes <= this.#chunk.length) return;
     this.#chunk = new Uint8Array(chunkHeaderBytes + bytes);
@@ -176,7 +176,7 @@ export class SnapshotWriter {
     this.#position += bytes;
     this.#chunks++;
     this.#entries += this.#chunkEntries;
-    // The chunk's bytes are about to be written over.
+    // Copy the key: the chunk's buffer is about to be overwritten.
     this.#lastKey = this.#lastKey?.slice() ?? null;
     this.#used = 0;
     this.#chunkEntries = 0;

@@ -56,9 +56,9 @@ export interface SpaceMeasure {
   readonly segmentBytes: number;
   /** Under a quota, the space that an allocation has proved to exist. Otherwise infinite. */
   readonly provenBytes: number;
-  /** The level of the plan in force. */
+  /** The level of the current plan. */
   readonly level: SpaceLevel;
-  /** Bytes of segments that were begun, less those retired, since the disk became full. */
+  /** Bytes of segments created, minus those retired, since the disk became full. */
   readonly borrowedBytes: number;
   /** Whether segments have taken more than a quarter of the reserve since then. */
   readonly isReserveSpent: boolean;
@@ -68,7 +68,7 @@ export interface SpacePlan {
   readonly level: SpaceLevel;
   /** Bytes that may be written before the level rises from `ok`; 0 at all other levels. */
   readonly leftBytes: number;
-  /** A pool may grow by a file of this size, which leaves as much space as it takes. */
+  /** Largest file that a pool may add: it must leave as much free space as it takes. */
   readonly growBytesMax: number;
   /** Release a part of the first of these pools that holds any space, then measure again. */
   readonly release: readonly SpacePool[];

@@ -63,8 +63,8 @@ export class SpareMaker {
   }
 
   /**
-   * Spares have at least this size from now on, also one that is being filled. A spare is longer
-   * only up to segmentFileBytes.
+   * Sets the minimum size of spares, including one that is being filled. A spare may be longer, up
+   * to segmentFileBytes.
    */
   resize(segmentBytes: number): void {
     this.#segmentBytes = segmentBytes;
@@ -77,7 +77,7 @@ export class SpareMaker {
     }
   }
 
-  /** Numbers of the files with this ending, ascending. */
+  /** Numbers of the files with this extension, ascending. */
   numbers(ending: 'raw' | 'zero'): number[] {
     const numbers: number[] = [];
     for (const name of this.#deps.fileSystem.list(this.#deps.directory)) {
@@ -99,8 +99,8 @@ export class SpareMaker {
   }
 
   /**
-   * Names a file for another thread to fill, the retired first. No step is made on it and its
-   * number is not given out until `returned`; one can be lent at a time.
+   * Picks a file for another thread to fill, retired segments first. Until `returned`, `step` skips
+   * the file and its number is not reused. Only one file is lent at a time.
    */
   lend(): number | null {
     if (this.#lent !== null) return null;
@@ -166,7 +166,7 @@ export class SpareMaker {
     return { number, handle, isDirect: mode === 'direct', offset: 0 };
   }
 
-  /** Gives the file its size as a hole or as allocated blocks, where that is right and possible. */
+  /** Sizes the file as a hole or as allocated blocks, where that is suitable and supported. */
   #skipWriting(filling: Filling, method: 'write' | 'allocate'): void {
     const { handle } = filling;
     const isHole = spaceOf(this.#deps.fileSystem, this.#deps.directory)?.copiesOnWrite === true;

@@ -1,9 +1,9 @@
 /**
- * The last index of every stream, kept while records are written: over the whole log, to refuse an
- * index that does not follow, and for the current segment, to decide later when it can be retired.
+ * Tracks the last index of every stream while records are written: over the whole log, to refuse a
+ * non-consecutive index, and for the current segment, to decide later when it can be retired.
  *
- * Neighbouring records mostly belong to one stream, so its index is kept aside and only goes to
- * the maps when the stream changes or the batch ends.
+ * Consecutive records mostly belong to one stream, so its index is cached and written to the maps
+ * only when the stream changes or the batch ends.
  */
 import { assert } from '../../runtime/base/index.js';
 
@@ -50,7 +50,7 @@ export class StreamIndexes {
     this.#log.delete(stream);
   }
 
-  /** The last indexes in the segment that ends here; the next one begins empty. */
+  /** Returns the current segment's last indexes and resets them for the next segment. */
   cutSegment(): ReadonlyMap<number, number> {
     this.flush();
     const cut = this.#segment;

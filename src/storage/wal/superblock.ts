@@ -133,7 +133,7 @@ export function writeSuperblock(
     writeCopies(fs, partial, block, true);
     fs.rename(partial, path);
   }
-  // Also for a file that was there: a process that was killed may have left its name unsynced.
+  // Even if the file existed: a killed process may have left its directory entry unsynced.
   fs.syncDirectory(path.slice(0, path.lastIndexOf('/')) || '/');
 }
 
@@ -154,7 +154,7 @@ export function raiseBallotCeiling(
   return raise(fs, directory, kernel, 'ballotCeiling', ballotCeiling);
 }
 
-/** The same for the position that the log has reached. Throws for another `owner`'s folder. */
+/** Raises the superblock's `logPosition`. Throws if the folder is not `owner`'s. */
 export function raiseLogPosition(
   fs: FileSystem,
   directory: string,
@@ -165,7 +165,7 @@ export function raiseLogPosition(
   return raise(fs, directory, kernel, 'logPosition', logPosition, owner);
 }
 
-/** The same for the first segment that the log needs. */
+/** Raises the superblock's `firstSequence`, like `raiseBallotCeiling`. */
 export function raiseFirstSequence(
   fs: FileSystem,
   directory: string,
@@ -236,8 +236,8 @@ function decodeCopy(kernel: Kernel, block: Uint8Array): SuperblockCopy {
 }
 
 /**
- * A copy that lies past the end of the file, or cannot be read, is an invalid one. Those that equal
- * the first byte for byte are the same object.
+ * A copy that is unreadable or past the end of the file is invalid. Copies that equal the first
+ * byte for byte share its object.
  */
 function readCopies(fs: FileSystem, path: string, kernel: Kernel): SuperblockCopy[] {
   const file = fs.open(path, { access: 'read' });
@@ -247,7 +247,7 @@ function readCopies(fs: FileSystem, path: string, kernel: Kernel): SuperblockCop
     const first = new Uint8Array(limits.blockBytes);
     for (let copy = 0; copy < superblockCopies; copy++) {
       const whole = readDamaged(file, block, block.length, copy * block.length);
-      // All are the same unless a write was cut off, or something is damaged.
+      // The copies are identical unless a write was interrupted or a copy is damaged.
       const known = copies[0];
       if (!whole) copies.push({ kind: 'invalid' });
       else if (known?.kind === 'valid' && bufferOf(block).equals(first)) copies.push(known);

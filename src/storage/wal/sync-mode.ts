@@ -30,7 +30,7 @@ export interface SyncedFile {
   readonly mode: SyncMode;
 }
 
-/** Opens an existing segment for writing in this mode, or in the one that takes its place. */
+/** Opens an existing segment for writing in this mode, or in the fallback mode if unsupported. */
 export function openSynced(fileSystem: FileSystem, path: string, mode: SyncMode): SyncedFile {
   try {
     const handle = openInMode(fileSystem, path, mode);

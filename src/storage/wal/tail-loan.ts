@@ -24,7 +24,7 @@ const fields = [
   'mode',
   // The monotonic time at which the offer ends.
   'untilMs',
-  // How often the log thread has checked that the folder is in its place.
+  // Number of times the log thread has checked that the folder was not moved or replaced.
   'placeChecks',
   // The last record that the event loop wrote since the offer, and the bytes of all its records.
   'stream',
@@ -46,7 +46,7 @@ export class TailLoan {
   readonly buffer: SharedArrayBuffer;
   readonly #state: Int32Array;
   readonly #numbers: Float64Array;
-  /** Code and message of a failed write, as two lines; zeros without one. */
+  /** Code and message of a failed write, as two lines; all zeros if no write failed. */
   readonly #failure: Buffer;
 
   constructor(buffer = new SharedArrayBuffer(loanBytes)) {
@@ -56,7 +56,7 @@ export class TailLoan {
     this.#failure = Buffer.from(buffer, failureOffset);
   }
 
-  /** Only for the side that has the tail. */
+  /** Only the thread that holds the tail may use this. */
   get tail(): LentTail {
     const tail: Partial<Record<keyof LentTail, number>> = {};
     for (const [at, name] of fields.entries()) tail[name] = this.#numbers[at] as number;
@@ -89,7 +89,7 @@ export class TailLoan {
     Atomics.notify(this.#state, 0);
   }
 
-  /** Ends the offer, after a write that is in progress. False if the log thread had the tail. */
+  /** Ends the offer, waiting for a write in progress. False if the tail was not on offer. */
   reclaim(): boolean {
     if (Atomics.load(this.#state, 0) === states.kept) return false;
     while (!this.#change(states.offered, states.kept)) {

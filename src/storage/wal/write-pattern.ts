@@ -9,7 +9,7 @@ import { KiB, MiB } from '../../runtime/base/index.js';
 
 /** Batches of this mean size are a bulk load. */
 const bulkBytesMin = 64 * KiB;
-/** About this many batches make the mean. */
+/** The moving mean covers about this many batches. */
 const recentBatches = 16;
 /** A small batch in allocated blocks is padded to this size, which serves 256 batches at most. */
 const paddedBytes = 1 * MiB;
@@ -42,7 +42,7 @@ export class WritePattern {
     return Math.max(bytes, Math.min(paddedBytes, roomBytes));
   }
 
-  /** A write that ended at the offset `end` held a batch of `bytes`. */
+  /** Records a write that ended at offset `end` and held a batch of `bytes`. */
   wrote(bytes: number, end: number): void {
     this.#batches++;
     this.#meanBytes += (bytes - this.#meanBytes) / recentBatches;
