@@ -55,7 +55,7 @@ interface Replaced extends VersionSpan {
   readonly expiresMs: number;
 }
 
-/** One of the successive values of a key in a batch; `isStored` when it is in the store. */
+/** One of a key's successive values in a batch; `isStored` if it is already in the store. */
 interface KeyValueStep {
   readonly version: number;
   readonly value: StoredValue | null;
@@ -81,11 +81,11 @@ export class HistoryWriter {
   readonly #kernel: Kernel;
   readonly #live: LiveSnapshots;
   readonly #registry: BlobRegistry;
-  /** History records in the store, at least. */
+  /** Upper bound on the number of history records in the store. */
   #count: number;
   /** Where pruning resumes. */
   #pruneFrom: Uint8Array = versionsRange.gte;
-  /** History records that name a blob, at least, and those of them that were dropped in this step. */
+  /** Upper bound on history records that name a blob; `#dropped` has those pruned in this step. */
   #blobs: number;
   #dropped: { readonly key: Uint8Array; readonly version: number }[] = [];
 
@@ -94,7 +94,7 @@ export class HistoryWriter {
     this.#kernel = deps.kernel;
     this.#live = deps.liveSnapshots;
     this.#registry = deps.registry;
-    // An earlier writer, on another LevelDB, may have left some.
+    // An earlier writer, on another LevelDB, may have left history records.
     this.#count = deps.liveSnapshots.historyRecords;
     this.#blobs = this.#count;
   }
@@ -211,7 +211,7 @@ export class HistoryWriter {
     });
   }
 
-  /** The same for all of the history, before it is cleared. */
+  /** Takes the blobs of all history records out of the registry, before the history is cleared. */
   async #removeBlobs(): Promise<void> {
     if (this.#blobs === 0) return;
     const batch = this.#store.batch();
@@ -296,7 +296,7 @@ export class HistoryWriter {
   }
 }
 
-/** Removes the history that an earlier run left, and the blobs that only it named. */
+/** Removes the history of an earlier run, and the blobs that only that history referenced. */
 export async function clearHistory(store: KeyValueStore, kernel: Kernel): Promise<void> {
   const batch = store.batch();
   for await (const { value } of historyBlobs(store, kernel)) batch.delete(blobKey(value.blob));
@@ -305,7 +305,7 @@ export async function clearHistory(store: KeyValueStore, kernel: Kernel): Promis
   await store.clear(versionsRange);
 }
 
-/** The blobs that the history names, with the keys that they were the values of. */
+/** The blobs that the history references, each with its key. */
 async function* historyBlobs(store: KeyValueStore, kernel: Kernel) {
   const iterator = store.iterate(historyRange);
   try {

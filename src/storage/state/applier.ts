@@ -76,7 +76,7 @@ interface ApplyBuffer {
   ballot: number;
   /** Operations that put a blob. */
   blobs: number;
-  /** Its operations are `expire`, all of them. */
+  /** Whether all of its operations are `expire`. */
   isExpiry: boolean;
   writing: boolean;
 }
@@ -104,7 +104,7 @@ export class Applier {
   #appendedBallot: number;
   #appliedIndex: number;
   #syncedIndex: number;
-  /** Settles when the batch before the next one is written. */
+  /** Settles when the most recently flushed batch is written. */
   #written: Promise<void> = Promise.resolve();
   #failed = false;
 
@@ -154,9 +154,9 @@ export class Applier {
   }
 
   /**
-   * Takes the record at this offset of a memory, which must keep it until the flush that follows
-   * has resolved. Returns false when the batch is full: flush, then append it again.
-   * Throws THEMIS_LOG_CORRUPT for a malformed command and THEMIS_ASSERTION for a gap.
+   * Appends the record at `recordOffset`; `memory` must hold it until the next flush has resolved.
+   * Returns false when the batch is full: flush, then append it again. Throws THEMIS_LOG_CORRUPT
+   * for a malformed command and THEMIS_ASSERTION for a gap.
    */
   append(memory: Uint8Array, recordOffset: number): boolean {
     const view = viewFor(memory);
@@ -166,7 +166,7 @@ export class Applier {
     return this.appendCommand(index, ballot, memory, recordOffset + recordHeaderBytes, length);
   }
 
-  /** The same for a command whose record's header was read by the caller. */
+  /** Like `append`, when the caller has already read the record's header. */
   appendCommand(
     index: number,
     ballot: number,
@@ -269,7 +269,7 @@ export class Applier {
     gathering.writing = false;
   }
 
-  /** A batch always takes its first command, however large, and operations of one memory only. */
+  /** A batch always accepts its first command, however large. All must be in the same buffer. */
   #hasRoom(memory: Uint8Array, count: number, bytes: number): boolean {
     const { group } = this.#gathering;
     if (group.size === 0) return true;
@@ -287,7 +287,7 @@ export class Applier {
 
   /** True when one of the keys may hold a blob in the store. */
   #mayReplaceBlob({ memory, offsets, size }: OperationGroup): boolean {
-    // The batch before may still wait for its reads; its blobs are not in the registry yet.
+    // The previous batch may still be reading, so its blobs are not in the registry yet.
     if (this.#gathering.writing && this.#gathering.blobs > 0) return true;
     if (this.#registry.size === 0) return false;
     for (let i = 0; i < size; i++) {
@@ -379,7 +379,7 @@ function malformed(index: number): ThemisError {
   );
 }
 
-/** The view over a memory, kept, since nearly all records lie in one ring. */
+/** Cached view per buffer: nearly all records are in the same ring. */
 const views = new WeakMap<Uint8Array, DataView>();
 
 function viewFor(memory: Uint8Array): DataView {

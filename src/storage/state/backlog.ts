@@ -39,7 +39,7 @@ export interface BacklogData {
   readonly batches: Float64Array;
   readonly indexes: Float64Array;
   readonly heads: Int32Array;
-  /** The last record in it; when the state has that, the backlog is needed no more. */
+  /** Index of the last record; once the state has applied it, the backlog can be dropped. */
   readonly lastIndex: number;
 }
 

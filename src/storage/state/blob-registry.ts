@@ -43,7 +43,7 @@ export class BlobRegistry {
     }
   }
 
-  /** False when the key's value is certainly no blob. The hash is the CRC32C of the key. */
+  /** False if the key's value is certainly not a blob. The hash is the CRC32C of the key. */
   mayHold(keyCrc: number): boolean {
     return this.#keys.size > 0 && this.#keys.has(keyCrc);
   }
@@ -60,7 +60,7 @@ export class BlobRegistry {
     this.#unreferenced.push(reference);
   }
 
-  /** A blob whose value was replaced before it was ever written. */
+  /** Reports as unreferenced a blob whose value was replaced before it was written. */
   neverAdded({ manifest }: BlobReference): void {
     // Copied, because the ring's memory is reused.
     this.#unreferenced.push(new BlobReference(Buffer.from(manifest)));

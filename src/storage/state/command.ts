@@ -61,7 +61,7 @@ export function writeOperation(
   return next;
 }
 
-/** The same for a put or a blob that expires, or an `expire`: that has no value. */
+/** Like `writeOperation`, for an expiring put or blob, or for an `expire`, which has no value. */
 export function writeExpiringOperation(
   memory: Uint8Array,
   offset: number,
@@ -86,7 +86,7 @@ export function operationKind(memory: Uint8Array, offset: number): number {
   return kind <= operationKinds.blob || kind === operationKinds.expire ? kind : kind - expiryFlag;
 }
 
-/** For an operation of the pending index, which has only those expiries that take effect. */
+/** True for a delete or an `expire`: the pending index holds only expiries that take effect. */
 export function leavesNoValue(kind: number): boolean {
   return kind === operationKinds.delete || kind === operationKinds.expire;
 }

@@ -85,8 +85,8 @@ export function lapsedCount(command: Uint8Array): number | null {
 }
 
 /**
- * Indexes the expiries of a command that take effect, so that the caches drop their values, too.
- * Whether the others delete anything, only the state knows.
+ * Indexes those expiries of a command that take effect, so that the caches drop their values too.
+ * Only the state can determine whether the other expiries delete anything.
  */
 export function indexLapsed(
   pending: PendingIndex,

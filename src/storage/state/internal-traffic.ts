@@ -1,9 +1,9 @@
 /**
- * Tells the traffic of Themis itself from the calls of users, which alone count for the objectives.
+ * Distinguishes Themis's own traffic from user calls; only user calls count toward the SLOs.
  *
- * Users can name no reserved key, so whatever names one is internal: probes, leases, sagas. Work on
- * the keys of users, such as a split or a backup, carries a mark instead. It travels in a spare bit
- * that 0.1.0b ignores, and is never stored.
+ * Users cannot name reserved keys, so any call that names one is internal: probes, leases, sagas.
+ * Internal work on user keys, such as a split or a backup, carries a flag instead. The flag is sent
+ * in a spare bit that 0.1.0b ignores, and is never stored.
  */
 import { compareBytes } from '../../runtime/base/index.js';
 import type { KeyRange } from './key-value-store.js';
@@ -22,14 +22,14 @@ export function isUserRead([first]: readonly Uint8Array[]): boolean {
   return first !== undefined && !isReserved(first);
 }
 
-/** The range of a user ends before the reserved keys: see `userRange`. */
+/** A user's range always ends before the reserved keys: see `userRange`. */
 export function isUserScan({ lt, lte, isInternal }: KeyRange & MaybeInternal): boolean {
   if (isInternal === true) return false;
   if (lte !== undefined) return !isReserved(lte);
   return lt !== undefined && compareBytes(lt, reservedKeysStart) <= 0;
 }
 
-/** A user's write may bring records along, such as that of its idempotency key. */
+/** A user's write may include internal records, such as that of its idempotency key. */
 export function isUserWrite(
   operations: readonly ({ readonly key: Uint8Array } & MaybeInternal)[],
 ): boolean {

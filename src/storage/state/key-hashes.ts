@@ -10,7 +10,7 @@ const slotsMin = 1024;
 export class KeyHashes {
   #hashes = new Uint32Array(slotsMin);
   #counts = new Uint32Array(slotsMin);
-  /** Slots that were ever taken: a count of zero under a taken slot ends no search. */
+  /** Slots that were ever used; probing continues past a used slot whose count is zero. */
   #taken = new Uint8Array(slotsMin);
   #used = 0;
   #size = 0;

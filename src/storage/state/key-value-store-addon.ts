@@ -19,9 +19,9 @@ import type {
 import { entriesBytesOf, PackedEntries, readEntries, readValues } from './packed-entries.js';
 import type { WritePace } from './write-pace.js';
 
-/** Keys that are fetched in one call when they are counted or removed. */
+/** Keys fetched per call when counting or removing a range. */
 const keysAtOnce = 1_000;
-/** Carries keys to peeks and their records back; longer records are read by a thread. */
+/** Buffer for the keys and records of peeks; a record that does not fit is read by a thread. */
 const peeked = Buffer.allocUnsafeSlow(limits.stateFetchBytes);
 
 export class AddonStore implements KeyValueStore {
@@ -114,7 +114,7 @@ export class AddonStore implements KeyValueStore {
       repairs: calls.repairs(level),
       prepareReopen: async () => {
         if (this.#writtenBytes <= limits.stateReplayBytesMax) return;
-        // It fails on a full disk, where the next open does the work.
+        // The flush fails on a full disk; the next open then does the work.
         await calls.flush(level).catch(() => undefined);
       },
       link: async (folder, key) => {

@@ -32,7 +32,7 @@ import { nextPacked } from './packed-entries.js';
 import { tableDeps } from './table-repair.js';
 import type { WritePace } from './write-pace.js';
 
-/** `kernel` is the forced one, if any: some do not use the addon. */
+/** `kernel` is the kernel that the user forced, if any; some kernels do not use the addon. */
 export function levelStores(
   fileSystem: FileSystem,
   kernel?: string,
@@ -51,9 +51,9 @@ export function levelStores(
 type LevelMemory = Pick<MemoryPlan, 'blockCacheBytes' | 'memtableBytes'>;
 
 export interface LevelUse {
-  /** This and `compression` count for the handle that opens a folder first. */
+  /** This and `compression` apply only if this handle is the first to open the folder. */
   readonly memory?: LevelMemory | undefined;
-  /** Of the tables that are written from now on. Default true. */
+  /** Whether to compress newly written tables. Default true. */
   readonly compression?: boolean | undefined;
   /** Only the addon reports the lag of compaction; without it LevelDB stalls writes by itself. */
   readonly pace?: WritePace;
@@ -89,7 +89,7 @@ function open(calls: LevelCalls, path: string, settings: LevelSettings): Promise
   return calls.open(path, cacheBytes, writeBufferBytes, fileBytes, compression);
 }
 
-/** Memtables and tables: so small on a small disk that compactions find space for new ones. */
+/** Sizes of memtables and tables: reduced on a small disk, so that compactions have room. */
 function sizesFor(path: string, fileSystem: FileSystem, memory: LevelMemory) {
   const folder = fileSystem.stat(path) === null ? path.slice(0, path.lastIndexOf('/')) : path;
   const space = stateSpaceOf(fileSystem.space(folder));

@@ -21,7 +21,7 @@ export interface KeyValueStore {
   write(batch: KeyValueBatch, options: { readonly sync: boolean }): Promise<void>;
   get(key: Uint8Array): Promise<Buffer | undefined>;
   getSync(key: Uint8Array): Buffer | undefined;
-  /** Like `getSync` if that needs no disk and no lock; otherwise null, also instead of an error. */
+  /** Like `getSync` if that needs no disk access and no lock; otherwise, or on an error, null. */
   peek?(key: Uint8Array): Buffer | undefined | null;
   getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]>;
   iterate(range: KeyRange): KeyValueIterator;
@@ -29,11 +29,11 @@ export interface KeyValueStore {
   snapshot(): KeyValueSnapshot;
   /** Removes every key of the range; not atomic. */
   clear(range: KeyRange): Promise<void>;
-  /** About how many bytes of files [from, to) takes; recent writes may be missing. */
+  /** Approximate bytes on disk of the range [from, to); recent writes may not be counted. */
   approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number>;
   /** Rewrites the files of a range without replaced and deleted entries. */
   compact(from: Uint8Array, to: Uint8Array): Promise<void>;
-  /** Counts the keys of a range from its start, `most` at most, without reading values. */
+  /** Counts up to `most` keys from the start of a range, without reading values. */
   countKeys(range: KeyRange, most: number): Promise<KeyCount>;
   /** Present where the store keeps its tables with parity: with the addon. */
   readonly tables?: StoreTables | undefined;
@@ -47,8 +47,8 @@ export interface StoreTables {
   /** Before a close: writes the memtable to a table, unless the next open replays little anyway. */
   prepareReopen(): Promise<void>;
   /**
-   * Writes all batches to tables. Then puts hard links to all tables, and a MANIFEST of them, into
-   * an empty folder, which the caller syncs. Resolves with the value that they have under `key`.
+   * Flushes all batches to tables, then hard-links the tables into the empty `folder` and writes a
+   * MANIFEST there. The caller syncs the folder. Resolves with the value of `key` in those tables.
    */
   link(folder: string, key: Uint8Array): Promise<Buffer>;
 }
@@ -66,7 +66,7 @@ export interface KeyValueBatch {
   clear(): void;
 }
 
-/** Where both `gte` and `gt` (or `lte` and `lt`) are given, the inclusive one counts. */
+/** If both `gte` and `gt` (or `lte` and `lt`) are given, the inclusive bound wins. */
 export interface KeyRange {
   readonly gte?: Uint8Array;
   readonly gt?: Uint8Array;
@@ -80,11 +80,11 @@ export type KeyValueEntry = [key: Buffer, value: Buffer];
 export interface KeyValueIterator {
   /** Up to `count` further entries, perhaps fewer; none only at the end. One call at a time. */
   nextv(count: number): Promise<KeyValueEntry[]>;
-  /** The same entries in one buffer (packed-entries.ts). */
+  /** Like `nextv`, but returns the entries in one buffer (packed-entries.ts). */
   nextPacked?(count: number): Promise<Buffer>;
   /**
-   * Like `nextPacked` if that needs no disk and no lock; otherwise null, also instead of an error.
-   * The next peek of this thread overwrites the bytes.
+   * Like `nextPacked` if that needs no disk access and no lock; otherwise, or on an error, null.
+   * This thread's next peek overwrites the bytes.
    */
   peek?(count: number): Buffer | null;
   /** After a read that failed: the part of the range that was not returned. */
@@ -107,6 +107,6 @@ export interface KeyValueStores {
   rename(from: string, to: string): void;
   /** Removes a folder whose handles are all closed; nothing happens when it is absent. */
   remove(path: string): void;
-  /** Makes a folder from a linked snapshot; see `restoreLinked`. Only real files have those. */
+  /** Restores a folder from a linked snapshot; see `restoreLinked`. On real file systems only. */
   restore?(snapshot: LinkedSnapshot, path: string, damage: string): void;
 }

@@ -39,7 +39,7 @@ export type AuditResult =
     };
 
 export interface AuditOptions {
-  /** The caller checks them (state-check.ts). */
+  /** Skips the tables, which the caller then checks (state-check.ts). */
   readonly skipsTables?: boolean;
 }
 
@@ -52,7 +52,7 @@ interface Live {
   readonly stamp: string;
   /** Ascending; the last one is the newest. */
   readonly logs: readonly string[];
-  /** Of the newest write that the MANIFEST names. */
+  /** Sequence number of the newest write that the MANIFEST records. */
   readonly lastSequence: number;
   /** Bytes by name. */
   readonly tables: ReadonlyMap<string, number>;
@@ -140,7 +140,7 @@ class Audit {
     this.#kernel = kernel;
   }
 
-  /** Before its first CURRENT a new database has neither logs nor tables: it holds nothing. */
+  /** False for a new database that has no CURRENT, logs or tables yet. */
   present(): boolean {
     if (this.#fs.stat(this.#directory) === null) return false;
     const names = this.#fs.list(this.#directory);
@@ -152,8 +152,8 @@ class Audit {
   }
 
   /**
-   * Repeats a check that found damage until the MANIFEST did not change meanwhile. The folder may
-   * be in use: LevelDB removes a file only after an edit in the MANIFEST says so.
+   * Repeats a check that found damage until the MANIFEST stays unchanged during it. The folder may
+   * be in use: LevelDB removes a file only after recording that in the MANIFEST.
    */
   settled(start: Live, check: (live: Live) => AuditDamage | null): AuditDamage | null {
     let live = start;
@@ -205,7 +205,7 @@ class Audit {
   /** Checks the logs as LevelDB replays them, one after the other. */
   logs({ logs, lastSequence }: Live): AuditDamage | null {
     const sequence = new WriteSequence(lastSequence);
-    /** A log without records or with a torn one: no newer log may have any. */
+    /** Set at the first empty or torn log: no newer log may have records. */
     let end: AuditDamage | null = null;
     for (const file of logs) {
       let found: AuditDamage | null = null;
@@ -271,7 +271,7 @@ class Audit {
       .flatMap((name) => (isLog(name) ? [{ name, number: numberOf(name) }] : []))
       .filter(({ number }) => number >= least || number === version.previousLog)
       .sort((a, b) => a.number - b.number);
-    // LevelDB makes a log before an edit names it, and would not miss it: its writes would be lost.
+    // LevelDB creates a log before an edit names it, but silently ignores a missing log.
     if (least > 0 && !logs.some(({ number }) => number === least)) {
       const file = `${String(least).padStart(6, '0')}.log`;
       return { kind: 'damaged', file, offset: 0, why: 'it is missing' };

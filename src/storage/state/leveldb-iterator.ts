@@ -1,7 +1,7 @@
 /**
- * Iterators of classic-level. A Buffer that its addon creates costs about two microseconds with its
- * collection, a short string a tenth of it. So the keys of a snapshot are fetched as text, and once
- * more as bytes where one of them is not UTF-8.
+ * Iterators of classic-level. A Buffer from its addon costs about two microseconds, including
+ * garbage collection; a short string costs a tenth of that. So a snapshot's keys are fetched as
+ * strings, and fetched again as bytes if one of them is not UTF-8.
  */
 import type { AbstractSnapshot } from 'abstract-level';
 import type { ClassicLevel } from 'classic-level';
@@ -25,14 +25,14 @@ const textKeys = {
   decode: (key: Key): Key => key,
 } as const;
 
-/** Stands in a string for bytes that are not UTF-8. */
+/** The character that replaces invalid UTF-8 bytes in a string. */
 const replacement = '\ufffd';
-/** No text begins with this byte or a higher one; the store's own records do. */
+/** UTF-8 never begins with this byte or a higher one; the store's internal keys do. */
 const binaryStart = 0xf8;
-/** Iterators that fetch bytes from the start after one has found a key that is not text. */
+/** After a non-UTF-8 key is found, this many iterators fetch bytes instead of strings. */
 const bytesAfterMiss = 64;
 
-/** Creates the iterators of a store, and tracks whether its keys are text. */
+/** Creates the iterators of a store, and tracks whether its keys are valid UTF-8. */
 export class LevelIterators {
   readonly #level: ClassicLevel<Buffer, Buffer>;
   #bytesFor = 0;
@@ -72,7 +72,7 @@ class LevelIterator implements KeyValueIterator {
   readonly #range: KeyRange;
   readonly #asBytes: (rest: KeyRange) => RawIterator;
   #entries: RawIterator;
-  /** The last key that was returned, while keys are text. */
+  /** The last key returned, while keys are fetched as strings. */
   #last: string | null = null;
 
   constructor(entries: RawIterator, range: KeyRange, asBytes: (rest: KeyRange) => RawIterator) {

@@ -60,7 +60,7 @@ export function checkLog(file: FileHandle, kernel: Kernel, onRecord: OnRecord): 
   return walk.end();
 }
 
-/** A torn fragment runs to the end of the file; zeros must do so too. */
+/** False if the verdict requires zeros up to the end of the file, and other bytes follow. */
 function restIsZero(
   file: FileHandle,
   chunk: Uint8Array,
@@ -95,7 +95,7 @@ class LogWalk {
   }
 
   /**
-   * Checks a block (shorter than 32 KiB only at the end of the file); null when all of it holds.
+   * Checks a block (shorter than 32 KiB only at the end of the file); null if all of it is valid.
    */
   block(block: Uint8Array, start: number): BlockVerdict {
     const view = viewOf(block);
@@ -151,7 +151,7 @@ class LogWalk {
     return null;
   }
 
-  /** True when the checksum holds for the type and some number of the bytes that follow it. */
+  /** True if the checksum matches the type byte plus some prefix of the bytes after it. */
   #holdsForPrefix(block: Uint8Array, at: number, crc: number): boolean {
     let running = 0;
     for (let i = at + 6; i < block.length; i++) {

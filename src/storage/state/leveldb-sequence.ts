@@ -15,11 +15,11 @@ import { viewOf } from '../../runtime/base/index.js';
 const headerBytes = 12;
 
 export class WriteSequence {
-  /** Of the next write; until the first one is read, the highest number that it may have. */
+  /** Expected sequence number of the next write; before the first read, an upper bound. */
   #next: number;
   #hasStarted = false;
 
-  /** `lastSequence`: the newest write that the MANIFEST names. Tables hold all before the logs. */
+  /** `lastSequence`: the MANIFEST's newest write. All writes before the logs are in tables. */
   constructor(lastSequence: number) {
     this.#next = lastSequence + 1;
   }

@@ -1,10 +1,9 @@
 /**
- * Divides the compaction of a whole state into steps that fit the space which a full disk keeps
- * back.
+ * Splits the compaction of a whole state into steps that fit the space reserved on a full disk.
  *
- * Asked for a range, LevelDB takes all small tables of a level at once, and deletions make small
- * tables that span many keys: it would write the whole state again before it deletes any of it.
- * Asked for one key, it takes one table of each level, which overlaps about a dozen below it.
+ * Given a range, LevelDB compacts all small tables of a level at once, and deletions produce small
+ * tables that span many keys: it would rewrite the whole state before freeing any of it. Given one
+ * key, it compacts one table per level, which overlaps about a dozen tables below it.
  */
 import { compareBytes } from '../../runtime/base/index.js';
 import type { FileSystem } from '../../runtime/io/index.js';
@@ -13,25 +12,25 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import { tablesIn } from './leveldb-unused.js';
 import type { LiveTable } from './leveldb-version.js';
 
-/** Parts of the state's space: the 13 tables that a step may write, and room beside them. */
+/** Shares of the state's space: the 13 tables that a step may write, and a margin. */
 const stepPart = 13 / 16;
 const unusedPart = 1 / 8;
 
-/** Plain data. */
+/** Plain data, sent between threads. */
 export interface StepQuery {
   readonly statePath: string;
-  /** All states that share the space, with this one. */
+  /** All states that share the space, including this one. */
   readonly statePaths: readonly string[];
-  /** The key of the step before. */
+  /** The key of the previous step. */
   readonly after: Uint8Array;
 }
 
 export type CompactionStep =
   | { readonly kind: 'key'; readonly key: Uint8Array; readonly tables: number }
-  /** Tables that readers still use, or another compaction, have the space that the step needs. */
+  /** The space that the step needs is held by another compaction or by tables still being read. */
   | { readonly kind: 'later' }
   | { readonly kind: 'done' }
-  /** The state has no MANIFEST to go by. */
+  /** The state has no usable MANIFEST to plan steps from. */
   | { readonly kind: 'whole' };
 
 export function nextCompactionStep(
@@ -51,11 +50,11 @@ export function nextCompactionStep(
       (path) => (path === statePath ? own : tablesIn(fileSystem, path, kernel))?.unused ?? [],
     )
     .reduce((sum, table) => sum + (fileSystem.stat(table)?.bytes ?? 0), 0);
-  // If waiting frees nothing, the step is tried: with enough deleted, it writes next to nothing.
+  // If waiting would free nothing, try the step: after many deletes it writes almost nothing.
   return unusedBytes > unusedPart * stateSpaceOf(space) ? { kind: 'later' } : step;
 }
 
-/** The lowest key above `after` at which a table begins inside another one. */
+/** The lowest key above `after` at which one table begins inside another table's range. */
 function firstOverlap(tables: readonly LiveTable[], after: Uint8Array): Uint8Array | null {
   let reach: Uint8Array | null = null;
   for (const { first, last } of tables.toSorted((a, b) => compareBytes(a.first, b.first))) {

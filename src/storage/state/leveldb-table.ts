@@ -24,7 +24,7 @@ const trailerBytes = 5;
 const magicLow = 0x8b80fb57;
 const magicHigh = 0xdb477524;
 const chunkBytes = 1 << 20;
-/** Most an index block may be when it is decompressed: far above that of the largest tables. */
+/** Limit on a decompressed index block; far above what the largest tables need. */
 const indexBytesMax = 1 << 28;
 
 export type TableVerdict =
@@ -74,7 +74,7 @@ export function checkTable(
   return { kind: 'sound' };
 }
 
-/** Whether a table of this length ends as every table does. Reads 48 bytes. */
+/** Whether a table of this length ends with a valid footer. Reads 48 bytes. */
 export function hasFooter(file: FileHandle, tableBytes: number): boolean {
   const footer = new Uint8Array(footerBytes);
   const at = tableBytes - footerBytes;
@@ -167,7 +167,7 @@ function readHandle(reader: ByteReader): BlockHandle {
   return { offset: reader.varint(), size: reader.varint() };
 }
 
-/** The first place where the blocks do not join, or null. */
+/** The first offset at which the blocks are not contiguous, or null. */
 function findGap(handles: readonly BlockHandle[], fileBytes: number): TableDamage | null {
   let end = 0;
   for (const { offset, size } of handles) {

@@ -1,6 +1,6 @@
 /**
- * Tables that are no part of a LevelDB's state. It keeps them after a failure, and an open deletes
- * them only after it has written a table, for which they may leave no space.
+ * Finds tables that LevelDB's MANIFEST does not list. LevelDB keeps them after a failure, and an
+ * open deletes them only after writing a new table, for which they may leave no space.
  */
 import { codeOf } from '../../runtime/base/index.js';
 import { type FileSystem, readWhole, withFile } from '../../runtime/io/index.js';
@@ -12,9 +12,9 @@ const currentBytesMax = 64;
 
 export interface FolderTables {
   readonly live: readonly LiveTable[];
-  /** Paths of the tables that are being written, were given up, or stay for a reader. */
+  /** Paths of tables that are being written, were abandoned, or are kept for a reader. */
   readonly unused: readonly string[];
-  /** False if a file of the MANIFEST is missing: damage that hides its end looks like a crash. */
+  /** False if a listed file is missing: a MANIFEST that lost its end looks like a crash. */
   readonly isComplete: boolean;
 }
 
@@ -46,7 +46,7 @@ export function tablesIn(
   }
 }
 
-/** Deletes them from the folder of a LevelDB that is closed, or takes no write any more. */
+/** Deletes the unused tables. The LevelDB must be closed, or accept no more writes. */
 export function removeUnusedTables(fileSystem: FileSystem, path: string, kernel: Kernel): void {
   const tables = tablesIn(fileSystem, path, kernel);
   if (tables?.isComplete === true) for (const table of tables.unused) fileSystem.unlink(table);

@@ -42,7 +42,7 @@ export class LevelDbVersion {
   /** Logs below this number are not replayed; null until an edit names it. */
   logNumber: number | null = null;
   previousLog = 0;
-  /** Of the newest write when the last edit was made; null until an edit names it. */
+  /** Sequence number of the newest write at the last edit; null until an edit sets it. */
   lastSequence: number | null = null;
   #nextFile: number | null = null;
   /** By `level:number`: a file that moves between levels is deleted and added in one edit. */

@@ -1,7 +1,6 @@
 /**
- * Makes a LevelDB folder from a linked snapshot. It links the tables back, and reads only those
- * that are suspect, so it costs what was damaged. Damage in another table is repaired when it is
- * read.
+ * Restores a LevelDB folder from a linked snapshot. Hard-links the tables back and reads only the
+ * suspect ones, so the cost grows with the damage. Other damage is repaired when a read finds it.
  */
 import { MiB } from '../../runtime/base/index.js';
 import {
@@ -23,8 +22,8 @@ import {
 } from './table-repair.js';
 
 /**
- * `damage` is the report that the state is rebuilt for; the tables that it names are suspect.
- * Throws THEMIS_SNAPSHOT_CORRUPT for a table that cannot be rebuilt.
+ * `damage` is the report that caused the rebuild; the tables that it names are suspect. Throws
+ * THEMIS_SNAPSHOT_CORRUPT for a table that cannot be rebuilt.
  */
 export function restoreLinked(
   snapshot: LinkedSnapshot,
@@ -57,7 +56,7 @@ export function restoreLinked(
   fileSystem.syncDirectory(folder);
 }
 
-/** Through a hard link it repairs the snapshot too, and the state that iterators may still read. */
+/** Rewrites the table in place, which also repairs its hard links in the snapshot and old state. */
 function rebuild(
   { path, groups }: LinkedSnapshot,
   table: NamedTable,

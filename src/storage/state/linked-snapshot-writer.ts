@@ -38,8 +38,8 @@ export interface LinkedWriterDeps extends TableDeps {
 }
 
 /**
- * Null where the folder of snapshots cannot have links to the state. Throws THEMIS_STATE_CORRUPT,
- * THEMIS_DISK_FULL and the system's errors; nothing remains then.
+ * Null if the snapshot folder cannot hold hard links to the state. Throws THEMIS_STATE_CORRUPT,
+ * THEMIS_DISK_FULL and the system's errors, leaving no files behind.
  */
 export async function writeLinkedSnapshot(
   deps: LinkedWriterDeps,
@@ -65,7 +65,7 @@ export async function writeLinkedSnapshot(
   }
 }
 
-/** Takes over the groups of the snapshot before that are still whole, and encodes the rest. */
+/** Reuses the previous snapshot's parity groups that are still complete, and encodes the rest. */
 function writeGroups(
   folder: string,
   tables: readonly LiveTable[],
@@ -73,7 +73,7 @@ function writeGroups(
 ): TableGroup[] {
   const { fileSystem, links } = deps;
   const { path = '', groups: before = [] } = previousOf(deps) ?? {};
-  // A rebuilt state gives old numbers to other tables.
+  // Compare files, not names: a rebuilt state reuses table numbers.
   const isShared = (name: string) => links.isSame(`${path}/${name}`, `${folder}/${name}`);
   const kept = before.filter((group) => {
     const parity = fileSystem.stat(`${path}/${parityName(group)}`);

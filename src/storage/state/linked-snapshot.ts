@@ -76,7 +76,7 @@ export function nextLinkedPath(fileSystem: FileSystem, directory: string, index:
   return `${directory}/snapshots/${index.toString(16).padStart(16, '0')}-${serial}.linked`;
 }
 
-/** The one folder that is being made or removed. */
+/** Path of the snapshot folder that is being created or removed; there is at most one. */
 export function partialLinkedPath(directory: string): string {
   return `${directory}/snapshots/linked.partial`;
 }

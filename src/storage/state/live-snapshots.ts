@@ -87,7 +87,7 @@ export class LiveSnapshots {
     this.unshare(version);
   }
 
-  /** Keeps a held version for a read until `unshare`. Reads do not count for the limit. */
+  /** Pins an already held version for a read, until `unshare`. Exempt from the snapshot limit. */
   share(version: number): void {
     must(this.#held.get(version), 'a snapshot that is shared is held').holders++;
   }
@@ -109,7 +109,7 @@ export class LiveSnapshots {
     return this.#held.size > 0 && this.#held.has(version);
   }
 
-  /** A rebuilt state has no value that a write replaced before this version. */
+  /** Called after a rebuild, which loses the values that were replaced before this version. */
   startAt(version: number): void {
     this.#firstVersion = Math.max(this.#firstVersion, version);
   }
@@ -155,7 +155,7 @@ export class LiveSnapshots {
     return sorted.subarray(0, distinct);
   }
 
-  /** How many history records the store may hold. 0 means none: readers can skip the history. */
+  /** Upper bound on the history records in the store. At 0, readers can skip the history. */
   get historyRecords(): number {
     return Atomics.load(this.#words, historyWord);
   }

@@ -1,6 +1,6 @@
 /**
- * Bounds how long reads from memory keep the event loop. Their promises settle without a turn of
- * the loop, so callers that read in a circle would starve timers and sockets.
+ * Bounds how long reads from memory block the event loop. Their promises settle without a turn of
+ * the loop, so callers that read in a tight loop would starve timers and sockets.
  */
 
 /** About 2 ms, in the units of `costs`. */
@@ -33,7 +33,7 @@ export function costOfEntries(entries: readonly (readonly unknown[])[]): number 
 export class LoopBudget {
   readonly #wait: () => Promise<unknown>;
   #spent = 0;
-  /** Set while the budget is spent: it resolves after a turn of the event loop, for all readers. */
+  /** Set while the budget is spent; all readers await it for one turn of the event loop. */
   turn: Promise<void> | null = null;
 
   /** `wait` settles in a later turn of the event loop. */
@@ -42,8 +42,8 @@ export class LoopBudget {
   }
 
   /**
-   * A reader that waits for the turn has made its read first, so that it sees no later write. Many
-   * readers at once can spend the budget a second time in that way; further reads go to threads.
+   * Whether the budget is spent twice over, so that further reads must go to threads. That can
+   * happen because each reader reads before it waits for the turn, so as not to see later writes.
    */
   get isOverdrawn(): boolean {
     return this.#spent >= 2 * budget;
@@ -60,7 +60,7 @@ export class LoopBudget {
     if (this.#spent >= budget) this.turn ??= this.#wait().then(this.#renew, this.#renew);
   }
 
-  /** The event loop has turned for another reason. */
+  /** Resets the budget when the event loop has turned for another reason. */
   turned(): void {
     this.#spent = 0;
   }

@@ -10,8 +10,8 @@ import { nextPacked } from './packed-entries.js';
 import { historyRange, metaKey } from './state-key.js';
 
 /**
- * Null unless `rebuilt` has the records of the iterator's snapshot: the same applied index, and no
- * history, of which a rebuild keeps only a part.
+ * Null unless `rebuilt` has the same records as the iterator's snapshot: the same applied index,
+ * and no history, since a rebuild keeps only part of it.
  */
 export async function movedIterator(
   iterator: KeyValueIterator,

@@ -18,7 +18,7 @@ assert(groupMax < numberRange, 'operation numbers of a batch fit 20 bits');
 
 /** Bounds the work for keys whose prefixes are nested deeply. */
 const passesMax = 4;
-/** Fewer keys are compared whole. */
+/** Runs with fewer keys than this are sorted by comparing whole keys. */
 const numberedMin = 8;
 
 /** Small, because a node has two for each of its groups. */
@@ -54,8 +54,8 @@ export class OperationGroup {
   }
 
   /**
-   * Where in `order` the operations on the same key as that at `at` end. Keys whose four bytes
-   * differ are not compared: that would be two cache misses for each operation.
+   * End of the run in `order` that has the same key as the operation at `at`. Keys whose four sort
+   * bytes differ are not compared: that would cost two cache misses per operation.
    */
   endOfKey(at: number): number {
     const prefix = Math.floor((this.#numbers[at] as number) / numberRange);
@@ -89,11 +89,11 @@ export class OperationGroup {
       first = at;
       prefix = high;
     }
-    // A pass that parts no keys would be repeated in vain.
+    // If this pass separated no keys, another pass would not either.
     this.#sortAlike(first, to, first === from ? 0 : passes - 1);
   }
 
-  /** Sorts a stretch of `order` whose four bytes are equal; mostly it is one operation long. */
+  /** Sorts a run of `order` whose four sort bytes are equal; most runs hold one operation. */
   #sortAlike(from: number, to: number, passes: number): void {
     if (to - from < 2) return;
     if (passes > 0 && to - from >= numberedMin) this.#sortByNumbers(from, to, passes);

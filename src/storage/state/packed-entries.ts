@@ -11,11 +11,11 @@ import { u32 } from './state-record.js';
 export const packedHeaderBytes = 8;
 const none = 0xffff_ffff;
 const firstBytes = 4_096;
-/** Larger memory that was cleared last. The states of a thread share it, so an idle one has none. */
+/** Recently released large buffers. A thread's states share them, so an idle state holds none. */
 const spares: Uint8Array[] = [];
 const sparesMax = 4;
 
-/** Entries that are written one by one; the memory is used again after `clear`. */
+/** A growable buffer of packed entries; its memory is reused after `clear`. */
 export class PackedEntries implements KeyValueBatch {
   readonly #first = new Uint8Array(firstBytes);
   #memory: Uint8Array = this.#first;
@@ -97,7 +97,7 @@ export function entriesBytesOf(answer: Uint8Array, length: number): number {
   return at;
 }
 
-/** `nextPacked` of any iterator. */
+/** Calls `nextPacked`, or emulates it for an iterator that lacks it. */
 export function nextPacked(iterator: KeyValueIterator, count: number): Promise<Buffer> {
   return iterator.nextPacked?.(count) ?? iterator.nextv(count).then(pack);
 }
@@ -127,7 +127,7 @@ export function readEntries(packed: Buffer): KeyValueEntry[] {
 export class PackedParts {
   readonly #packed: Buffer;
   #part: ArrayBufferLike | null = null;
-  /** From an offset in the entries to the same byte in the part. */
+  /** Added to an offset in the entries, gives the offset of the same byte in the part. */
   #shift = 0;
   #partAt = 0;
   #partEnd = 0;

@@ -1,6 +1,6 @@
 /**
- * A cursor over a state that cannot apply its pending writes, because its disk is full: a copy of
- * those in the range is merged into what the state has.
+ * A cursor for a state that cannot apply its pending writes because the disk is full. It copies the
+ * pending writes in its range and merges them with the stored entries.
  */
 import {
   leavesNoValue,

@@ -60,7 +60,7 @@ export class PendingIndex {
     return this.#size;
   }
 
-  /** No write that is committed, or about to be, has a higher version. */
+  /** Upper bound on the version of any write that is committed or about to be. */
   get newest(): number {
     if (this.#size === 0) return this.#released;
     return this.#versions[(this.#oldest + this.#size - 1) & this.#mask] as number;

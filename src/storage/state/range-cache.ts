@@ -18,16 +18,16 @@ import { type CacheMeter, valueKindOf } from './record-cache.js';
 const pageShare = 1 / 16;
 const longPageShare = 1 / 8;
 /**
- * Adding costs a third of reading the state. So each read of the cache pays for an add, and the
- * first ones are free; without credit one of several ranges is added, to see whether it is read
- * again.
+ * Adding a range costs a third of reading it from the state. So each cache hit earns credit for one
+ * add, and the cache starts with full credit. Without credit only a sample of ranges is added, to
+ * detect whether they are read again.
  */
 const creditMax = 1_000;
 const addedWithoutCredit = 1 / 8;
 /**
- * Keeping pages up to date can double the cost of a write, and the page of an empty range takes
- * every new key. So they are dropped after this many writes without a scan, plus about one for each
- * record that they had at the last one.
+ * Updating pages can double the cost of a write, and the page of an empty range absorbs every new
+ * key. So all pages are dropped after this many writes without a scan, plus about one write per
+ * record that was cached at the last scan.
  */
 const unreadWritesMin = 4_096;
 const usualRecordBytes = 128;
@@ -38,10 +38,10 @@ export class RangeCache {
   /** In the order of their keys. */
   readonly #pages: RangePage[] = [];
   #bytes = 0;
-  /** Counts changes of the state under the pages. */
+  /** Incremented whenever the underlying state changes. */
   #mark = 0;
   #isPaused = false;
-  /** Where the search for pages to evict resumes. */
+  /** Clock hand: where the search for pages to evict resumes. */
   #hand = 0;
   #credit = creditMax;
   /** Writes after which the pages are dropped, unless a scan comes first. */
@@ -56,7 +56,7 @@ export class RangeCache {
     return this.#bytes;
   }
 
-  /** Of the records of a page. */
+  /** Maximum bytes of records in one page. */
   get #pageBytesMax(): number {
     return Math.min(limits.rangePageBytes, this.#bytesMax * pageShare);
   }
@@ -114,7 +114,7 @@ export class RangeCache {
     this.#scanned();
   }
 
-  /** An operation leaves the pending index: from now on it is the newest on its key. */
+  /** Called when an operation leaves the pending index; it is then the newest on its key. */
   replaced(operations: Uint8Array, offset: number, version: number): void {
     this.#mark++;
     if (this.#pages.length === 0) return;
@@ -135,7 +135,7 @@ export class RangeCache {
     this.#makeRoom();
   }
 
-  /** Writes do not go through the pending index from now on: nothing is kept until `resume`. */
+  /** Disables caching until `resume`, for as long as writes bypass the pending index. */
   pause(): void {
     this.#isPaused = true;
     this.#mark++;
@@ -156,7 +156,7 @@ export class RangeCache {
     this.#bytes = 0;
   }
 
-  /** The parts of an interval that no page has. */
+  /** The parts of an interval that no page covers. */
   #gapsIn({ from, to }: KeyInterval): KeyInterval[] {
     const gaps: KeyInterval[] = [];
     let start = from;
@@ -170,7 +170,7 @@ export class RangeCache {
     }
   }
 
-  /** Makes pages of the records of a gap. */
+  /** Builds pages from the records of a gap. */
   #fill(gap: KeyInterval, records: readonly KeyValueEntry[], version: number): void {
     let { from } = gap;
     let first = 0;
@@ -197,7 +197,7 @@ export class RangeCache {
     this.#join(at - 1);
   }
 
-  /** Makes one page of two small ones without a gap between them. */
+  /** Merges two small adjacent pages. */
   #join(at: number): void {
     const page = this.#pages[at];
     const next = this.#pages[at + 1];
@@ -210,7 +210,7 @@ export class RangeCache {
     this.#drop(at + 1, next);
   }
 
-  /** A page that grew too long becomes two, or none where it is one record. */
+  /** Splits a page that grew too large, or drops it if it holds a single record. */
   #divide(at: number, page: RangePage): void {
     this.#bytes -= page.memoryBytes;
     const upper = page.split();
@@ -239,13 +239,13 @@ export class RangeCache {
     this.#bytes -= page.memoryBytes;
   }
 
-  /** The page that has a key. */
+  /** The page whose interval contains the key. */
   #pageOf(key: Uint8Array): RangePage | undefined {
     const page = this.#pages[this.#indexOf(key)];
     return page !== undefined && isReaching(page, key) ? page : undefined;
   }
 
-  /** The page with the keys directly below a key; null is the end. */
+  /** The page that covers the keys just below `key`; null means the end of the key space. */
   #pageBelow(key: Uint8Array | null): RangePage | undefined {
     if (key === null) {
       const last = this.#pages.at(-1);
@@ -259,7 +259,7 @@ export class RangeCache {
     return isThere ? page : undefined;
   }
 
-  /** Index of the last page that does not begin above a key, or -1. */
+  /** Index of the last page that begins at or below the key, or -1. */
   #indexOf(key: Uint8Array): number {
     let low = 0;
     let high = this.#pages.length;
@@ -276,7 +276,7 @@ function isBelow(record: KeyValueEntry | undefined, key: Uint8Array): boolean {
   return record !== undefined && compareKeys(record[0], key) < 0;
 }
 
-/** Whether a page that does not begin above a key has it. */
+/** Whether the key is below the page's upper bound. */
 function isReaching({ to }: RangePage, key: Uint8Array): boolean {
   return to === null || compareKeys(key, to) < 0;
 }

@@ -19,7 +19,7 @@ const headerBytes = 3;
 /** Approximate memory of a page's objects, without its records. */
 const overheadBytes = 512;
 
-/** A value as commands and the state have it: its kind, and its bytes [from, to). */
+/** A value as stored in commands and in the state: its kind, and its bytes [from, to). */
 export interface ValuePlace {
   readonly kind: number;
   readonly bytes: Uint8Array;
@@ -35,9 +35,9 @@ export interface PageRead {
 
 export class RangePage {
   readonly from: Uint8Array;
-  /** The page has the keys below it; null for no end. */
+  /** Exclusive upper bound of the page's keys; null if unbounded. */
   to: Uint8Array | null;
-  /** The records are those of every version from this one on. */
+  /** The records are valid for this version and all later ones. */
   version: number;
   /** Whether it was read since the last eviction pass. */
   isUsed = false;
@@ -45,7 +45,7 @@ export class RangePage {
   /** Where each record begins, and the end of the last one. */
   #starts = [0];
 
-  /** `records`: all of the interval, by user key, as the state keeps them. */
+  /** `records`: every record of the interval, by user key, in the state's format. */
   constructor({ from, to }: KeyInterval, version: number, records: readonly KeyValueEntry[]) {
     this.from = from;
     this.to = to;
@@ -76,7 +76,7 @@ export class RangePage {
     return overheadBytes + this.#bytes.length + 8 * this.#starts.length;
   }
 
-  /** A key was written: it has this value now, or none. */
+  /** Applies a write to the page; a null `value` deletes the key. */
   write(key: Uint8Array, value: ValuePlace | null): void {
     const at = this.#indexOf(key);
     const isThere = at < this.records && this.#compareAt(at, key) === 0;
@@ -99,7 +99,7 @@ export class RangePage {
     return { entries: this.#entries(low, last), rest };
   }
 
-  /** Takes the records of the page that begins where this one ends. */
+  /** Appends the records of `next`, which must begin where this page ends. */
   join(next: RangePage): void {
     const start = this.length;
     this.#resize(start + next.length);
@@ -171,7 +171,7 @@ export class RangePage {
     return Uint8Array.from(this.#bytes.subarray(start, start + keyBytesAt(this.#bytes, record)));
   }
 
-  /** Puts a record, or none, in the place of `removed` ones from an index on. */
+  /** Replaces `removed` records from index `at` with one record, or none if `value` is null. */
   #replace(at: number, removed: number, key: Uint8Array, value: ValuePlace | null): void {
     const start = this.#starts[at] as number;
     const end = this.#starts[at + removed] as number;
@@ -199,11 +199,11 @@ export class RangePage {
     return start + headerBytes + key.length;
   }
 
-  /** Makes or takes room: the records from `end` on move by `shift` bytes. */
+  /** Shifts the records from `end` on by `shift` bytes, to open or close a gap. */
   #move(end: number, shift: number): void {
     const { length } = this;
     const needed = length + shift;
-    // With room for further writes.
+    // Leave room for further writes.
     if (needed > this.#bytes.length) this.#resize(needed + (needed >>> 2));
     if (shift !== 0 && end < length) this.#bytes.copyWithin(end + shift, end, length);
   }

@@ -28,11 +28,11 @@ export interface ReadBatchDeps {
   readonly answered?: () => void;
 }
 
-/** A call with fewer keys says little about one: most of its time is the thread hop. */
+/** Smaller calls are not timed: the thread hop would dominate the time per key. */
 const measuredKeysMin = 8;
-/** A key that took longer was read from a disk; one in memory takes 3 to 7 us. */
+/** A key that takes longer came from disk; a read from memory takes 3 to 7 us. */
 const diskMs = 0.02;
-/** Keys of one call while they are read from a disk. */
+/** Maximum keys per call while reads go to disk. */
 const diskKeysMax = 8;
 
 export class ReadBatch {
@@ -51,7 +51,7 @@ export class ReadBatch {
     this.#clock = clock;
   }
 
-  /** The record under a stored key, together with the other gets of this tick. */
+  /** Reads the record of a stored key, batched with the other gets of this tick. */
   get(key: Uint8Array): Promise<Buffer | undefined> {
     if (this.#keys.length === 0) this.#endOfTurn(() => this.#send());
     this.#keys.push(key);

@@ -3,7 +3,7 @@ import { limits } from '../../runtime/config/index.js';
 import { RangeCache } from './range-cache.js';
 import { type CacheMeter, RecordCache } from './record-cache.js';
 
-/** A small cache gives ranges up to half, so that they have some whole pages. */
+/** A small cache gives ranges up to half of its budget, so that several full pages fit. */
 const rangeBytesMin = 16 * limits.rangePageBytes;
 
 export interface ReadCacheMeter {
@@ -31,13 +31,13 @@ export class ReadCache {
     this.ranges.resize(forRanges);
   }
 
-  /** An operation leaves the pending index: from now on it is the newest on its key. */
+  /** Called when an operation leaves the pending index; it is then the newest on its key. */
   replaced(hash: number, operations: Uint8Array, offset: number, version: number): void {
     this.values.replaced(hash, operations, offset, version);
     this.ranges.replaced(operations, offset, version);
   }
 
-  /** Writes do not go through the pending index from now on: nothing is kept until `resume`. */
+  /** Disables caching until `resume`, for as long as writes bypass the pending index. */
   pause(): void {
     this.values.pause();
     this.ranges.pause();

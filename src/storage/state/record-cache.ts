@@ -47,7 +47,7 @@ const none = -1;
 const headerBytes = 24;
 /** Field offsets in 4-byte words. */
 const fields = { hash: 0, older: 1, key: 2, value: 3 } as const;
-/** Limits.keyBytesMax is below them. */
+/** These bits are above limits.keyBytesMax, so they share a word with the key length. */
 const flags = { kind: 1 << 16, isUsed: 1 << 18, isGone: 1 << 19, isEnd: 1 << 20 } as const;
 const keyMask = flags.kind - 1;
 /** Bytes of memory for each bucket. */
@@ -55,12 +55,12 @@ const bucketBytes = 128;
 /** A record takes this share of the memory at most. */
 const recordShare = 1 / 64;
 /**
- * Past this share or size the memory takes its whole size, because growing copies on the event
- * loop. The system gives its pages as they are written.
+ * Beyond this share or size the buffer grows straight to its maximum, because each growth copies on
+ * the event loop. The system commits its pages only as they are written.
  */
 const doubledShareMax = 1 / 8;
 const doubledBytesMax = 4 * MiB;
-/** Records that one new record moves to the front at most. */
+/** Maximum records that one insertion moves to the front. */
 const movesMax = 8;
 /** Number of key groups whose last write is tracked, for `begin`. */
 const groups = 4096;
@@ -80,14 +80,14 @@ export class RecordCache {
   #oldest = 0;
   #next = 0;
   #used = 0;
-  /** Rises with every write that leaves the pending index; the newest of each group of keys. */
+  /** Counts writes that left the pending index; the latest count is also kept per key group. */
   #mark = 0;
   readonly #marks = new Float64Array(groups);
-  /** Reads that began before this mark add nothing. */
+  /** The records of reads that began before this mark are not cached. */
   #emptied = 0;
   #isPaused = false;
 
-  /** The memory grows as records come, up to `bytesMax`. */
+  /** The buffer grows on demand, up to `bytesMax`. */
   constructor(bytesMax: number, meter?: CacheMeter) {
     this.#bytesMax = bytesMax - (bytesMax % bucketBytes);
     this.#meter = meter;
@@ -97,14 +97,14 @@ export class RecordCache {
     return this.#used;
   }
 
-  /** Drops all records, unless they have room and never wrapped around. */
+  /** Drops all records, unless they fit the new size and the buffer has not wrapped around. */
   resize(bytesMax: number): void {
     this.#bytesMax = bytesMax - (bytesMax % bucketBytes);
     const hasWrapped = this.#oldest !== 0 || this.#next !== this.#used;
     if (hasWrapped || this.#memory.length > this.#bytesMax) this.#allocate(0);
   }
 
-  /** Place of the key's record, or -1. It holds until the next call that changes the cache. */
+  /** Offset of the key's record, or -1. Valid until the next call that changes the cache. */
   find(key: Uint8Array, hash: number): number {
     const at = this.#find(key, 0, key.length, hash);
     if (at === none) this.#meter?.misses.inc();
@@ -141,7 +141,7 @@ export class RecordCache {
     return this.#memory.toString(undefined, start, end);
   }
 
-  /** To be called when a read of the state begins whose record is to be added. */
+  /** Call before reading a record from the state; pass the result to `add`. */
   begin(): number {
     return this.#mark;
   }
@@ -159,7 +159,7 @@ export class RecordCache {
     record.copy(this.#memory, at + headerBytes + key.length, currentHeaderBytes);
   }
 
-  /** An operation leaves the pending index: from now on it is the newest on its key. */
+  /** Called when an operation leaves the pending index; it is then the newest on its key. */
   replaced(hash: number, operations: Uint8Array, offset: number, version: number): void {
     this.#marks[hash & (groups - 1)] = ++this.#mark;
     if (this.#used === 0) return;
@@ -182,7 +182,7 @@ export class RecordCache {
     copyBytes(this.#memory, this.#valueStart(at), operations, keyAt + keyBytes, valueBytes);
   }
 
-  /** Writes do not go through the pending index from now on: nothing is kept until `resume`. */
+  /** Disables caching until `resume`, for as long as writes bypass the pending index. */
   pause(): void {
     this.#isPaused = true;
     this.#allocate(0);
@@ -244,7 +244,7 @@ export class RecordCache {
     return at + headerBytes + ((this.#words[(at >> 2) + fields.key] as number) & keyMask);
   }
 
-  /** Makes a record the newest one of its bucket; key and value are the caller's to write. */
+  /** Links a new record at the head of its bucket; the caller writes key and value. */
   #place(hash: number, keyBytes: number, valueBytes: number): number {
     const bytes = bytesOf(keyBytes, valueBytes);
     if (bytes > this.#bytesMax * recordShare) return none;
@@ -292,7 +292,7 @@ export class RecordCache {
     this.#advance(bytes);
   }
 
-  /** Returns whether the record was moved to the front instead. */
+  /** Evicts the oldest record; returns true if it was moved to the front instead. */
   #dropOldest(mayMove: boolean): boolean {
     const at = this.#oldest;
     const { length } = this.#memory;
@@ -315,7 +315,7 @@ export class RecordCache {
     return bytesOf(keyBytes, this.#words[(at >> 2) + fields.value] as number);
   }
 
-  /** The room of the oldest record is free: there is enough, and the two places may overlap. */
+  /** The oldest record's space was just freed, so the copy fits; source and target may overlap. */
   #move(from: number, bytes: number, hash: number): void {
     const toEnd = this.#memory.length - this.#next;
     if (toEnd < bytes) this.#fillEnd(toEnd);
@@ -344,7 +344,7 @@ function bytesOf(keyBytes: number, valueBytes: number): number {
   return (headerBytes + keyBytes + valueBytes + 7) & ~7;
 }
 
-/** The kind of the value that an operation of the pending index leaves, or -1 for none. */
+/** The kind of the value that a pending operation writes, or -1 if it deletes. */
 export function valueKindOf(operation: number): number {
   if (leavesNoValue(operation)) return none;
   const isBlob = (operation & 2) !== 0;

@@ -31,7 +31,7 @@ interface RecordBounds {
   readonly keyAt: number;
   readonly recordAt: number;
   readonly end: number;
-  /** Signed, since V8 allocates a number from 2^31 on. */
+  /** Signed, because V8 heap-allocates numbers of 2^31 and above. */
   readonly crc: number;
 }
 

@@ -8,7 +8,7 @@ import { tablesIn } from './leveldb-unused.js';
 /** For the first writes, and for the other states that open at the same time. */
 const marginBytes = 512 * KiB;
 
-/** `scarce`: it would now, but another program that is filling the disk may take the space. */
+/** `scarce`: it would open now, but another program that fills the disk may take the space. */
 export type ReopenSpace = 'none' | 'scarce' | 'ample';
 
 export function reopenSpace(

@@ -12,13 +12,13 @@ const prefixBytes = 16;
 /** All keys from here on are reserved. */
 export const reservedKeysStart: Uint8Array = new Uint8Array(prefixBytes).fill(0xff);
 
-/** The key under which a shard records the slots that it has given away. */
+/** The key under which a shard records the slots that it has moved to other shards. */
 export const territoryKey: Uint8Array = Buffer.concat([
   reservedKeysStart,
   Buffer.from('territory'),
 ]);
 
-/** The first key of a command of expiries that says which of them take effect; it has no value. */
+/** Key of the header in an expiry command that counts the effective expiries; never stored. */
 export const lapsedKey: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('lapsed')]);
 
 /** Prefix of the records of leases. */
@@ -61,7 +61,7 @@ export function isProbeKey(key: Uint8Array | undefined): boolean {
   return key !== undefined && beginsWith(key, probeKeysStart);
 }
 
-/** Whether the store writes the key by itself, also while it is idle. */
+/** Whether the store writes this key on its own, even while idle. */
 export function isUpkeepKey(key: Uint8Array | undefined): boolean {
   return key !== undefined && (isProbeKey(key) || beginsWith(key, historyKeysStart));
 }
@@ -70,14 +70,14 @@ function beginsWith(key: Uint8Array, reserved: Uint8Array): boolean {
   return key[0] === 0xff && compareBytes(key.subarray(0, reserved.length), reserved) === 0;
 }
 
-/** Whether a backup carries the entry: a user's, or a record such as that of a saga or a lease. */
+/** Whether a backup includes the entry: user data, or a record such as a saga's or a lease's. */
 export function belongsToData(key: Uint8Array): boolean {
   if (!isReserved(key)) return true;
   const isLocal = compareBytes(key.subarray(0, localKeysStart.length), localKeysStart) === 0;
   return !isLocal && !staysWithShard(key);
 }
 
-/** Whether a record stays with its shard when slots move: its slots, transactions, floor and history do. */
+/** Whether a record stays with its shard when slots move: slots, transactions, floor, history. */
 export function staysWithShard(key: Uint8Array): boolean {
   if (!isReserved(key)) return false;
   return compareBytes(key, transactionKeysStart) >= 0 || compareBytes(key, territoryKey) === 0;
@@ -121,8 +121,8 @@ export function userRange<Range extends KeyRange>(range: Range): Range {
 }
 
 /**
- * Maps the targets of seeks in `range` to those in its `userRange`, outside of which a seek ends a
- * cursor: backwards from a reserved key, it continues at the last key that a user can have.
+ * Maps seek targets in `range` into its `userRange`, because a seek outside the range ends a
+ * cursor. A reverse seek to a reserved key continues at the last possible user key.
  */
 export function userTargets(range: KeyRange): (target: Uint8Array) => Uint8Array {
   const high = range.lte ?? range.lt;

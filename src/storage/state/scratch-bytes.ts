@@ -1,8 +1,8 @@
 /**
- * Bytes that are handed to the store and free again when the call returns.
+ * Scratch bytes for calls of the store, reusable as soon as the call returns.
  *
- * A short view that was needed once will be needed again: views over one piece of memory are made
- * once per length and kept, so that applying a million records makes no million views.
+ * Short views over one shared buffer are cached by length, so that applying a million records does
+ * not allocate a million views.
  */
 const keptBytesMax = 2_048;
 
@@ -10,7 +10,7 @@ export class ScratchBytes {
   readonly #memory = new Uint8Array(keptBytesMax);
   readonly #views: (Uint8Array | undefined)[] = new Array(keptBytesMax + 1).fill(undefined);
 
-  /** A view of this many bytes with arbitrary contents, over the bytes of every earlier one. */
+  /** A view of `length` bytes with arbitrary contents; it may alias earlier views. */
   take(length: number): Uint8Array {
     if (length > keptBytesMax) return new Uint8Array(length);
     const kept = this.#views[length];

@@ -30,9 +30,9 @@ export interface SnapshotTaskDeps {
   readonly directory: string;
   readonly identity: Identity;
   readonly wallMs: number;
-  /** Called when the records that are written are fixed, whatever is applied from then on. */
+  /** Called once the snapshot's contents are fixed; later applies no longer affect them. */
   readonly begun?: () => void;
-  /** Called between reads once more than a small state was read; throwing aborts the work. */
+  /** Called between reads, except for a small state; throwing aborts the work. */
   readonly check?: () => void;
 }
 

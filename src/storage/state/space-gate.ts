@@ -35,7 +35,7 @@ const retryMs = 100;
 /** Failed checks after which a small batch is written, if a trial write succeeds. */
 const checksMax = 5;
 const smallBatchBytes = 64 * KiB;
-/** A trial write has this many bytes, and four times those of the batch. */
+/** A trial write has this many bytes plus four times the batch's size. */
 const probeBytesMin = 16 * KiB;
 
 export interface SpaceGateDeps extends Timing {
@@ -46,7 +46,7 @@ export interface SpaceGateDeps extends Timing {
   readonly stalled: (isStalled: boolean) => void;
 }
 
-/** Stores whose writes wait; one that is stopped meanwhile throws the shortage. */
+/** Wraps stores so that their writes wait; if stopped meanwhile, a write throws the shortage. */
 export function gatedStores(stores: KeyValueStores, deps: SpaceGateDeps): KeyValueStores {
   return {
     open: async (path) => gated(await stores.open(path), new SpaceGate(path, deps)),
@@ -125,8 +125,8 @@ class SpaceGate {
   }
 
   /**
-   * Resolves when there is enough. `check` writes nothing and throws when LevelDB has failed: its
-   * leftover files may be the only reason that the disk is full.
+   * Resolves once space and descriptors suffice. `check` writes nothing and throws if LevelDB has
+   * failed: its leftover files may be the only reason that the disk is full.
    */
   async opened(batchBytes: number, check: () => Promise<void>): Promise<void> {
     const release = holdProcess();

@@ -73,14 +73,14 @@ export class StateControl {
     this.wake();
   }
 
-  /** Ends the state thread's sleep; after a snapshot was closed, so that its history is pruned. */
+  /** Wakes the state thread; also called after a snapshot is closed, to prune its history. */
   wake(): void {
     if (Atomics.load(this.words, words.sleeping) === 0) return;
     Atomics.add(this.words, words.wake, 1);
     Atomics.notify(this.words, words.wake);
   }
 
-  /** Before the state thread starts again. */
+  /** Call before restarting the state thread. */
   clearFailure(): void {
     Atomics.store(this.words, words.failed, 0);
   }
@@ -111,7 +111,7 @@ export class StateControl {
     return Atomics.load(this.words, words.failed) !== 0;
   }
 
-  /** By the state thread; by the main loop when it found damage, which ends the state thread. */
+  /** Called by the state thread, or by the main loop when it finds damage, to end that thread. */
   publishFailure(): void {
     Atomics.store(this.words, words.failed, 1);
     this.#report();

@@ -48,7 +48,7 @@ import {
 } from './state-record.js';
 import { BlobReference } from './stored-value.js';
 
-/** Where a state is built from: a snapshot, or no entries (index 0). */
+/** The source from which a state is built: a snapshot, or no entries (index 0). */
 export type RebuildSource = CopiedSource | LinkedSource;
 
 interface CopiedSource {
@@ -70,13 +70,13 @@ export interface StateFolderDeps {
   readonly path: string;
   readonly kernel: Kernel;
   readonly clusterId: Uint8Array;
-  /** Of a replica. */
+  /** The replica's group, if the state belongs to a replica. */
   readonly group?: number | undefined;
   /** Another handle has created the folder; nothing was written to it. */
   readonly isNew?: boolean;
   /** Damage that an audit of the folder's files found, or null. */
   readonly damage: string | null;
-  /** The records that the log still has: (logStart, logEnd]. State outside them is of no use. */
+  /** The log still has the records (logStart, logEnd]. A state outside that range is unusable. */
   readonly logStart: number;
   readonly logEnd: number;
   readonly source: RebuildSource;
@@ -186,7 +186,7 @@ function objectionTo(meta: StateMeta, deps: StateFolderDeps): string | null {
   return null;
 }
 
-/** Marks the state as that of its group, unless it is marked. Returns the objection to it. */
+/** Marks an unmarked state with its group. Returns why the state is unusable, or null. */
 async function claim(store: KeyValueStore, { group }: StateFolderDeps): Promise<string | null> {
   if (group === undefined) return null;
   const own = Buffer.from(String(group));
@@ -237,7 +237,7 @@ async function restore(
       const message = `The snapshot of ${source.index} cannot be used: ${why}`;
       throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
     }
-    // The open has met damage in a further table, which the next attempt rebuilds.
+    // The open found damage in another table, which the next attempt rebuilds.
     damage += why;
   }
 }

@@ -28,7 +28,7 @@ const reservedByte = 0xff;
 const versionBytes = 8;
 
 export const metaKey: Uint8Array = Uint8Array.of(reservedByte, 0x6d);
-/** Its value is the number in decimal digits. */
+/** Stores the replica's group number in decimal. */
 export const groupKey: Uint8Array = Uint8Array.of(reservedByte, 0x67);
 const historyTag = 0x68;
 const versionsTag = 0x69;
@@ -113,7 +113,7 @@ export function toUserKey(stored: Buffer): Buffer {
   return stored.length === 0 || escapeBytesAt(stored, 0) === 0 ? stored : stored.subarray(1);
 }
 
-/** Bytes in front of the user key, for a stored key that begins at the offset and is not empty. */
+/** Number of escape bytes before the user key, in the non-empty stored key at `offset`. */
 export function escapeBytesAt(bytes: Uint8Array, offset: number): number {
   return (bytes[offset] as number) < escapeByte ? 0 : 1;
 }
@@ -132,7 +132,7 @@ export function historyKey(key: Uint8Array, version: number): Uint8Array {
   return stored;
 }
 
-/** A bound in the history space that lies where the user key lies among user keys. */
+/** Translates a bound on user keys into the equivalent bound on history keys. */
 export function historyBound(key: Uint8Array): Uint8Array {
   return escapedKey(historyTag, key, 0);
 }

@@ -46,7 +46,7 @@ import {
 export const currentHeaderBytes = 12;
 export const historyHeaderBytes = 20;
 export const stateFormat = 2;
-/** Of a state that has had values that expire. */
+/** The format of a state that has ever held an expiring value. */
 export const expiringStateFormat = 3;
 export const clusterIdBytes = 16;
 export const crcBytes = 4;
@@ -72,7 +72,7 @@ export function sealRecord(
   record[offset + 3] = crc >>> 24;
 }
 
-/** Writes version and kind of a current or history record; the value's place is the caller's. */
+/** Writes version and kind of a current or history record; the caller writes the value. */
 export function writeVersion(
   record: Uint8Array,
   offset: number,
@@ -123,12 +123,12 @@ export function currentExpiry(record: Uint8Array): number {
   return expiryAt(kindOfRecord(record), record, currentHeaderBytes);
 }
 
-/** When a value of this kind expires whose bytes begin at the offset; 0 for never. */
+/** Expiry time of the value of this kind that begins at `offset`; 0 for never. */
 export function expiryAt(kind: number, bytes: Uint8Array, offset: number): number {
   return kind < valueKinds.expiring ? 0 : Math.min(readU64(viewOf(bytes), offset), expiresMsMax);
 }
 
-/** The bytes of a current record's value, whatever they mean. */
+/** The raw bytes of a current record's value, without decoding its kind. */
 export function valueBytes(record: Buffer): Buffer {
   const { buffer, byteOffset, length } = record;
   return Buffer.from(buffer, byteOffset + currentHeaderBytes, length - currentHeaderBytes);
@@ -139,7 +139,7 @@ export function kindOfRecord(bytes: Uint8Array, recordAt = 0): number {
   return bytes[recordAt + crcBytes + kindOffset] as number;
 }
 
-/** A complete current record, where speed does not matter. */
+/** Encodes a complete current record; not for hot paths. */
 export function encodeCurrent(
   kernel: Kernel,
   key: Uint8Array,
@@ -173,7 +173,7 @@ export function encodeHistory(
   return record;
 }
 
-/** When a value was the current one: from `version` on, before `until`. */
+/** The versions [version, until) during which a value was current. */
 export interface VersionSpan {
   readonly version: number;
   readonly until: number;
@@ -264,7 +264,7 @@ export function decodeMeta(kernel: Kernel, record: Uint8Array): StateMeta {
   };
 }
 
-/** A blob's registry record: the manifest, and the key that it is or was the value of. */
+/** A blob's registry record: its manifest, and the key that holds or held it. */
 export interface BlobEntry {
   readonly blob: number;
   readonly key: Buffer;
@@ -304,13 +304,13 @@ function blobSeed(kernel: Kernel, blob: number): number {
   return kernel.crc32c(bytes, 0, bytes.length, 0);
 }
 
-/** The kind of a value that expires at that time, or never (0). */
+/** The kind of a value with this expiry time; 0 means never. */
 export function kindOf(isBlob: boolean, expiresMs = 0): number {
   const kind = isBlob ? valueKinds.blob : valueKinds.inline;
   return expiresMs === 0 ? kind : kind + valueKinds.expiring;
 }
 
-/** A version of seven bytes, beside the byte of its kind. */
+/** Reads a seven-byte version; the eighth byte holds the kind. */
 function versionIn(bytes: Uint8Array, offset: number): number {
   return u32(bytes, offset) + (u32(bytes, offset + 4) & 0xff_ffff) * 2 ** 32;
 }

@@ -33,7 +33,7 @@ interface Flight {
 
 export class StateLoop {
   readonly #deps: StateLoopDeps;
-  /** Everything before it was appended to the applier. */
+  /** Ring position up to which records were passed to the applier. */
   #position: number;
   #flight: Flight | null = null;
   #replay: LogReplay | null;
@@ -49,9 +49,8 @@ export class StateLoop {
   }
 
   /**
-   * Applies until the main loop wants it to stop and everything committed is applied. Rejects with
-   * the error that stopped it, after `failed` was published. While there is nothing to do, other
-   * states have the thread.
+   * Applies records until a stop is requested and all committed records are applied. On an error,
+   * publishes `failed` and rejects. While idle, it yields the thread to other states.
    */
   async run(): Promise<void> {
     const { control } = this.#deps;
@@ -67,7 +66,7 @@ export class StateLoop {
     }
   }
 
-  /** Whether further turns are due without a commit: the log's backlog takes one for each batch. */
+  /** Whether more turns are needed without a new commit: replay takes one turn per batch. */
   get isReplaying(): boolean {
     return this.#replay !== null;
   }
@@ -166,7 +165,7 @@ export class StateLoop {
     control.publishSynced(request, applier.syncedIndex);
   }
 
-  /** One part of the history, when snapshots were closed since the last pass. */
+  /** Prunes one part of the history, if snapshots were closed since the last pass. */
   async #prune(): Promise<void> {
     const { applier, liveSnapshots } = this.#deps;
     if (!this.#pruneWanted()) return;

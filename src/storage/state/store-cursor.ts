@@ -4,7 +4,7 @@ import { BlobReference, type StoredValue } from './stored-value.js';
 /** `expiresMs` is there only for a value that expires: milliseconds since 1970. */
 export type StoreEntry = [key: Uint8Array, value: StoredValue, expiresMs?: number];
 
-/** How a reader takes keys or values: as bytes, also as the string that they encode, or not at all. */
+/** How a reader wants keys or values: as bytes, as bytes or a decoded string, or not at all. */
 export type PartForm = 'bytes' | 'string' | 'unused';
 
 export interface EntryForm {
@@ -12,7 +12,7 @@ export interface EntryForm {
   readonly values: PartForm;
 }
 
-/** A cursor may return bytes in any form. The key of a large value is always bytes. */
+/** A cursor may return bytes whatever form was asked for. A large value's key is always bytes. */
 export type FormedEntry = [
   key: Uint8Array | string,
   value: StoredValue | string,
@@ -22,7 +22,7 @@ export type FormedEntry = [
 export interface StoreCursor {
   /** Up to `count` further entries; none only at the end. */
   nextv(count: number): Promise<StoreEntry[]>;
-  /** The same without the Buffers that the form makes needless. */
+  /** Like `nextv`, but skips allocating the Buffers that `form` does not need. */
   nextIn?(form: EntryForm, count: number): Promise<FormedEntry[]>;
   seek(target: Uint8Array): void;
   close(): Promise<void>;
@@ -38,18 +38,18 @@ export function nextIn(
   return cursor.nextIn?.(form, count) ?? cursor.nextv(count);
 }
 
-/** A large value does not count: it is read later. */
+/** Size of an entry. A large value does not count, because it is read later. */
 export function bytesOfEntry(entry: FormedEntry): number {
   const value = entry[1];
   return entry[0].length + (value instanceof BlobReference ? 0 : value.length);
 }
 
-/** The same cursor, read in another way. */
+/** Wraps the cursor with a different `nextv`. */
 export function readBy(cursor: StoreCursor, nextv: StoreCursor['nextv']): StoreCursor {
   return { nextv, seek: (target) => cursor.seek(target), close: () => cursor.close() };
 }
 
-/** The entries that pass. */
+/** A cursor over the entries for which `passes` is true. */
 export function filtered(cursor: StoreCursor, passes: (entry: StoreEntry) => boolean): StoreCursor {
   return readBy(cursor, async (count) => {
     for (;;) {

@@ -17,12 +17,12 @@ export const manifestBytesMin = blobOffset + 8;
 export const expiryBytes = 8;
 
 /**
- * The last date, in milliseconds since 1970. 0.1.0b stored later expiries, which no message
- * can carry; they are read as this one.
+ * The largest valid Date, in milliseconds since 1970. 0.1.0b stored later expiries, which
+ * no message can encode; they are clamped to this value when read.
  */
 export const expiresMsMax = 8.64e15;
 
-/** Stands for a value that lies on devices. */
+/** A reference to a value that is stored on devices. */
 export class BlobReference {
   readonly manifest: Buffer;
 
@@ -40,7 +40,7 @@ export type StoredValue = Buffer | BlobReference;
 /** `expiresMs` is there only for a value that expires: milliseconds since 1970. */
 export type VersionedEntry = [key: Buffer, value: StoredValue, expiresMs?: number];
 
-/** Whether a value with this expiry is read as none; it is 0 for one that does not expire. */
+/** Whether a value with this expiry reads as absent; `expiresMs` is 0 if it never expires. */
 export type HasExpired = (expiresMs: number, key: Uint8Array) => boolean;
 
 /** The number of the blob that a manifest names. */

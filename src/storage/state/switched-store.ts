@@ -45,7 +45,7 @@ function closing(at: CountedStore, inner: { close(): Promise<void> }): () => Pro
   };
 }
 
-/** Exchanges that one read waits for: each rebuilds the tables that were met so far. */
+/** Maximum store exchanges that one read waits for; each rebuilds the damage found so far. */
 const repairsMax = 16;
 
 export class SwitchedStore implements KeyValueStore {
@@ -58,7 +58,7 @@ export class SwitchedStore implements KeyValueStore {
     this.#current = counted(store);
   }
 
-  /** Its reads wait for no repair. */
+  /** The underlying store; reads on it do not wait for a repair. */
   get current(): KeyValueStore {
     return this.#current.store;
   }
@@ -67,7 +67,7 @@ export class SwitchedStore implements KeyValueStore {
     return this.#current.store.tables;
   }
 
-  /** Reads use this store from now on; resolves when the one before is closed. */
+  /** Switches reads to this store; resolves when the previous store is closed. */
   async switchTo(store: KeyValueStore): Promise<void> {
     const before = this.#current;
     this.#current = counted(store);

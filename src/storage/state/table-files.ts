@@ -15,11 +15,11 @@ const conditions = [
 
 export type TableCondition = (typeof conditions)[number];
 
-/** Both block their thread, and throw the errors of a store. */
+/** Both methods block their thread and throw the store's errors. */
 export interface TableFiles {
   /** Reads the whole file, and rewrites its damaged pages. */
   repair(path: string): TableCondition;
-  /** Replaces all that follows the table in its file, durably. The caller has verified the table. */
+  /** Durably rewrites the parity after the table in its file. The caller has verified the table. */
   addParity(path: string, tableBytes: number): void;
 }
 

@@ -14,10 +14,10 @@ import { type FileHandle, readDamaged, withFile, writeWhole } from '../../runtim
 import type { LiveTable } from './leveldb-version.js';
 import { type NamedTable, repairTable, type TableDeps, tableName } from './table-repair.js';
 
-/** Plain data. */
+/** Plain data, stored in the snapshot's description. */
 export interface TableGroup {
   readonly tables: readonly NamedTable[];
-  /** Of the file of parity. */
+  /** CRC32C of the parity file. */
   readonly crc: number;
 }
 
@@ -86,8 +86,8 @@ export function hasSoundParity(
 }
 
 /**
- * Computes a table from the rest of its group, and writes it over the damaged file, or in the place
- * of a symbolic link to that. False, with nothing written, if the rest is damaged too.
+ * Recomputes a table from the rest of its group and overwrites the damaged file, or replaces a
+ * symbolic link to it. Returns false, with nothing written, if the rest is damaged too.
  */
 export function rebuildTable(
   table: NamedTable,
@@ -104,7 +104,7 @@ export function rebuildTable(
   if (fileSystem.stat(path)?.isLink === true) fileSystem.unlink(path);
   const create = fileSystem.stat(path) === null;
   withFile(fileSystem, path, { access: 'read-write', create }, (file) => {
-    // The rest of the file may be the parity of other contents.
+    // The rest of the file may be stale parity.
     file.truncate(table.bytes);
     writeXor(file, table.bytes, sources, deps);
   });

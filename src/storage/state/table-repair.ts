@@ -13,7 +13,7 @@ export interface TableDeps {
   readonly tableFiles: TableFiles | null;
 }
 
-/** `kernel` is the forced one, if any. */
+/** `kernel` is the kernel that the user forced, if any. */
 export function tableDeps(fileSystem: FileSystem, kernel: string | undefined): TableDeps {
   return {
     fileSystem,
@@ -34,14 +34,14 @@ export function bytesOfTables(tables: readonly NamedTable[]): number {
   return tables.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** Finds a table that is missing, cut or overwritten, at the cost of one short read. */
+/** Detects a missing, truncated or overwritten table with one short read. */
 export function looksWhole(folder: string, table: NamedTable, { fileSystem }: TableDeps): boolean {
   const path = `${folder}/${tableName(table)}`;
   if (fileSystem.stat(path) === null) return false;
   return withFile(fileSystem, path, { access: 'read' }, (file) => hasFooter(file, table.bytes));
 }
 
-/** Reads all of the table. One that is sound and lacks parity gets it, if it can be written. */
+/** Reads the whole table. Adds parity to a sound table that lacks it, if the file is writable. */
 export function repairTable(folder: string, table: NamedTable, deps: TableDeps): TableFinding {
   const { fileSystem, tableFiles } = deps;
   const path = `${folder}/${tableName(table)}`;
@@ -49,7 +49,7 @@ export function repairTable(folder: string, table: NamedTable, deps: TableDeps):
   const condition = tableFiles?.repair(path) ?? 'without parity';
   if (condition === 'repaired in memory') return 'repaired';
   if (condition === 'sound' || condition === 'repaired') {
-    // The file of another table is sound by its own checksums.
+    // Another table's file would pass its own checksums, so check length and footer too.
     return looksWhole(folder, table, deps) ? condition : 'damaged';
   }
   // The damage may lie in the parity alone.

@@ -18,11 +18,11 @@
 import { readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 
-/** More entries than the log of a shard ever has. */
+/** Upper bound on the number of entries in a shard's log. */
 export const logIndexesMax = 2 ** 40;
 /** A split raises the versions of a shard by a multiple of `logIndexesMax`: see shownVersion. */
 const splitReach = (limits.splitShardsMax + 1) * logIndexesMax;
-/** No log grows faster over time. Safe integers last for 280 years at this rate. */
+/** No log sustains a higher rate. At this rate safe integers last for 280 years. */
 const versionsPerMs = 1_000;
 const eraOffset = 24;
 const recordBytes = 32;
@@ -33,7 +33,7 @@ interface VersionFloor {
   readonly setMs: number;
 }
 
-/** A store without a record may be a cluster, or a backup of a cluster by 0.1.0b. */
+/** A store without a floor record may be a cluster, or a backup of a cluster by 0.1.0b. */
 const unrecorded: VersionFloor = { floor: 0, reach: splitReach, setMs: Date.UTC(2025, 0) };
 
 export function floorOf(record: Uint8Array | undefined): number {
@@ -46,13 +46,13 @@ export function eraOf(record: Uint8Array | undefined): number {
 }
 
 export interface FloorTarget {
-  /** The record that the store has already; its versions must not fall either. */
+  /** The target store's existing record; its versions must not decrease either. */
   readonly record: Uint8Array | undefined;
   /** Whether its shards can be split. */
   readonly splits: boolean;
-  /** The end of its log, where the store goes on in a log that has grown already. */
+  /** The last log index, if the store continues an existing log. */
   readonly logIndex?: number;
-  /** Whether the end of its log was given up. */
+  /** Whether the loss of the end of its log was accepted. */
   readonly isAfterLoss?: boolean;
 }
 
@@ -65,7 +65,7 @@ export function floorAbove(
   const from = decode(source);
   const own = target.record === undefined ? null : decode(target.record);
   const setMs = Math.max(from.setMs, Math.floor(wallMs));
-  // A clock that has not advanced gives no bound for the log of the source.
+  // If the clock has not advanced, it gives no bound on the growth of the source's log.
   const lead = Math.max(from.reach, setMs > from.setMs ? 0 : logIndexesMax);
   const floor = Math.max(floorAt(from, setMs) + lead, own === null ? 0 : floorAt(own, setMs));
   const reach = target.splits ? splitReach : (target.logIndex ?? 0);

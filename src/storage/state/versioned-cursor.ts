@@ -20,7 +20,7 @@ import type { EntryForm, FormedEntry } from './store-cursor.js';
 import type { HasExpired, VersionedEntry } from './stored-value.js';
 import { asBytes, VersionedRecords } from './versioned-records.js';
 
-/** Entries of a cursor that come from the cache or go there; the rest of a long scan does not. */
+/** Maximum entries per cursor that are read from or added to the cache. */
 const cachedEntriesMax = 1_000;
 
 export interface VersionedCursorDeps {
@@ -29,10 +29,10 @@ export interface VersionedCursorDeps {
   readonly live: LiveSnapshots;
   readonly range: KeyRange;
   readonly version: number;
-  /** Absent where every read asks the store. */
+  /** Null if caching is off. */
   readonly cache: RangeCache | null;
   readonly budget: LoopBudget;
-  /** Nothing in the store is newer when the cursor is created. */
+  /** Upper bound on the versions in the store when the cursor is created. */
   readonly newest: number;
   /** Called with the error of a failed read. */
   readonly failed: (error: unknown) => void;
@@ -45,14 +45,14 @@ export class VersionedCursor {
   readonly #range: KeyInterval | null;
   readonly #snapshot: KeyValueSnapshot;
   readonly #hasHistory: boolean;
-  /** Of the cache, at the snapshot. */
+  /** The cache's mark when the snapshot was taken. */
   readonly #mark: number;
   /** The part of the range that is not read yet. */
   #rest: KeyInterval | null;
-  /** Open once the cache had no more. */
+  /** Opened when the cache has no more entries. */
   #records: VersionedRecords | null = null;
   #hasMoved = false;
-  /** Entries that may still come from the cache or go there. */
+  /** Remaining entries that may be read from or added to the cache. */
   #cacheable: number = cachedEntriesMax;
   #closed = false;
 
@@ -63,7 +63,7 @@ export class VersionedCursor {
     this.#range = intervalOf(range);
     this.#rest = this.#range;
     this.#snapshot = store.snapshot();
-    // Looked up after the snapshot: history that it needs was announced before.
+    // Read after taking the snapshot: the count is raised before history records are written.
     this.#hasHistory = live.historyRecords !== 0;
     this.#mark = cache?.mark ?? 0;
   }
@@ -139,7 +139,7 @@ export class VersionedCursor {
     });
   }
 
-  /** Records follow each other without a gap; none means that there are no more. */
+  /** Successive pages are contiguous; an empty page means the end of the range. */
   #verified(page: RecordPage, wasPeeked: boolean): void {
     const { cache, newest } = this.#deps;
     if (wasPeeked) this.#cacheable = 0;

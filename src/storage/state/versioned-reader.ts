@@ -52,18 +52,18 @@ export interface VersionedReaderDeps {
   /** The memory that the pending index's operations lie in. */
   readonly memory: Uint8Array;
   readonly liveSnapshots: LiveSnapshots;
-  /** Absent where every read asks the store. */
+  /** Absent if caching is off. */
   readonly cache?: ReadCache;
   /** Called with the error of a failed read, also that of a cursor. */
   readonly failed?: (error: unknown) => void;
-  /** Milliseconds since 1970, by which values expire; absent where none does. */
+  /** Wall clock for expiry, in milliseconds since 1970; absent if no value expires. */
   readonly wallMs?: () => number;
   /** Runs a task at the end of this tick; the simulator injects its own. */
   readonly endOfTurn?: (task: () => void) => void;
   readonly clock?: Clock;
 }
 
-/** Stands for a value that has to be read from the store. */
+/** Sentinel for a value that is not in memory and must be read from the store. */
 export const far = Symbol('far');
 
 export type ValueOrPromise = StoredValue | undefined | Promise<StoredValue | undefined>;
@@ -105,9 +105,7 @@ export class VersionedReader {
     }
   }
 
-  /**
-   * The newest value if it is in memory; otherwise, and periodically, `far`: `get` reads it then.
-   */
+  /** The newest value if it is in memory. Otherwise, and periodically, `far`: use `get` then. */
   getNear(
     key: Uint8Array,
     version: number,
@@ -127,7 +125,7 @@ export class VersionedReader {
     return this.#budget.spend(costs.cachedValue + costOfValue(near), near);
   }
 
-  /** The same, with a cached value as a string. */
+  /** Like `get`, but may return a cached value as a string. */
   getString(key: Uint8Array, version: number): ValueOrPromise | string | Promise<string> {
     const hash = hashBytes(key, 0, key.length);
     const isPending = this.#pending.find(key, version, hash) >= 0;
@@ -175,14 +173,14 @@ export class VersionedReader {
   }
 
   /**
-   * A cursor over exactly what was committed at the version; everything up to it is applied, and
-   * it is the latest or held while this call lasts. The cursor itself needs it no longer.
+   * A cursor over exactly what was committed at `version`. Everything up to it must be applied, and
+   * it must be the latest version or held during this call. The cursor does not need it held.
    */
   iterate(range: KeyRange, version: number, hasExpired = this.hasExpired): VersionedCursor {
     return this.#cursor(range, version, hasExpired, this.#ranges);
   }
 
-  /** The same for a version of which the pending index has all that is not applied. */
+  /** Like `iterate`, for a version whose unapplied writes are all in the pending index. */
   iteratePending(range: KeyRange, version: number, hasExpired = this.hasExpired): StoreCursor {
     const applied = this.#cursor(range, version, hasExpired, null);
     const offsets = this.#pending.offsetsUpTo(version);
@@ -215,7 +213,7 @@ export class VersionedReader {
     return this.#wallMs();
   }
 
-  /** Asks the clock once, so that values with one expiry are read alike. */
+  /** Reads the clock once, so that values with the same expiry get the same result. */
   #atOneTime(): HasExpired {
     let wallMs: number | undefined;
     return (expiresMs) => {
@@ -260,7 +258,7 @@ export class VersionedReader {
     if (record === null) return far;
     this.#budget.charge(costs.peekedValue);
     if (record === undefined) return this.#live.holds(version) ? far : undefined;
-    // The read by a thread reports the damage.
+    // Fall back to a read in a thread, which reports the damage.
     if (!isCurrent(this.#kernel, key, record)) return far;
     this.#cache?.add(key, hash, record, this.#cache.begin());
     return recordVersion(record) > version ? far : this.#valueOf(key, record, hasExpired);
@@ -301,7 +299,7 @@ export class VersionedReader {
     const record = peeked === null ? this.#store.getSync(toStoredKey(key)) : peeked;
     if (record !== undefined) {
       checkCurrent(this.#kernel, key, record);
-      // Nothing leaves the pending index meanwhile; but this may be ahead of it.
+      // No write leaves the pending index during this read, but the record may be ahead of it.
       this.#cache?.add(key, hash, record, this.#cache.begin());
       if (recordVersion(record) <= version) return this.#valueOf(key, record);
     }

@@ -1,7 +1,7 @@
 /**
- * Reads records of the store at a version: the current ones of that version or older, and, where a
- * newer one replaced them, the history records that were valid then. Both come in the order of
- * their keys and are merged; of a key at most one counts.
+ * Reads the store at a version by merging, in key order, the current records that are not newer
+ * than that version with the history records that were valid at it. At most one record per key
+ * qualifies.
  */
 
 import { compareBytes } from '../../runtime/base/index.js';
@@ -37,7 +37,7 @@ export interface VersionedRecordsDeps {
   /** Whether the snapshot may have history that the version needs. */
   readonly hasHistory: boolean;
   readonly hasExpired: HasExpired;
-  /** Receives the current records of each read; none at the end. */
+  /** Receives the current records of each read; an empty page at the end. */
   readonly verified: (page: RecordPage, wasPeeked: boolean) => void;
 }
 
@@ -95,7 +95,7 @@ export class VersionedRecords {
   ): Entry[] | Promise<Entry[]> {
     const { budget } = this.#deps;
     const packed = budget.isOverdrawn ? null : (iterator.peek?.(count) ?? null);
-    // A read that only leaves the event loop for its budget could have been peeked.
+    // A read that went to a thread only because of the loop budget still counts as peeked.
     this.#wasPeeked = packed !== null || (budget.isOverdrawn && iterator.peek !== undefined);
     if (packed === null) return nextPacked(iterator, count).then(decode);
     const entries = decode(packed);

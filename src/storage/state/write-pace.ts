@@ -8,7 +8,7 @@
  */
 import { MiB } from '../../runtime/base/index.js';
 
-/** Twice the tables at which LevelDB merges level 0. */
+/** Twice the number of level-0 tables at which LevelDB starts a compaction. */
 const unpacedTables = 8;
 const firstMsPerMiB = 2;
 /** Reached at 26 tables; LevelDB stops writes at 36 (native/leveldb/levels.h). */
@@ -17,7 +17,7 @@ const msPerMiBMax = 1_000;
 /** Called after a batch is written; the next one waits for the result. */
 export type WritePace = (batchBytes: number, unmergedTables: number) => Promise<void> | undefined;
 
-/** Pauses below a millisecond add up. `pause` may return undefined, so as not to wait. */
+/** Pauses below a millisecond accumulate. `pause` may return undefined to skip the wait. */
 export function writePace(pause: (ms: number) => Promise<void> | undefined): WritePace {
   let owedMs = 0;
   return (batchBytes, unmergedTables) => {
