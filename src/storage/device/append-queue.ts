@@ -55,11 +55,11 @@ type Job = AppendJob | CopyJob | SealJob;
 export interface AppendQueueDeps {
   readonly call: DeviceCall;
   readonly book: VolumeBook;
-  /** Why nothing of that kind can be written now; null when it can. */
+  /** Why a job of this kind cannot be written now; null if it can. */
   readonly refusal: (kind: 'append' | 'copy') => ThemisError | null;
   /** Indexes durable fragments, before their callers are notified. */
   readonly appended: (group: readonly AppendJob[], volume: number, position: number) => void;
-  /** A volume is full; its index is worth writing. */
+  /** Called when a volume is full, so that its index can be written. */
   readonly sealed: (volume: Volume) => void;
   /** Returns the error for the callers. */
   readonly faulted: (fault: DeviceFault) => ThemisError;
@@ -82,7 +82,7 @@ export class AppendQueue {
     this.#pump ??= this.#run();
   }
 
-  /** The current volume was found with an index, which stays valid until it is written again. */
+  /** Resumes a volume that has an index file; the index stays valid until the next write. */
   resume(): void {
     this.#isIndexed = true;
   }

@@ -77,7 +77,7 @@ export class Compaction {
       volume.hold = 'busy';
       if (!volume.isSealed) await this.#seal(volume);
       if (volume.isSealed && volume.fragments > 0) await this.#empty(volume);
-      // Until one of its fragments is removed, or there is room again.
+      // Blocked until one of its fragments is removed, or there is room again.
       volume.hold = 'blocked';
       if (volume.isSealed && volume.fragments === 0) await this.#free(volume);
     }
@@ -187,7 +187,7 @@ type CopyDone = (
   result: { readonly copied: CopiedFragments; readonly volume: number } | null,
 ) => void;
 
-/** As many fragments before row `end` as one step copies. */
+/** The fragments before row `end` that one step copies. */
 function stepBefore(
   rows: Uint32Array,
   end: number,

@@ -25,7 +25,7 @@ export class DeviceCall {
     argument: CallArgument<T>,
   ): Promise<CallResult<DeviceTasks[T]['result']>> {
     try {
-      // The setting and the rest are the whole argument, which types cannot follow through T.
+      // Together these form the full argument, but TypeScript cannot infer that for a generic T.
       const whole = { ...argument, setting: this.setting } as DeviceTasks[T]['argument'];
       return { kind: 'done', value: await this.#threads.run(task, whole) };
     } catch (error) {

@@ -18,9 +18,9 @@ export type UnlockFolder = () => Promise<void>;
 export class DeviceLocks {
   readonly #lockFolder: LockFolder;
   readonly #directory: string;
-  /** By the numbers of devices. */
+  /** Keyed by device number. */
   readonly #held = new Map<number, UnlockFolder>();
-  /** By path, of folders whose devices have no number yet. */
+  /** Keyed by path: locks on folders whose devices have no number yet. */
   readonly #early = new Map<string, UnlockFolder>();
   readonly #underWay = new Set<Promise<unknown>>();
   #isClosed = false;

@@ -36,7 +36,7 @@ export interface RecognizedDevice {
   readonly path: string;
   readonly role: DeviceRole;
   readonly state: DeviceState;
-  /** Null: a new one. */
+  /** Null for a new device. */
   readonly number: number | null;
   /** Null: not a device yet, or it cannot be read. */
   readonly identity: DeviceIdentity | null;
@@ -129,7 +129,7 @@ export function unnamedRows(
   );
 }
 
-/** The device that was at the path, unless it is at another one now. */
+/** The row of the device that was at this path, unless that device was found at another path. */
 function knownByPath(
   path: string,
   folders: readonly FolderAtPath[],

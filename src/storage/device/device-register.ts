@@ -62,7 +62,7 @@ export class DeviceRegister {
     return this.#devices.values();
   }
 
-  /** In the order of the paths. Replaced when a device comes or goes, never changed. */
+  /** In path order. The array is immutable; it is replaced when a device is added or removed. */
   get views(): readonly DeviceView[] {
     return this.#views;
   }
@@ -125,7 +125,7 @@ export class DeviceRegister {
     return bytes;
   }
 
-  /** Makes an empty folder a device, in the place of another where one is given. */
+  /** Initializes an empty folder as a device, replacing `replaced` if given. */
   async addEmpty(path: string, role: DeviceRole, replaced: Device | null): Promise<DeviceView> {
     this.#refuseTaken(path, replaced);
     const why = replaced === null ? null : `it replaces device ${replaced.number}`;
@@ -136,7 +136,7 @@ export class DeviceRegister {
     if (probe.kind === 'fault') throw device.faulted(probe.fault);
     if (replaced?.path !== path) await this.#refuseUsed(path, probe.value);
     refuseUnlessEmpty(path, probe.value);
-    // No write of the old device may reach the new one's folder.
+    // No write to the old device may reach the new device's folder.
     if (replaced?.path === path) {
       replaced.apply({ kind: 'vanished', why: 'another takes its place' });
       await replaced.idle();
@@ -144,7 +144,7 @@ export class DeviceRegister {
     }
     const failure = await this.#make(device);
     if (failure !== null) throw failure;
-    // The table is about to be written, so devices that no blob has needed yet must exist too.
+    // The table is about to be written, so devices that are still unused must be initialized too.
     await this.initialize();
     this.#add(device, replaced);
     if (replaced !== null) await this.#retire(replaced);
@@ -225,7 +225,7 @@ export class DeviceRegister {
     return new ThemisError('THEMIS_DEVICE_FAILED', `${path} was not made a device: ${problem}.`);
   }
 
-  /** Reports a device in use first, so that no error advises emptying its folder. */
+  /** Checks first whether a device is in use, so that no error advises emptying its folder. */
   async #refuseUsed(path: string, { found }: ProbeResult): Promise<void> {
     const refusal = found.kind === 'device' ? await this.#locks.probe(path) : null;
     if (refusal !== null) throw refusal;
@@ -277,7 +277,7 @@ export class DeviceRegister {
       const session = identity?.session ?? before?.session ?? 0;
       return [{ number, role, isRebuilding, session, deviceId, path: at }];
     });
-    // A device that came back, or another one in its folder, has a row of its own.
+    // Drop the row of a replaced device that returned, or whose folder another device now uses.
     const kept = this.#replaced.filter((old) =>
       rows.every(({ path: at, deviceId }) => at !== old.path && !isSameId(deviceId, old.deviceId)),
     );

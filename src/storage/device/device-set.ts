@@ -28,7 +28,7 @@ import type { ReadPlace } from './fragment-reader.js';
 import { recognizeFolder } from './recognition.js';
 import { volumePath } from './volume.js';
 
-/** Where a fragment lies. */
+/** The location of a fragment. */
 export interface FragmentPlace extends FragmentSpot {
   /** Size on the device: header, data, zeros. */
   readonly bytes: number;
@@ -113,8 +113,7 @@ export class DeviceSet {
   }
 
   /**
-   * In the order of the paths, active ones first. The array is replaced when a device comes or
-   * goes.
+   * In path order, active devices first. The array is replaced when a device is added or removed.
    */
   get devices(): readonly DeviceView[] {
     return this.#register.views;
@@ -227,7 +226,7 @@ export class DeviceSet {
     this.#register.get(device)?.apply({ kind: 'damage', why });
   }
 
-  /** Everything on the device was verified. */
+  /** Reports that every fragment on the device was verified. */
   reportHealed(device: number): void {
     this.#register.get(device)?.apply({ kind: 'healed' });
   }
@@ -267,8 +266,8 @@ export class DeviceSet {
   }
 
   /**
-   * Recreates the folder of a device. Null when something is at its path, an empty folder included:
-   * the drive of the device may belong there.
+   * Recreates the folder of a device. Null if anything exists at its path, even an empty folder,
+   * which may be the mount point of the device's drive.
    */
   async remakeDevice(device: number): Promise<DeviceView | null> {
     const old = must(this.#register.get(device), 'the device that is recreated');

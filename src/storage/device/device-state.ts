@@ -129,7 +129,7 @@ export function takesCopies(state: DeviceState): boolean {
   return state.kind !== 'failed' && !(state.kind === 'degraded' && state.cause === 'read-only');
 }
 
-/** For reads, lower is better: a failed device is asked last. */
+/** Preference for reads, lower first; a failed device is tried last. */
 export function readRank(state: DeviceState): number {
   return state.kind === 'failed' ? 1 : 0;
 }

@@ -57,7 +57,7 @@ const rowHeaderBytes = 32;
  */
 export type DeviceRole = 'active' | 'spare' | 'replaced';
 
-/** By their codes in the table. */
+/** Indexed by the role's code in the table. */
 const roles: readonly DeviceRole[] = ['active', 'spare', 'replaced'];
 
 export interface DeviceRow {
@@ -172,7 +172,7 @@ function decodeTable(kernel: Kernel, copy: Uint8Array, path: string): DeviceTabl
     });
     at = pathEnd;
   }
-  // 0.1.0a left zeros after the rows, or no room for more.
+  // Tables of 0.1.0a have only zeros after the rows, or end there.
   const lengthAt = at + count;
   const redundancyBytes = lengthAt + 4 <= rowsEnd ? view.getUint32(lengthAt, true) : 0;
   const redundancyEnd = lengthAt + 4 + redundancyBytes;

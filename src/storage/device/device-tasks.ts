@@ -28,7 +28,7 @@ import {
   type WriteGroup,
 } from './volume-writer.js';
 
-/** In every argument: which device, and the kernel to load in a thread. */
+/** Common to all arguments: the device, and the kernel that the thread loads. */
 interface OnDevice {
   readonly setting: DeviceLocation;
   /** Another thread served the device meanwhile, so this thread's open files may be stale. */
@@ -41,7 +41,7 @@ interface OnVolume extends OnDevice {
 
 export interface ProbeResult {
   readonly found: FoundFolder;
-  /** Null when the folder is no device. */
+  /** Null if the folder is not a device. */
   readonly room: DeviceRoom | null;
 }
 
@@ -54,7 +54,7 @@ export interface DeviceTasks {
   /** The folder's current content and free space. */
   probe: { argument: OnDevice; result: ProbeResult };
   'write-identity': { argument: OnDevice & { readonly identity: DeviceIdentity }; result: null };
-  /** The setting's path is the data folder. */
+  /** Here the setting's path is the data folder, not a device. */
   'write-table': { argument: OnDevice & { readonly table: DeviceTable }; result: null };
   'list-volumes': { argument: OnDevice; result: VolumeListing & { readonly room: DeviceRoom } };
   'load-volume': { argument: OnVolume; result: LoadedVolume };
@@ -66,7 +66,7 @@ export interface DeviceTasks {
     };
     result: null;
   };
-  /** `full`: nothing was written, the rest of the room is for compaction. */
+  /** `full`: nothing was written, because the remaining space is reserved for compaction. */
   append: { argument: OnDevice & { readonly group: WriteGroup }; result: 'written' | 'full' };
   copy: { argument: OnDevice & { readonly step: CopyStep }; result: CopiedFragments };
   verify: { argument: OnVolume & { readonly rows: Uint32Array }; result: readonly FoundDamage[] };
@@ -178,7 +178,7 @@ function bytesOf({ pieces }: WriteGroup): number {
   return bytes;
 }
 
-/** The folder was no device when it was probed, so two paths lead to it. */
+/** The folder was not a device when probed; if it is one now, two paths lead to it. */
 function refuseDevice(found: FoundFolder, path: string): void {
   if (found.kind === 'missing' || found.kind === 'empty') return;
   const message = `${path} became a device meanwhile; is it there under another path?`;
@@ -206,7 +206,7 @@ export function deviceTaskDeps(fileSystem: FileSystem, kernel: Kernel): DeviceTa
   return { fileSystem, kernel, volumes, space, copies: new Scratch(), checked: new Scratch() };
 }
 
-/** One for each kernel that was asked for in this thread. */
+/** One entry per kernel requested in this thread. */
 const depsByKernel = new Map<string | undefined, DeviceTaskDeps>();
 
 /** Runs in a device thread: the one function that its entry file exports. */

@@ -33,12 +33,12 @@ interface Task {
   readonly run: (thread: Thread, isMoved: boolean) => Promise<void>;
 }
 
-/** The tasks of a device that wait. */
+/** The queued tasks of one device. */
 interface Lane {
   readonly setting: DeviceLocation;
   readonly tasks: Task[];
   isRunning: boolean;
-  /** Has the files of the device open. */
+  /** The thread that has the device's files open. */
   thread: Thread | null;
 }
 
@@ -89,7 +89,7 @@ export class SharedDeviceThreads {
     const closing = Array.from(settings, ([{ pool }, setting]) =>
       pool.run('close-files', { setting }),
     );
-    // A thread that ended has none open.
+    // Failures are ignored: a thread that exited has no open files.
     await Promise.allSettled(closing);
   }
 
@@ -123,7 +123,7 @@ export class SharedDeviceThreads {
     this.#dispatch();
   }
 
-  /** The thread that served the device last, another one, or a new one if it is worth it. */
+  /** Picks an idle thread: the device's last one, any other, or a new one if worthwhile. */
   #idleFor({ thread }: Lane): Thread | undefined {
     if (thread !== null && !thread.isBusy && this.#threads.includes(thread)) return thread;
     const idle = this.#threads.find(({ isBusy }) => !isBusy);
@@ -153,7 +153,7 @@ export class SharedDeviceThreads {
     this.#waitedMs = 0;
   }
 
-  /** The last one exits when no store has a device. */
+  /** Ends one thread. The last thread exits only when no store has a device. */
   #endOne(): void {
     const last = this.#threads.at(-1);
     if (last === undefined || last.isBusy || this.#threads.length === 1) return;
@@ -166,7 +166,7 @@ export class SharedDeviceThreads {
 export class StoreDeviceThreads implements DeviceThreads {
   readonly #shared: SharedDeviceThreads;
   readonly #left: () => void;
-  /** By the paths of the devices. */
+  /** Keyed by device path. */
   readonly #lanes = new Map<string, Lane>();
   readonly #tasks = new UserTasks();
 

@@ -11,7 +11,7 @@ export class DeviceView {
     this.#device = device;
   }
 
-  /** In this store; never used for another device. */
+  /** Unique within this store, and never reused. */
   get number(): number {
     return this.#device.number;
   }
@@ -49,7 +49,7 @@ export class DeviceView {
     return isFull(this.#device.state);
   }
 
-  /** Fragments in the index that lie on it. */
+  /** Number of indexed fragments on this device. */
   get fragments(): number {
     return this.#device.book.fragments;
   }

@@ -155,8 +155,8 @@ export class Device {
   }
 
   /**
-   * A thread could not read a fragment. A bad spot is damage; a device that has many is broken.
-   * True when the folder should be probed.
+   * Records a failed read. One failure degrades the device; many mark it broken. Returns true if
+   * the folder should be probed.
    */
   readFailed(code: string, why: string): boolean {
     const { kind } = faultOf({ code });
@@ -167,7 +167,7 @@ export class Device {
     return false;
   }
 
-  /** The folder is this device from now on. */
+  /** Initializes the folder with this identity. */
   async initialize(identity: DeviceIdentity): Promise<boolean> {
     this.#call = this.#callOf(identity);
     const made = await this.#call.run('initialize', { identity });
@@ -373,7 +373,7 @@ export class Device {
     return others;
   }
 
-  /** Fragments that are in two volumes of the device go to `doubled` as well. */
+  /** Indexes a loaded volume. Adds fragments that are also in another volume to `doubled`. */
   #take(loaded: LoadedVolume, doubled: FragmentName[]): Volume {
     const { number, fileBytes, end, isSealed, rows, source } = loaded;
     const volume = this.#book.add(number, fileBytes, end, true);

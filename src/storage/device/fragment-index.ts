@@ -22,24 +22,24 @@ import { listRowWords } from './fragment-list.js';
 
 const entryWords = 9;
 const free = 0xffff_ffff;
-/** Above every entry; times a volume's blocks it stays a safe integer up to 256 GiB. */
+/** Exceeds every entry number. Times a volume's blocks, it is a safe integer up to 256 GiB. */
 const entryLimit = 2 * limits.fragmentsMax;
 
 /** Where a fragment's header lies. */
 export interface FragmentSpot {
   readonly device: number;
   readonly volume: number;
-  /** In the volume. */
+  /** Byte offset in the volume. */
   readonly offset: number;
 }
 
 export interface IndexedFragment extends FragmentSpot {
-  /** Of data. */
+  /** Length of the data, without header and padding. */
   readonly bytes: number;
   readonly digest: number;
 }
 
-/** Lower is better; null for devices that must not be used. */
+/** Ranks a device: lower is better; null if it must not be used. */
 export type DevicePreference = (device: number) => number | null;
 
 export class FragmentIndex {
@@ -56,7 +56,7 @@ export class FragmentIndex {
     this.#buckets = new Uint32Array(capacity);
   }
 
-  /** Places of fragments. */
+  /** Number of fragment locations in the index. */
   get size(): number {
     return this.#size;
   }
@@ -94,7 +94,7 @@ export class FragmentIndex {
     return others;
   }
 
-  /** The place on the device that is preferred most, or null. */
+  /** The location on the most preferred device, or null. */
   find(name: FragmentName, preference: DevicePreference): IndexedFragment | null {
     let best = 0;
     let bestRank = Number.POSITIVE_INFINITY;
@@ -138,7 +138,7 @@ export class FragmentIndex {
 
   /** The fragments of a volume, by offset. Scans all entries: 3 ms per million. */
   rowsOf(device: number, volume: number): Uint32Array {
-    // One number for an entry and its offset, which sorts without a callback.
+    // Pack offset and entry into one number, which sorts without a comparator.
     const keys: number[] = [];
     for (let entry = 1; entry <= this.#top; entry++) {
       if (this.#word(entry, 5) !== volume || this.#isFree(entry)) continue;
@@ -278,7 +278,7 @@ export class FragmentIndex {
     words.set(this.#words);
     this.#words = words;
     this.#buckets = new Uint32Array(capacity);
-    // Full, so that no entry is free.
+    // The table grows only when full, so no entry is free.
     for (let entry = this.#top; entry >= 1; entry--) {
       const bucket = this.#bucketOf(this.#nameAt(entry));
       words[(entry - 1) * entryWords] = this.#buckets[bucket] as number;

@@ -19,9 +19,9 @@ export const listRowBytes = 4 * listRowWords;
 
 /** A fragment in a volume. */
 export interface ListedFragment extends FragmentName {
-  /** Of its header, in the volume. */
+  /** Offset of its header in the volume. */
   readonly offset: number;
-  /** Of its data. */
+  /** Length of its data. */
   readonly bytes: number;
   readonly digest: number;
 }

@@ -29,9 +29,9 @@ import { Scratch } from './scratch.js';
 
 /** Where a thread finds a fragment. */
 export interface ReadPlace {
-  /** Of the volume file. */
+  /** Path of the volume file. */
   readonly path: string;
-  /** Of the fragment's header in it. */
+  /** Offset of the fragment's header in the file. */
   readonly offset: number;
   /** Size on the device: header, data, zeros. */
   readonly bytes: number;
@@ -39,13 +39,13 @@ export interface ReadPlace {
 
 export type FragmentRead = { readonly kind: 'ok' } | FragmentFailure;
 
-/** A fragment that must be at a place. */
+/** A fragment and the location at which it is expected. */
 export interface WrittenFragment {
   readonly place: ReadPlace;
   readonly expected: ExpectedFragment;
 }
 
-/** The same, and where in memory it is to go: page-aligned. */
+/** Adds the page-aligned offset in memory to read the fragment to. */
 export interface PlacedFragment extends WrittenFragment {
   readonly at: number;
 }
@@ -154,7 +154,7 @@ export class FragmentReader {
     return this.checkMany(fragments, target).map((check) => (check.kind === 'ok' ? ok : check));
   }
 
-  /** `readBack` to memory of the reader. */
+  /** Like `readBack`, but into the reader's own buffer. */
   verify(fragments: readonly WrittenFragment[]): FragmentRead[] {
     let bytes = 0;
     const placed = fragments.map((fragment): PlacedFragment => {

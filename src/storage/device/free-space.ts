@@ -19,13 +19,13 @@ const markName = 'commit.partial';
 
 export interface DeviceRoom {
   readonly freeBytes: number;
-  /** True when a device that was full takes fragments again. */
+  /** True if a full device has enough room to accept fragments again. */
   readonly hasRoom: boolean;
 }
 
 export class FreeSpace {
   readonly #fileSystem: FileSystem;
-  /** Bytes asked for on each device since `#commit` last ran for it. */
+  /** Bytes requested per device since its last `#commit`. */
   readonly #uncounted = new Map<string, number>();
 
   constructor(fileSystem: FileSystem) {
@@ -33,8 +33,8 @@ export class FreeSpace {
   }
 
   /**
-   * True when this many bytes can be written without the room that compaction needs: without it, a
-   * device full of half-empty volumes could never be compacted.
+   * True if `bytes` can be written without using the space reserved for compaction. Without that
+   * reserve, a device full of half-empty volumes could never be compacted.
    */
   takes(device: string, bytes: number): boolean {
     const space = this.#spaceOf(device);
@@ -71,7 +71,7 @@ export class FreeSpace {
     return this.#spaceOf(device);
   }
 
-  /** btrfs commits when a folder is synced that a file was moved out of. */
+  /** Forces a btrfs commit by moving a file out of a folder and syncing that folder. */
   #commit(device: string): void {
     const mark = `${device}/${markName}`;
     const moved = `${device}/${volumesFolder}/${markName}`;

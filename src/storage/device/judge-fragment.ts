@@ -48,7 +48,7 @@ export function judgeFragment(
   return { kind: 'ok', header, bytes: bytes.subarray(at, at + length) };
 }
 
-/** The header at `at`, if it is that of the fragment. */
+/** The header at `at`, if it belongs to the expected fragment. */
 export function expectedHeader(
   { kernel, clusterId }: FragmentCheckDeps,
   bytes: Uint8Array,

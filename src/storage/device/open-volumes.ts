@@ -18,7 +18,7 @@ type VolumeUse = 'read' | 'check' | 'write';
 
 export interface OpenVolume {
   readonly handle: FileHandle;
-  /** False where the file system lacks O_DIRECT: writes need a sync, buffers no alignment. */
+  /** False if the file system lacks O_DIRECT: writes then need a sync, and buffers no alignment. */
   readonly isDirect: boolean;
 }
 
@@ -33,7 +33,7 @@ export class OpenVolumes {
     this.#max = max;
   }
 
-  /** Runs `work` on the file. A descriptor whose use failed is not used again. */
+  /** Runs `work` on the file. If it fails, the descriptor is not reused. */
   use<T>(path: string, use: VolumeUse, work: (volume: OpenVolume) => T): T {
     const key = `${use} ${path}`;
     const volume = this.#open.get(key) ?? this.#openFile(path, use);

@@ -79,7 +79,7 @@ export function recognizeFolder(fileSystem: FileSystem, path: string, kernel: Ke
   }
 }
 
-/** A folder without identity. */
+/** Classifies a folder that has no identity file. */
 function contentsOf(fileSystem: FileSystem, path: string): FoundFolder {
   const names = fileSystem.list(path);
   const strange = names.find((name) => !harmless.has(name) && !isIgnoredName(name));
@@ -99,9 +99,9 @@ export function makeFolder(fileSystem: FileSystem, path: string): void {
 }
 
 /**
- * Makes the folder, or an empty one that is there, a device; durable when it returns. The identity
- * comes last, so a crash leaves an empty folder or a whole device. Throws the system's errors,
- * ENOENT where the folder above is missing.
+ * Initializes a missing or empty folder as a device; durable when it returns. The identity is
+ * written last, so a crash leaves an empty folder or a complete device. Throws the system's errors,
+ * ENOENT if the parent folder is missing.
  */
 export function initializeFolder(
   fileSystem: FileSystem,

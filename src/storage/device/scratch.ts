@@ -1,6 +1,6 @@
 /**
- * Memory that a thread uses again for one task after the other, aligned for O_DIRECT. Each such
- * memory reserves some 10 GiB of addresses until it is collected, so tasks reuse it.
+ * A buffer that a thread reuses across tasks, aligned for O_DIRECT. Each such buffer reserves about
+ * 10 GiB of address space until it is garbage-collected, so tasks do not allocate their own.
  */
 import { alignedBytes } from '../../runtime/io/index.js';
 

@@ -69,8 +69,8 @@ export function writeTwin(fileSystem: FileSystem, path: string, copy: Uint8Array
 }
 
 /**
- * Whether a copy of the file at `path` is sealed as its format says. Throws THEMIS_FORMAT_NEWER for
- * one that a later version wrote.
+ * Whether a copy of the file at `path` passes its format's checks. Throws THEMIS_FORMAT_NEWER if a
+ * later version wrote it.
  */
 export function isSound(
   kernel: Kernel,

@@ -8,11 +8,11 @@ import { assert, must } from '../../runtime/base/index.js';
 import { fragmentFootprint } from './fragment.js';
 import { volumeDataOffset } from './volume.js';
 
-/** Fraction of garbage that is worth a new file: 4 MiB of 256. */
+/** The garbage fraction that justifies a new file: 4 MiB of 256. */
 const someDead = 1 / 64;
-/** The same for a smaller volume on a full device. */
+/** The garbage fraction that justifies compacting a smaller volume on a full device. */
 const someDeadOfSmall = 1 / 8;
-/** Fraction of garbage that is worth compacting the current volume: 16 MiB. */
+/** The garbage fraction that justifies compacting the current volume: 16 MiB. */
 const muchDead = 1 / 16;
 
 export interface Volume {
@@ -43,7 +43,7 @@ export class VolumeBook {
     this.#volumeBytes = volumeBytes;
   }
 
-  /** Of a new volume. */
+  /** Size of a new volume. */
   get volumeBytes(): number {
     return this.#volumeBytes;
   }
@@ -57,7 +57,7 @@ export class VolumeBook {
     return this.#liveBytes;
   }
 
-  /** Taken by fragments that are not needed any more, until compaction. */
+  /** Bytes of deleted fragments that compaction has not freed yet. */
   get deadBytes(): number {
     return this.#usedBytes - this.#liveBytes;
   }
@@ -93,7 +93,7 @@ export class VolumeBook {
     return number;
   }
 
-  /** Appends go to this volume from now on; the one before is sealed. */
+  /** Directs appends to this volume, and seals the previous one. */
   use(volume: Volume): void {
     this.seal();
     volume.isSealed = false;
@@ -127,7 +127,7 @@ export class VolumeBook {
     if (volume.hold === 'blocked') volume.hold = 'none';
   }
 
-  /** The space after `end` was freed. */
+  /** Records that the space after `end` was freed. */
   cut(volume: Volume, end: number): void {
     assert(volume.isSealed && end <= volume.end, 'only a sealed volume is cut');
     this.#usedBytes -= volume.end - end;
@@ -135,7 +135,7 @@ export class VolumeBook {
     volume.fileBytes = end;
   }
 
-  /** The volume's file is gone. */
+  /** Records that the volume's file was deleted. */
   drop(volume: Volume): void {
     assert(volume.fragments === 0, 'a volume that is freed holds no fragment');
     this.#volumes.delete(volume.number);
@@ -143,8 +143,8 @@ export class VolumeBook {
   }
 
   /**
-   * The volume to compact next: the one that frees most per byte copied; null when none is worth
-   * it. While the device is full, every volume with some garbage is.
+   * The volume to compact next: the one that frees most per byte copied; null if none is worth it.
+   * On a full device, any volume with some garbage qualifies.
    */
   candidate(copies: 'none' | 'some' | 'all'): Volume | null {
     let best: Volume | null = null;

@@ -21,7 +21,7 @@ export interface CheckedVolumes {
   readonly volumes: number;
   /** Fragments with valid headers, including deleted ones whose space is not yet freed. */
   readonly fragments: number;
-  /** Of their data. */
+  /** Total bytes of their data. */
   readonly bytes: number;
   readonly damages: readonly DamagedPlace[];
 }

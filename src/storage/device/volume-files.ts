@@ -42,7 +42,7 @@ export interface DeviceLocation {
 export interface VolumeListing {
   /** Numbers of volumes, ascending. */
   readonly volumes: readonly number[];
-  /** True when the folder of the volumes was gone, and was made again. */
+  /** True if the `volumes` folder was missing and was recreated. */
   readonly isBare: boolean;
 }
 
@@ -150,7 +150,7 @@ export class VolumeFiles {
     this.#fileSystem.syncDirectory(this.#folder);
   }
 
-  /** Before a volume is appended to again: its index is removed durably. */
+  /** Durably removes the volume's index; call before appending to the volume again. */
   reopen(number: number): void {
     this.#removeIndex(number);
     this.#fileSystem.syncDirectory(this.#folder);
@@ -159,7 +159,7 @@ export class VolumeFiles {
   /** Removes the volume durably. */
   free(number: number): void {
     this.#removeIndex(number);
-    // Readers may have the file open; its space is free all the same.
+    // Truncate first: that frees the space even while readers have the file open.
     this.cut(number, 0);
     this.#fileSystem.unlink(this.#path(volumeName(number)));
     this.#fileSystem.syncDirectory(this.#folder);
@@ -235,7 +235,7 @@ export class VolumeFiles {
     }
   }
 
-  /** Not when the file is shorter, or when a fragment lies where the index ends. */
+  /** False if the file is shorter than the index says, or a fragment follows the indexed end. */
   #isTrusted(index: VolumeIndex, handle: FileHandle, fileBytes: number): boolean {
     if (index.end > fileBytes || index.end < volumeDataOffset) return false;
     if (index.end === fileBytes) return true;

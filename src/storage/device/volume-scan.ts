@@ -35,7 +35,7 @@ export interface VolumeScanDeps {
   readonly handle: FileHandle;
   readonly kernel: Kernel;
   readonly clusterId: Uint8Array;
-  /** From the name of the file. */
+  /** The volume number in the file name. */
   readonly number: number;
   /** Read buffer. */
   readonly scratch: Scratch;
@@ -51,7 +51,7 @@ export function scanVolume(deps: VolumeScanDeps): ScannedVolume {
   const list = new FragmentList();
   const window = new Window(handle, deps.scratch.take(windowBytes));
   let end = volumeDataOffset;
-  // A block at a time while long fragments lead from one to the next; else the whole window.
+  // Read one block at a time while skipping long fragments; otherwise a whole window.
   let ahead: number = limits.blockBytes;
   for (let at = volumeDataOffset; at + limits.blockBytes <= size; ) {
     const start = window.offsetOf(at, ahead);

@@ -31,7 +31,7 @@ export interface WriteGroup {
 export interface CopyStep {
   readonly from: number;
   readonly to: number;
-  /** In the volume that they are copied to. */
+  /** Offset in the target volume. */
   readonly position: number;
   /** See fragment-list.ts. */
   readonly rows: Uint32Array;
@@ -44,9 +44,7 @@ export interface FoundDamage {
 }
 
 export interface CopiedFragments {
-  /**
-   * Rows of the copies, as they were read back; in the order of the originals, damaged left out.
-   */
+  /** Rows of the copies as read back, in the order of the originals; damaged ones are omitted. */
   readonly rows: Uint32Array;
   /** End of the last copy. */
   readonly end: number;
@@ -58,9 +56,9 @@ export interface VolumeWriterDeps {
   readonly kernel: Kernel;
   readonly volumes: OpenVolumes;
   readonly setting: DeviceLocation;
-  /** For the copies of a step. */
+  /** Buffer for the copies of one step. */
   readonly copies: Scratch;
-  /** For the fragment that is checked. */
+  /** Buffer for the fragment that is being verified. */
   readonly checked: Scratch;
 }
 
@@ -134,7 +132,7 @@ export class VolumeWriter {
     volumes.use(path, 'write', ({ handle, isDirect }) => {
       writeVectorWhole(handle, sources, position);
       if (!isDirect) handle.sync();
-      // A descriptor outlives its name: writes to a removed file are lost.
+      // A descriptor stays valid after an unlink, but writes to a removed file are lost.
       if (!handle.isNamed()) throw new SystemError('ENOENT', 'write', path);
     });
   }
