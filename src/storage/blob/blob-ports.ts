@@ -11,9 +11,9 @@ import type {
 
 export interface BlobDeviceView
   extends Pick<DeviceView, 'number' | 'path' | 'role' | 'state' | 'isWritable' | 'isFull'> {
-  /** The device may not answer; writes avoid it while enough others are usable. */
+  /** The device may be unresponsive; writes avoid it while enough others are usable. */
   readonly isDoubtful?: boolean;
-  /** Of a node; the devices of one machine have none. */
+  /** The zone of a node; local devices have none. */
   readonly zone?: string | undefined;
 }
 

@@ -68,8 +68,8 @@ export class BlobReader {
   }
 
   /**
-   * Reads a part of a stripe; `deliver` copies the bytes from where they lie. Errors:
-   * THEMIS_BLOB_LOST, THEMIS_OVERLOADED, THEMIS_TASK_FAILED.
+   * Reads part of a stripe; `deliver` must copy the bytes out. Errors: THEMIS_BLOB_LOST,
+   * THEMIS_OVERLOADED, THEMIS_TASK_FAILED.
    */
   read(manifest: Manifest, range: StripeRange, deliver: StripeRequest['deliver']): Promise<void> {
     if (this.#waiting.length >= limits.blobReadsWaitingMax) {
@@ -220,7 +220,7 @@ export class BlobReader {
     return this.#plan(requests, slots);
   }
 
-  /** Only after the task has ended, since it writes to its slots until then. */
+  /** Call only after the task has ended: it writes to its slots until then. */
   #release({ argument }: PieceBatch): void {
     for (const { offset } of argument.pieces) this.#deps.slab.free(offset);
     this.#words.push(argument.progress);

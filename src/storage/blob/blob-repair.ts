@@ -22,7 +22,7 @@ export interface BlobRepairDeps {
   readonly rebuilt: () => void;
 }
 
-/** Reported in preference to others when several stripes fail. */
+/** When several stripes fail, these errors are reported first. */
 const gravest: readonly ErrorCode[] = ['THEMIS_CLOSED', 'THEMIS_NOT_LEADER', 'THEMIS_BLOB_LOST'];
 
 /**
@@ -86,7 +86,7 @@ async function repairStripe(
 
 interface WrittenStripe {
   readonly plan: StripePlan;
-  /** By fragment number; all are settled. */
+  /** Keyed by fragment number; all have settled. */
   readonly appends: ReadonlyMap<number, Promise<FragmentCopy>>;
 }
 
@@ -99,7 +99,7 @@ async function writeMissing(
   const length = stripeLength(manifest, stripe);
   const offset = await slab.slot(slotBytes(manifest, length));
   try {
-    // The wait for memory can be long, so the foreground and the copies are checked after it.
+    // The wait for memory can be long, so check the foreground load and the copies after it.
     await pace();
     const plan = planStripe(value, stripe);
     const targets = chooseTargets(plan, value.targets(), value.zones);

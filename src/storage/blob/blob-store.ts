@@ -53,7 +53,7 @@ export interface BlobStoreDeps extends Timing {
   readonly knownBlobMax: () => Promise<number>;
 }
 
-/** Input for repair. */
+/** Reports that trigger repair. */
 export interface BlobStoreListener {
   /** A read found an unusable fragment. */
   damaged(damage: FragmentDamage): void;

@@ -96,7 +96,7 @@ export function runBlobTaskOn(
   return outcomeOf(() => implementation(argument, context));
 }
 
-/** By the names of the kernels. */
+/** Keyed by kernel names. */
 const contexts = new Map<string, TaskContext>();
 
 /** Runs in a compute thread, on the real file system. */

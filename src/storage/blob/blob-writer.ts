@@ -29,7 +29,7 @@ import {
 } from './stripe-layout.js';
 import { type StripeListener, StripeWrite } from './stripe-write.js';
 
-/** A durable value that the log does not name yet. */
+/** A durable value that the log does not reference yet. */
 export interface BlobDraft {
   readonly blob: number;
   /** Written to the log as the value of the key. */
@@ -95,7 +95,7 @@ export class BlobWriter implements StripeListener {
   #progress = 0;
   #hasEnded = false;
 
-  /** `begun`: the number of a new value, or the manifest of whole stripes to continue. */
+  /** `begun`: the blob number of a new value, or the manifest of full stripes to continue. */
   constructor(
     begun: number | Manifest,
     code: DurableCode,
@@ -313,7 +313,7 @@ export class BlobWriter implements StripeListener {
   }
 }
 
-/** Copies a part of the value to the places of its data fragments. */
+/** Copies a part of the value into the data fragments of its slot. */
 function fillSlot(slab: Uint8Array, offset: number, code: DurableCode, part: Uint8Array): void {
   const bytes = fragmentLength(code, part.length);
   const stride = strideOf(bytes);

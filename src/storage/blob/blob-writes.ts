@@ -226,7 +226,7 @@ export class BlobWrites implements WriterListener {
     throw new ThemisError('THEMIS_CLOSED', 'The store of large values is closed.');
   }
 
-  /** Refuses a value before it is encoded. Each stripe checks again. */
+  /** Fails early, before encoding, if too few devices are usable. Each stripe checks again. */
   #checkDevices(code: DurableCode): void {
     const least = code.data + code.spare;
     const usable = this.#choice.usable(least).length;

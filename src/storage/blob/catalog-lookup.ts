@@ -35,7 +35,7 @@ export class CatalogLookup {
     });
   }
 
-  /** Null if no readable value names the blob. Throws as the catalog. */
+  /** Null if no readable value references the blob. Throws the catalog's errors. */
   async find(blob: number): Promise<BlobEntry | null> {
     try {
       return await this.#batcher.run(blob);

@@ -3,7 +3,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { FragmentName } from '../device/index.js';
 
 export class DamagedFragments {
-  /** The device of each, by blob and then by `stripe/number`. */
+  /** The device of each damaged fragment, keyed by blob and then by `stripe/number`. */
   readonly #byBlob = new Map<number, Map<string, number>>();
   #size = 0;
 

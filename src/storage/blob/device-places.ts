@@ -1,4 +1,4 @@
-/** The devices of a plain store as places that hold fragments. All reads run in compute threads. */
+/** FragmentPlaces over the devices of a plain store. All reads run in compute threads. */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
@@ -45,7 +45,7 @@ interface DeviceCopy extends FragmentCopy {
 
 export interface ScrubbedStripe {
   readonly bytes: number;
-  /** Fragments. */
+  /** Number of damaged fragments. */
   readonly damaged: number;
   /** All fragments are sound, but the parity does not match the data. */
   readonly parityDiffers: boolean;
@@ -223,7 +223,7 @@ export class DevicePlaces implements FragmentPlaces {
     }).length;
   }
 
-  /** Returns false for a copy that was moved or deleted during the read: that is no damage. */
+  /** Returns false if the copy was moved or deleted during the read, which is not damage. */
   #record(name: FragmentName, finding: FragmentFinding, read: ReadPlace | null): boolean {
     const { devices } = this.#deps;
     const place = devices.places(name).find((one) => {

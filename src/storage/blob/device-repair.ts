@@ -57,7 +57,7 @@ export class DeviceRepair {
       namesKeys: true,
       listener: {
         surveying: () => {
-          // A new device is listed before its change is reported.
+          // A new device appears in the list before its change is reported.
           const before = devices.devices;
           return (isWhole) => this.#surveyed(isWhole && before === devices.devices);
         },
@@ -118,7 +118,7 @@ export class DeviceRepair {
   }
 
   deviceChanged(device: RepairDeviceView): void {
-    // Reads that failed while it was away say nothing about its fragments.
+    // Reads that failed while the device was offline do not prove its fragments damaged.
     if (device.state === 'failed') this.#failedDevices.add(device.number);
     else if (this.#failedDevices.delete(device.number))
       this.#places.damaged.removeDevice(device.number);

@@ -36,7 +36,7 @@ interface Value {
   /** `length` plus the padding of the last fragments. */
   readonly paddedLength: number;
   readonly resolve: (value: Buffer | null) => void;
-  /** Allocated with the first stripe: a young buffer is cheap to collect. */
+  /** Allocated at the first stripe: a young-generation buffer is cheap to collect. */
   target: Buffer | null;
   /** Stripes still to read; also 0 after a fallback. */
   missing: number;
@@ -53,7 +53,7 @@ interface DirectPart {
 interface DirectPlace {
   readonly number: number;
   readonly path: string;
-  /** The addon's number for the path. */
+  /** The addon's handle for the volume file. */
   readonly volume: number;
   readonly offset: number;
 }
@@ -66,12 +66,12 @@ interface DirectBatch {
   readonly paths: string[];
   /** See `writeRebuild`. */
   readonly rebuilds: number[];
-  /** For each part its value's buffer, followed by a buffer for parity if that is read. */
+  /** For each part, its value's buffer, followed by a parity buffer if parity is read. */
   readonly targets: Buffer[];
   bytes: number;
 }
 
-/** Most fragments in one task. */
+/** Maximum fragments per task. */
 const rowsMax = 1_024;
 
 /** Concurrent tasks. libuv has four threads for all file operations of the process. */
@@ -161,7 +161,7 @@ export class DirectReader {
     const bytes = fragmentLength(manifest, length);
     const places = this.#places(manifest, stripe, Math.ceil(length / bytes));
     if (places === null) return false;
-    // A pooled buffer would keep others alive.
+    // Unpooled: a slice of the pool would keep other buffers alive.
     value.target ??= Buffer.allocUnsafeSlow(value.paddedLength);
     const target = batch.targets.push(value.target) - 1;
     const firstRow = batch.paths.length;
@@ -251,7 +251,7 @@ export class DirectReader {
       this.#settle(batch, failed);
       this.#schedule();
     });
-    // Only after the call: the task may need more files than the cache holds.
+    // Evict only after the call: the task may need more files than the cache holds.
     for (const [oldest] of this.#volumes) {
       if (this.#volumes.size <= limits.directVolumesMax) break;
       this.#closeVolume(oldest);

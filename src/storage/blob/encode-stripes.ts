@@ -11,11 +11,11 @@ import type { PostedSlab, TaskContext } from './task-context.js';
 
 /** A stripe whose data fragments are filled. */
 export interface StripeToEncode extends Code {
-  /** Of its slot in the slab. */
+  /** Offset of its slot in the slab. */
   readonly offset: number;
   readonly blob: number;
   readonly stripe: number;
-  /** Bytes of the value in it, from 1. */
+  /** Bytes of the value in this stripe; at least 1. */
   readonly length: number;
 }
 

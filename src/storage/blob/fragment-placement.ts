@@ -2,7 +2,7 @@
 import { groupBy } from '../../runtime/base/index.js';
 import type { DurableCode } from './redundancy.js';
 
-/** The device of a fragment that is not written. */
+/** Device number for a fragment that is not written. */
 export const nowhere = -1;
 
 /** The zone of a device or node; those of one zone may fail together. */
@@ -41,7 +41,7 @@ export function placeFragments(
   return devices;
 }
 
-/** Returns a function that counts the places of `held` in the zone of a place. */
+/** Returns a function that counts how many of `held` share a given place's zone. */
 export function crowdOf(held: Iterable<number>, zoneOf: ZoneOf): (place: number) => number {
   const zones = groupBy(held, zoneOf);
   return (place) => zones.get(zoneOf(place))?.length ?? 0;

@@ -1,7 +1,7 @@
 /**
  * Places that hold fragments, as repair sees them: the devices of a plain store (device-places.ts)
- * or the nodes of a cluster (replica/values/cluster-places.ts). A place fails as a whole, so each
- * fragment of a stripe belongs on another one.
+ * or the nodes of a cluster (replica/values/cluster-places.ts). A place is a failure domain, so
+ * each fragment of a stripe belongs on a different place.
  */
 import type { ThemisError } from '../../runtime/base/index.js';
 import type { FragmentName } from '../device/index.js';
@@ -56,16 +56,16 @@ export interface LocatedValue<Copy extends FragmentCopy = FragmentCopy> {
 export interface FragmentPlaces {
   /** Memory for stripes that are being rebuilt. */
   readonly slab: SharedSlab;
-  /** Bounds of concurrent repair: values, and stripes of each. */
+  /** Limits on concurrent repair: values at once, and stripes per value. */
   readonly valuesAtOnce: number;
   readonly stripesAtOnce: number;
   /** Why no repair may start now, or null. */
   readonly blocker: ThemisError | null;
-  /** A cluster of one node: a readable value has all the redundancy that it can have. */
+  /** True in a one-node cluster, where a readable value has all the redundancy possible. */
   readonly isAlone?: boolean;
-  /** Changes when a node comes, goes or may have lost fragments. Absent for devices. */
+  /** Changes when a node joins, leaves or may have lost fragments. Absent for devices. */
   readonly lossMarks?: string;
-  /** `locate` presents a value with less parity as having this much, and repair adds the rest. */
+  /** Minimum parity: `locate` reports it for values that have less, and repair adds the rest. */
   readonly parityMin?: number;
   /** Absent for nodes, whose states the cluster reports. */
   readonly health?: PlaceFacts;

@@ -15,7 +15,7 @@ export class HedgeDelay {
   #deviation = 0;
   #isFirst = true;
 
-  /** In milliseconds. */
+  /** The hedge delay for a read of `bytes`, in milliseconds. */
   after(bytes: number): number {
     const each = this.#mean + deviations * this.#deviation;
     return Math.max(limits.blobHedgeMsMin, each * unitsOf(bytes));

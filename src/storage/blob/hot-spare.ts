@@ -38,7 +38,7 @@ export class HotSpares {
   readonly #failing = new Map<number, TimerHandle>();
   /** Failed devices past their grace period and not yet replaced. */
   readonly #overdue = new Set<number>();
-  /** By the number of the spare. */
+  /** Keyed by the spare's device number. */
   readonly #takeovers = new Map<number, Takeover>();
   #acting: Promise<void> = Promise.resolve();
   #isStopped = false;
@@ -71,7 +71,7 @@ export class HotSpares {
     if (this.#overdue.size > 0) this.#enqueue(() => this.#replaceOverdue());
   }
 
-  /** A survey found nothing missing: replaced devices can be removed. */
+  /** Called when a survey finds nothing missing, so replaced devices can be removed. */
   allIsWhole(): void {
     for (const takeover of this.#takeovers.values()) {
       if (takeover.isWhole) continue;

@@ -1,4 +1,4 @@
-/** Fragments carry only the number of their value. Users need its key. */
+/** Adds keys to errors about lost values; fragments carry only the blob number. */
 import { bufferOf, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 

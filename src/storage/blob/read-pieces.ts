@@ -29,7 +29,7 @@ export interface Piece extends Code, StripeRange {
   readonly blockBytes: number;
   /** Bytes of the value in the whole stripe. */
   readonly length: number;
-  /** Of its slot in the slab. */
+  /** Offset of its slot in the slab. */
   readonly offset: number;
   /** For each fragment: an index into the argument's paths, or -1 for one that is not there. */
   readonly paths: Int32Array;

@@ -18,7 +18,7 @@ export async function readStripes(
 ): Promise<Buffer> {
   const length = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
   let target: Buffer | null = null;
-  // A pooled buffer would keep others alive.
+  // Unpooled: a slice of the pool would keep other buffers alive.
   const memory = (): Buffer => (target ??= Buffer.allocUnsafeSlow(length));
   let at = 0;
   // Waits for all reads even after a failure, since they write to the buffer.

@@ -23,11 +23,11 @@ import { fragmentLength, strideOf } from './stripe-layout.js';
 import type { PostedSlab, TaskContext } from './task-context.js';
 
 export interface StripeInSlot extends Code {
-  /** Of a slot in the slab that has room for the whole stripe, headers included. */
+  /** Offset of a slab slot that holds the whole stripe, headers included. */
   readonly offset: number;
   readonly blob: number;
   readonly stripe: number;
-  /** Bytes of the value in it. */
+  /** Bytes of the value in this stripe. */
   readonly length: number;
   /** For each fragment, from the manifest. */
   readonly digests: readonly number[];
@@ -55,7 +55,7 @@ export interface PlannedStripe {
   readonly wanted: readonly number[];
 }
 
-/** Sends each path once, because a message to a thread costs by its size. */
+/** Sends each path once, because the cost of a message to a thread grows with its size. */
 export function stripesToRebuild(
   planned: readonly PlannedStripe[],
 ): Pick<RebuildArgument, 'paths' | 'stripes'> {
@@ -110,11 +110,11 @@ export function rebuildStripes(argument: RebuildArgument, context: TaskContext):
   return rebuilds.map((sources) => rebuild(sources, slab, context));
 }
 
-/** Reads as many sound fragments of a stripe as the code needs into their places of the slot. */
+/** Reads just enough sound fragments to decode a stripe, each into its position in the slot. */
 class StripeSources {
   readonly stripe: StripeToRebuild;
   readonly findings: FragmentFinding[] = [];
-  /** Of any verified fragment; null before the first. */
+  /** The header of any verified fragment; null until there is one. */
   header: FragmentHeader | null = null;
   /** A bit for each verified fragment. */
   present = 0n;

@@ -5,7 +5,7 @@ import type { Clock } from '../../runtime/io/index.js';
 import { asThemisError } from './task-error.js';
 
 export type RepairRequest =
-  /** `shard`: only this one of a cluster. */
+  /** `shard` limits the job to one shard of a cluster. */
   | { readonly kind: 'survey' | 'scrub'; readonly shard?: number | undefined }
   | { readonly kind: 'key'; readonly key: Uint8Array };
 

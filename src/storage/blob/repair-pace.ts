@@ -12,7 +12,7 @@ export interface PaceDeps extends Timing {
 const stepMs = 1;
 
 interface PacedWaiter {
-  /** From then on the stripe may run although the foreground is busy. */
+  /** After this time the stripe may run even if the foreground is busy. */
   readonly untilMs: number;
   readonly resume: () => void;
 }

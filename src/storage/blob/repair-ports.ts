@@ -3,7 +3,7 @@ import type { DeviceRole, DeviceView, FragmentName, FragmentPlace } from '../dev
 import type { BlobEntry } from '../state/index.js';
 import type { BlobDevices } from './blob-ports.js';
 
-/** The blobs that readable values name. */
+/** The blobs that readable values reference. */
 export interface BlobListing {
   /** Up to `count` blobs after `after`, in ascending order. */
   list(after: number, count: number): Promise<readonly BlobEntry[]>;

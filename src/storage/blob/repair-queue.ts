@@ -46,8 +46,8 @@ export class RepairQueue {
   }
 
   /**
-   * Whether a blob that lacks no fragment may be added. A new zone may move every blob, so half of
-   * the queue stays free for incomplete ones.
+   * Whether to admit a blob that lacks no fragment. A new zone may move every blob, so half of the
+   * queue is kept free for incomplete blobs.
    */
   admitsWhole(blob: number): boolean {
     return this.has(blob) || this.size < limits.repairQueueMax / 2;

@@ -54,12 +54,12 @@ export class RepairTally {
     this.note(error, blob);
   }
 
-  /** Ignores the error of a stop. */
+  /** Records an error, unless it only reports that repair was stopped. */
   note(error: ThemisError, blob?: number): void {
     if (error.code !== 'THEMIS_CLOSED') this.#last = { error, blob };
   }
 
-  /** The error of that value, or only one with `code`, is no longer true. */
+  /** Clears the last error if it concerns this blob and, if given, has this `code`. */
   withdraw(blob: number, code?: ErrorCode): void {
     if (this.#last?.blob !== blob) return;
     if (code === undefined || code === this.#last.error.code) this.#last = null;

@@ -1,4 +1,4 @@
-/** Collects the outcomes of repairs in a range of values for one job, whoever started them. */
+/** Collects for one job the outcomes of repairs in a range of values, whatever started them. */
 import { type ThemisError, Waiters } from '../../runtime/base/index.js';
 
 /** Values with `after < blob <= last`. */

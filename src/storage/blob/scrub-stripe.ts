@@ -9,12 +9,12 @@ import type { PostedSlab, TaskContext } from './task-context.js';
 
 export interface StripeToCheck extends Code {
   readonly slab: PostedSlab;
-  /** Of a slot in the slab that holds the whole stripe, headers included. */
+  /** Offset of a slab slot that holds the whole stripe, headers included. */
   readonly offset: number;
   readonly clusterId: Uint8Array;
   readonly blob: number;
   readonly stripe: number;
-  /** Bytes of the value in it. */
+  /** Bytes of the value in this stripe. */
   readonly length: number;
   /** For each fragment, from the manifest. */
   readonly digests: Uint32Array;

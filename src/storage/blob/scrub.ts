@@ -17,7 +17,7 @@ export interface ScrubStep {
   /** The position from which an interrupted pass resumes. */
   readonly after: number;
   readonly bytes: number;
-  /** Fragments. */
+  /** Number of damaged fragments. */
   readonly damaged: number;
 }
 

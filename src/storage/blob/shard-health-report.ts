@@ -19,8 +19,8 @@ export interface ShardHealthReport {
   /** How many more fragments every degraded document may lose; null when none is degraded. */
   readonly redundancyLeft: number | null;
   /**
-   * Wall clock in milliseconds, of the last survey and of the last repair; null for never. A survey
-   * counts until a node may have lost fragments.
+   * Wall-clock times of the last survey and the last repair, in milliseconds; null for never. A
+   * survey stays valid until a node may have lost fragments.
    */
   readonly lastScan: number | null;
   readonly lastRepair: number | null;

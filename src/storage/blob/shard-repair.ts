@@ -40,7 +40,7 @@ export interface ShardRepairDeps extends Timing {
   readonly kernel: Kernel;
   readonly metrics: RepairMetrics;
   readonly events?: EventRecorder;
-  /** Errors of repairs name keys. Not at nodes, whose health is shown to callers without a role. */
+  /** Whether repair errors include keys. Off on nodes, whose health any caller can read. */
   readonly namesKeys?: boolean;
   /** True while the foreground has work that repair should not compete with. */
   readonly isBusy: () => boolean;
@@ -48,7 +48,7 @@ export interface ShardRepairDeps extends Timing {
 }
 
 export interface RepairListener {
-  /** A survey starts. The result is called at its end; `isWhole` proves that nothing is missing. */
+  /** Called when a survey starts; the returned function is called at its end with the result. */
   surveying?(): (isWhole: boolean) => void;
   /** A survey or a repair failed. */
   failed?(error: ThemisError): void;
@@ -86,14 +86,14 @@ export class ShardRepair {
   #isSurveyWanted = false;
   #counts: SurveyCounts | null = null;
   /**
-   * The least parity that was written since the last survey, and before it: that survey may have
-   * passed the place of such a value, or have ended before its commit.
+   * The lowest parity written since the last survey, and in the period before. That survey may have
+   * missed such a value, by passing its position or by ending before its commit.
    */
   #writtenParity: [recent: number, earlier: number] = [Infinity, Infinity];
   #placeChanges = 0;
-  /** Those of the places when the last complete survey began. */
+  /** The places' `lossMarks` when the last complete survey began. */
   #surveyedMarks: string | undefined;
-  /** The last survey knew one node only, and so accepted values without a spare fragment. */
+  /** The last survey saw only one node, so it accepted values without a spare fragment. */
   #wasAlone = false;
   #isRunning = false;
 
@@ -147,7 +147,7 @@ export class ShardRepair {
     return Math.max(stored, this.#deps.places.parityMin ?? 0);
   }
 
-  /** A write names a value with this much parity. */
+  /** Records that a value with this much parity is being written. */
   writes(parity: number): void {
     this.#writtenParity[0] = Math.min(this.#writtenParity[0], parity);
   }
@@ -184,7 +184,7 @@ export class ShardRepair {
     if (known.length > 0 && this.#queue.size === 0) this.#wantSurvey();
   }
 
-  /** A place came, went or changed its state: failed repairs may succeed now. */
+  /** Call when a place is added, removed or changes state: failed repairs may succeed now. */
   placesChanged(): void {
     this.#placeChanges += 1;
     this.#queue.unpark(this.#now);
@@ -210,7 +210,7 @@ export class ShardRepair {
       this.#requireRunning();
       const lacking = [...this.#incomplete].filter(([blob]) => isInRange(range, blob));
       for (const [blob, spare] of lacking) {
-        // A job that goes page by page must get past a full queue.
+        // A job that works page by page must make progress even if the queue is full.
         const isForced = lacking.length <= limits.surveyBatch;
         if (!this.#queue.add(blob, spare, this.#now, isForced)) watch.settled(blob, queueFull);
       }
@@ -225,7 +225,7 @@ export class ShardRepair {
     }
   }
 
-  /** Surveys the whole catalog, after a running survey: that one may have missed a change. */
+  /** Surveys the whole catalog. First awaits a running survey, which may have missed a change. */
   async survey(): Promise<SurveyCounts> {
     await this.#surveying?.catch(() => undefined); // Its own caller receives the error.
     if (this.#surveying !== null) return this.#surveying;
@@ -343,7 +343,7 @@ export class ShardRepair {
     return isWhole;
   }
 
-  /** True if the value lacks fragments; others only have copies to move or to delete. */
+  /** True if the value lacks fragments; false if it only has copies to move or delete. */
   #record({ blob, key }: BlobEntry, { parity }: Manifest, spare: number): boolean {
     if (spare >= 0) this.#tally.withdraw(blob, 'THEMIS_BLOB_LOST');
     if (spare < parity) this.#incomplete.set(blob, spare);
@@ -443,14 +443,14 @@ export class ShardRepair {
     );
   }
 
-  /** `changes`: the count of changes of places when the attempt began. */
+  /** `changes`: the value of `#placeChanges` when the attempt began. */
   #failed(blob: number, error: ThemisError, changes: number): void {
     const isIncomplete = this.#incomplete.has(blob);
     if (isIncomplete) this.#tally.failed(error, blob);
     else this.#tally.note(error, blob);
     if (isIncomplete && this.#isRunning) this.#events.failed(error);
     this.#deps.listener.failed?.(error);
-    // No busy loop: each immediate retry needs another change.
+    // Cannot spin: each immediate retry requires another change of places.
     if (!this.#isRunning || changes !== this.#placeChanges) {
       this.#queue.giveBack(blob);
       return;

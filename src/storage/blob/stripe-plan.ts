@@ -76,7 +76,7 @@ function needsWork({ kept, surplus }: FragmentPlan): boolean {
   return kept === null || surplus.length > 0;
 }
 
-/** `turn` varies the choice among equals, so that the nodes of a zone give and take evenly. */
+/** `turn` rotates the tie-break, so that moves spread evenly over the nodes of a zone. */
 function withMoves(
   whole: readonly FragmentPlan[],
   targets: readonly number[],
@@ -104,7 +104,7 @@ function withMoves(
 }
 
 function rotated<T>(items: readonly T[], turn: number): T[] {
-  // The numbers of a cluster's values are mostly multiples of 16; a prime modulus mixes them.
+  // Blob numbers in a cluster are mostly multiples of 16; a prime modulus spreads them.
   const start = (turn % 65_521) % items.length;
   return [...items.slice(start), ...items.slice(0, start)];
 }
@@ -119,8 +119,8 @@ function bestTarget(
 }
 
 /**
- * The place for each fragment to rebuild, by its number: where it was, or else the first target in
- * the emptiest zone that keeps nothing of the stripe. Fragments without a target are absent.
+ * The target for each fragment to rebuild, by fragment number: its old place, or else the first
+ * target in the emptiest zone that holds nothing of the stripe. Omits fragments without a target.
  */
 export function chooseTargets(
   plan: StripePlan,

@@ -33,9 +33,9 @@ export interface StripeShape {
   readonly code: DurableCode;
   readonly blob: number;
   readonly stripe: number;
-  /** Bytes of the value in it. */
+  /** Bytes of the value in this stripe. */
   readonly length: number;
-  /** Of its slot in the slab. */
+  /** Offset of its slot in the slab. */
   readonly offset: number;
 }
 
@@ -71,7 +71,7 @@ export class StripeWrite {
       return;
     }
     this.#devices = devices;
-    // Counted before any is sent: a device may refuse at once.
+    // Count them before sending any, because a device may refuse synchronously.
     const placed = [...devices.keys()].filter((number) => devices[number] !== nowhere);
     this.#pending = placed.length;
     for (const number of placed) this.#tried.add(must(devices[number], 'a device each'));

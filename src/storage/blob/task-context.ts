@@ -22,7 +22,7 @@ export interface PostedSlab extends SlabMemory {
   readonly id: number;
 }
 
-/** The slabs for reads and writes of two stores. */
+/** Enough for the read and write slabs of two stores. */
 const slabsMax = 4;
 
 /** Keeps slabs, coders and open files between tasks. */
