@@ -1,7 +1,7 @@
 /**
- * chaos: workloads and faults on a cluster of processes, judged by the checkers.
- * Invariants: it uses a store as a client and an operator do, by the public API and the command
- * line; nodes have no switch for it; a run ends its processes and removes its folder.
+ * chaos: runs workloads and faults on a cluster of processes, and checks the histories. Invariants:
+ * it uses only the public API and the command line, like a client or an operator; nodes have no
+ * special mode for it; a run ends its processes and removes its folder.
  */
 export { type ChaosResult, chaosPage } from './report/page.js';
 export {

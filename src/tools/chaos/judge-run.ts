@@ -29,13 +29,13 @@ export interface EndedRun {
   readonly clients: Clients;
   readonly place: WorkloadPlace;
   readonly workloads: readonly WorkloadName[];
-  /** The time in which clients made calls, on the machine's monotonic clock. */
+  /** The period in which clients made calls, on the machine's monotonic clock. */
   readonly startMs: number;
   readonly endMs: number;
   readonly spans: readonly FaultSpan[];
   readonly events: readonly HostEvent[];
   readonly isSmooth: boolean;
-  /** The verdict on the course of the run. */
+  /** The check of the run itself: the scenario's steps, or whether the cluster settled. */
   readonly course: ChaosCheck;
 }
 

@@ -1,4 +1,4 @@
-/** Runs workloads and checkers against a cluster of the user, who causes the faults. */
+/** Runs workloads and checkers against the user's own cluster; the user injects the faults. */
 
 import { connectWithin } from '../../api/client/index.js';
 import { isThemisError, messageOf, untilAborted } from '../../runtime/base/index.js';
@@ -64,7 +64,7 @@ export async function runAgainst(
   }
 }
 
-/** A cluster that does not answer is no violation here: the user's fault may still last. */
+/** An unresponsive cluster is not a violation here: the user's fault may still be active. */
 async function settle(site: Site, clients: Clients, { keys }: WorkloadPlace): Promise<ChaosCheck> {
   site.deps.note('the time is over; end your faults');
   try {

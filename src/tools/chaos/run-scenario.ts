@@ -103,7 +103,7 @@ async function settle({ site, cluster, clients, place }: StageDeps): Promise<voi
   await site.until('every transaction has ended', isIdle);
 }
 
-/** A step that fails is a violation, and the histories are judged all the same. */
+/** A failed step is a violation; the histories are still checked. */
 async function attempt({ site, violations }: StageDeps, step: () => Promise<void>): Promise<void> {
   try {
     await step();

@@ -1,4 +1,4 @@
-/** The settings that both kinds of run share, and their common start. */
+/** The settings and the setup that both kinds of run share. */
 import { join } from 'node:path';
 import type { ProtocolName } from '../../protocols/transaction/index.js';
 import { machineMs, seededRandom, systemRandom } from '../../runtime/io/index.js';
@@ -10,11 +10,11 @@ export interface ChaosSettings {
   readonly seed: number;
   /** A run takes longer if the cluster needs longer to recover. */
   readonly seconds: number;
-  /** With `writes`, and with `lists` if it has `watch`. */
+  /** Always includes `writes`, and `lists` if it includes `watch`. */
   readonly workloads: readonly WorkloadName[];
-  /** Null: the seed chooses. */
+  /** Null: chosen from the seed. */
   readonly protocol: ProtocolName | null;
-  /** The run makes a folder of its own in it. */
+  /** The run creates its own folder in here. */
   readonly parentFolder: string;
   readonly isKept: boolean;
 }

@@ -88,7 +88,7 @@ function callCounts({ workloads }: ChaosReport): [calls: number, failed: number]
   return [workloads.reduce((sum, { answered }) => sum + answered, failed), failed];
 }
 
-/** A title that begins with `>` is that of a column of numbers. */
+/** A title that begins with `>` marks a numeric column. */
 function tableOf(titles: readonly string[], rows: ReportTable['rows']): ReportTable {
   const columns = titles.map((title) => {
     return { title: title.replace('>', ''), align: title[0] === '>' ? 'right' : 'left' } as const;

@@ -1,11 +1,11 @@
-/** The result of a run as plain data, and the figures of what its clients saw. */
+/** The result of a run as plain data, and statistics of what its clients observed. */
 
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
 import { groupBy } from '../../../runtime/base/index.js';
 import type { CallTiming } from '../workloads/workload.js';
 import type { WorkloadName } from '../workloads/workload-names.js';
 
-/** `inconclusive`: nothing is wrong with what was checked, but not everything could be. */
+/** `inconclusive`: no violation was found, but some checks could not finish. */
 export type ChaosVerdict = 'passed' | 'failed' | 'inconclusive';
 
 export interface ChaosCheck {
@@ -23,7 +23,7 @@ export interface ReportedFault {
   readonly hosts: readonly string[];
   readonly startMs: number;
   readonly endMs: number;
-  /** The longest time without an acknowledged write, from its start to that of the next fault. */
+  /** The longest time without an acknowledged write, between this fault's start and the next's. */
   readonly gapMs: number;
 }
 
@@ -38,7 +38,7 @@ export interface WorkloadFigures {
 }
 
 export interface ChaosReport {
-  /** Null for a cluster of the user. */
+  /** Null when run against the user's own cluster. */
   readonly scenario: string | null;
   readonly summary: string;
   readonly seed: number;

@@ -6,7 +6,7 @@ import type { CallTiming } from '../workloads/workload.js';
 import { timeText } from './report-text.js';
 import { type ChaosReport, lengthOf, outageMsMin } from './run-report.js';
 
-/** Its size does not depend on the length of the run. */
+/** Fixed, so that the SVG's size does not depend on the length of the run. */
 const slices = 160;
 const [left, plotWidth, rightMargin] = [96, 960, 24];
 const sliceWidth = plotWidth / slices;
@@ -97,7 +97,7 @@ class TimelineDrawing {
     this.#top += chartHeight;
   }
 
-  /** A slice shows the worst of its calls: one that failed, one that waited long, or an answer. */
+  /** Each slice shows its worst call: failed, then slow, then answered. */
   calls(name: string, calls: readonly CallTiming[]): void {
     this.#row(name);
     const states = new Map<number, readonly [state: string, title: string]>();

@@ -1,8 +1,8 @@
-/** A command of Themis in a child process: its lines, the end of its errors, and its exit. */
+/** A Themis command in a child process: its output lines, the tail of its stderr, and its exit. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
-/** A program and its first words, which start a command line of Themis. */
+/** The executable and leading arguments that start the Themis command line. */
 export type ThemisProgram = readonly [program: string, ...words: string[]];
 
 export interface ChildOptions {
@@ -26,7 +26,7 @@ export class ChildProgram {
     options: ChildOptions,
     onLine: (line: string) => void,
   ) {
-    // Settings of the user must not lead it to another store, archive or fence agent.
+    // The user's variables must not point the child at another store, archive or fence agent.
     const own = Object.entries(options.env).filter(([name]) => !name.startsWith('THEMIS_'));
     const child = spawn(program, words, { ...options, env: Object.fromEntries(own) });
     this.#child = child;

@@ -1,4 +1,4 @@
-/** The client processes of a run, and their records, which outlast them in files. */
+/** The client processes of a run, and their records, kept in files that survive a kill. */
 
 import { must } from '../../../runtime/base/index.js';
 import { readWhole, within } from '../../../runtime/io/index.js';
@@ -31,7 +31,7 @@ export class Clients {
     this.#job = job;
   }
 
-  /** Resolves when the client has connected. It makes calls after the order `work`. */
+  /** Resolves when the client has connected. It starts making calls on the order `work`. */
   async start(host: string): Promise<void> {
     const life = this.#files.size;
     const file = this.#site.path(`history-${life}-${host}.jsonl`);
@@ -60,13 +60,13 @@ export class Clients {
     await Promise.all(hosts.map((host) => this.order(host, 'work', 'working')));
   }
 
-  /** Resolves when all calls have ended. Clients go on watching, and take over sagas. */
+  /** Resolves when all calls have ended. Clients keep their watches, and still take over sagas. */
   async rest(): Promise<void> {
     const running = clientHosts.filter((host) => this.#lives.get(host)?.child.isRunning);
     await Promise.all(running.map((host) => this.order(host, 'rest', 'resting')));
   }
 
-  /** Lets calls and sagas end, also after Ctrl-C, but waits no longer than `ms`. */
+  /** Waits up to `ms` for calls and sagas to end, even after Ctrl-C. */
   async dismiss(ms: number): Promise<void> {
     const rests = [...this.#lives.values()].map(({ child, listeners }) => {
       child.tell('rest' satisfies ClientOrder);
@@ -87,7 +87,7 @@ export class Clients {
     await child?.closed;
   }
 
-  /** All so far. Those of one client are in their order. */
+  /** All records so far; each client's records are in order. */
   records<T>(source: RecordSource): readonly T[] {
     for (const [path, offset] of this.#files) this.#readOn(path, offset);
     return (this.#records.get(source) ?? []) as T[];

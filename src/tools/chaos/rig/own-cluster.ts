@@ -18,20 +18,20 @@ export interface HostEvent {
 }
 
 export interface NodeLaunch {
-  /** Further flags, which later starts keep. */
+  /** Additional flags; later restarts keep them. */
   readonly flags?: readonly string[];
   /** Default: this command line. */
   readonly program?: ThemisProgram | undefined;
 }
 
 export const founders: readonly string[] = ['node-1', 'node-2', 'node-3'];
-/** So that transactions write three or more, which three-phase commit takes. */
+/** Enough for a transaction to write three or more shards, as three-phase commit requires. */
 export const firstShards = 4;
 const engineFlags = [
   ...['--compute-threads', '1', '--segment-bytes', '32MiB', '--snapshot-log-bytes', '256MiB'],
   ...['--shards', `${firstShards}`, '--log', 'json'],
 ];
-/** A client closes when its calls have ended, and after Ctrl-C those may wait for dead nodes. */
+/** Limits a client's close: after Ctrl-C its calls may be waiting for dead nodes. */
 const closeMsMax = 1_000;
 const eventsMax = 10_000;
 
@@ -46,7 +46,7 @@ export class OwnCluster {
   readonly #founders: readonly string[];
   readonly #site: Site;
   readonly #ports: readonly number[];
-  /** The host that listens, or listened last, at each of the ports. */
+  /** For each port, the host that listens or last listened there. */
   readonly #owners: string[] = [];
   readonly #flags = new Map<string, readonly string[]>();
   readonly #processes = new Map<string, ChildProgram>();
@@ -56,7 +56,7 @@ export class OwnCluster {
   readonly #others: OwnCluster[] = [];
   #operator: Promise<Themis> | null = null;
 
-  /** `addresses`: how many the nodes may take in all. */
+  /** `addresses`: the total number of addresses that the nodes may use. */
   static async prepare(site: Site, addresses: number): Promise<OwnCluster> {
     await site.command('cert', 'init', '--certs', site.path('certs'));
     return new OwnCluster(site, founders, await freePorts(addresses), []);
@@ -77,7 +77,7 @@ export class OwnCluster {
     for (const host of first) this.readdress(host);
   }
 
-  /** Founds a second cluster, which shares the certificates and closes with this one. */
+  /** Bootstraps a second cluster, which shares the certificates and closes with this one. */
   async foundAnother(hosts: readonly string[]): Promise<OwnCluster> {
     const other = new OwnCluster(this.#site, hosts, await freePorts(hosts.length), this.events);
     this.#others.push(other);
@@ -90,7 +90,7 @@ export class OwnCluster {
     return [...this.#processes.keys()].sort();
   }
 
-  /** Also those that no node has taken yet. */
+  /** All addresses, including those that no node uses yet. */
   get addresses(): string[] {
     return this.#ports.map((port) => `${loopback}:${port}`);
   }
@@ -109,7 +109,7 @@ export class OwnCluster {
     return this.#site.path(host);
   }
 
-  /** Leads the connections of a node or a client through proxies. */
+  /** Routes the connections of a node or a client through proxies. */
   async route(host: string): Promise<void> {
     if (this.#routed.has(host)) return;
     this.#routed.add(host);
@@ -132,7 +132,7 @@ export class OwnCluster {
     await Promise.all(ends.map((end) => end()));
   }
 
-  /** Permits the node to exit. The function waits for that, and returns the end of its stderr. */
+  /** Allows the node to exit. The returned function awaits the exit and returns its stderr tail. */
   expectExit(host: string): () => Promise<string> {
     const child = must(this.#processes.get(host), `${host} runs`);
     this.#mayExit.add(child);
@@ -149,13 +149,13 @@ export class OwnCluster {
     if (source !== null) await copyFolder(this.folderOf(source), this.folderOf(host), () => false);
   }
 
-  /** The flags by which a command reaches the nodes. */
+  /** The flags that connect a command to the nodes. */
   reach(hosts: readonly string[] = this.nodes): string[] {
     const endpoints = hosts.map((host) => this.addressOf(host)).join(',');
     return ['--endpoints', endpoints, '--certs', this.certificates];
   }
 
-  /** A client that has no faults. The cluster closes it. */
+  /** Connects a client without injected faults. The cluster closes it. */
   async connect(endpoints: readonly string[]): Promise<Themis> {
     const options = { certificates: this.certificates, timeoutMs: chaosWaitMsMax };
     const opening = connect<string, string>(endpoints, options);
@@ -169,7 +169,7 @@ export class OwnCluster {
     return this.#operator;
   }
 
-  /** Resolves with the groups once they are so. */
+  /** Polls until the groups satisfy the condition, and resolves with them. */
   async until(
     what: string,
     holds: (groups: readonly GroupStatus[]) => boolean,

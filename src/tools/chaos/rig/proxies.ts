@@ -21,7 +21,7 @@ export interface LinkFault {
 }
 
 interface ProxiedChunk {
-  /** Null is the end of the connection. */
+  /** Null marks the end of the connection. */
   readonly bytes: Buffer | null;
   readonly sentMs: number;
 }
@@ -31,7 +31,7 @@ const pollMs = 5;
 /** The least retransmission timeout of Linux; it doubles with each further loss of a packet. */
 const retransmitMs = 200;
 const queuedBytesMax = 4 * MiB;
-/** Below the ports that Linux and macOS give to connections, which could take that of a dead node. */
+/** Below the ephemeral ports of Linux and macOS, so that no connection takes a dead node's port. */
 const ports = { first: 10_000, count: 22_000 };
 
 /** Ports that were free a moment ago: nodes need each other's addresses before they listen. */
@@ -64,7 +64,7 @@ export class Proxies {
     this.#random = random;
   }
 
-  /** Returns the port at which the host `from` reaches the host that `to` names at that moment. */
+  /** Opens a proxy from `from` to the host that `to` returns at connect time; returns its port. */
   async open(from: string, to: () => string, port: number): Promise<number> {
     const options = { noDelay: true, allowHalfOpen: true };
     const server = createServer(options, (near) => {
@@ -77,18 +77,18 @@ export class Proxies {
     return (server.address() as AddressInfo).port;
   }
 
-  /** In one direction: from each of the first hosts to each of the others. */
+  /** Applies the fault in one direction, from each of `from` to each of `to`. */
   disturb(from: readonly string[], to: readonly string[], fault: LinkFault): void {
     for (const one of from) for (const other of to) this.#faults.set(`${one} ${other}`, fault);
   }
 
-  /** In both directions. */
+  /** Cuts the links in both directions. */
   cut(some: readonly string[], others: readonly string[]): void {
     this.disturb(some, others, { delayMs: Number.POSITIVE_INFINITY });
     this.disturb(others, some, { delayMs: Number.POSITIVE_INFINITY });
   }
 
-  /** Ends every connection, with the bytes that are on their way. */
+  /** Closes every connection and drops the bytes in flight. */
   reset(): void {
     for (const socket of this.#sockets) socket.destroy();
   }

@@ -23,7 +23,7 @@ export interface ChaosDeps {
   readonly note: (line: string) => void;
 }
 
-/** A cluster that has not done something by then never will. */
+/** Timeout of every wait: a cluster that needs longer counts as stuck. */
 export const chaosWaitMsMax = 60_000;
 const pollMs = 50;
 
@@ -58,7 +58,7 @@ export class Site {
     return join(this.folder, name);
   }
 
-  /** Changes the faults of a host; its process follows within 10 ms. */
+  /** Changes the faults of a host; its process applies them within 10 ms. */
   inject(host: string, change: Partial<InjectedFaults>): void {
     const none: InjectedFaults = { clockMs: 0, disk: { kind: 'working' }, detours: {} };
     const faults = { ...none, ...this.#faults.get(host), ...change };
@@ -77,8 +77,8 @@ export class Site {
     const env = { ...this.deps.env, CHAOS_FAULTS: this.path(`${host}.faults`) };
     const [command, ...first] = program;
     const all = ['--import', workerUrls.faults.href, ...first, ...words];
-    // In a session of its own: Ctrl-C reaches only this process, which ends the others. Linux also
-    // shares the processor among sessions, so busy nodes do not starve the proxies.
+    // Detached into its own session: Ctrl-C reaches only this process, which ends the children.
+    // Linux also shares the CPU fairly among sessions, so busy nodes do not starve the proxies.
     const options = { env, cwd: this.folder, detached: true };
     const child = new ChildProgram([command, ...all], options, onLine);
     this.#processes.add(child);
@@ -114,8 +114,8 @@ export class Site {
   }
 
   /**
-   * Polls until `holds` returns true. A text or a rejection of it is the reason for waiting, which
-   * goes into the message of THEMIS_DEADLINE_EXCEEDED.
+   * Polls until `holds` returns true. If it returns a string or rejects, that reason goes into the
+   * message of THEMIS_DEADLINE_EXCEEDED.
    */
   async until(what: string, holds: () => boolean | Promise<boolean | string>): Promise<void> {
     let state: boolean | string = false;
@@ -160,7 +160,7 @@ export class Site {
   };
 }
 
-/** Readers see the old text or the new one. No sync holds up the proxies. */
+/** Replaces the file atomically. Skips the sync, which would stall the proxies. */
 function replaceFile(fileSystem: FileSystem, path: string, text: string): void {
   const partial = `${path}.${process.pid}.partial`;
   const file = fileSystem.open(partial, { access: 'read-write', create: true });

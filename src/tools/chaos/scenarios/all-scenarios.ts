@@ -20,7 +20,7 @@ const nodeFaults: readonly ((stage: Stage) => Promise<void>)[] = [
 ];
 const clientFaults = [killClient, stopClient, partitionClient, delayClient];
 
-/** A fault of a node beside one of a client; in every second round they meet a split. */
+/** Runs a node fault and a client fault together; every second round adds a shard split. */
 async function mix(stage: Stage): Promise<void> {
   const [ofNode, ofClient] = [stage.pick(nodeFaults), stage.pick(clientFaults)];
   const both = async (): Promise<void> => {

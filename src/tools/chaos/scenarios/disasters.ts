@@ -1,4 +1,4 @@
-/** Scenarios in which a majority is away or lost, and in which a store is restored. */
+/** Scenarios in which a majority is unreachable or lost, or a store is restored. */
 import { machineMs, nodeClock } from '../../../runtime/io/index.js';
 import { clientHosts } from '../rig/clients.js';
 import { placeIn } from '../workloads/all-workloads.js';
@@ -7,9 +7,9 @@ import { killed, killNode } from './process-faults.js';
 import type { ChaosScenario, Stage } from './stage.js';
 
 const successors = ['new-1', 'new-2', 'new-3'];
-/** An archive has a moment every second. */
+/** An archive has one restore point per second. */
 const archiveStepMs = 1_000;
-/** So that a restore lasts long enough to be hit. */
+/** Filler data, so that a restore lasts long enough for a fault to hit it. */
 const ballast = { batches: 20, keys: 500, value: '.'.repeat(100) };
 
 function killMajority(stage: Stage): Promise<void> {
@@ -19,8 +19,8 @@ function killMajority(stage: Stage): Promise<void> {
 }
 
 /**
- * The nodes are lost one after the other. In between, every commit needs the survivor: so it has
- * all acknowledged writes, and the checkers need to excuse nothing.
+ * Loses the nodes one after the other. In between, every commit needs the survivor, so it has all
+ * acknowledged writes and the checkers need not tolerate any loss.
  */
 async function loseMajority(stage: Stage): Promise<void> {
   const { cluster, clients, site } = stage;
@@ -54,8 +54,8 @@ async function addBallast({ deps: { place } }: Stage): Promise<void> {
 }
 
 /**
- * Restores into a new cluster, one of whose nodes is killed as soon as entries arrive. The copy
- * must show one moment between the two times.
+ * Restores into a new cluster and kills one of its nodes as soon as entries arrive. The copy must
+ * match a single point in time between the two given times.
  */
 async function restoreIntoNew(stage: Stage, words: string[], earliestMs: number, latestMs: number) {
   const { site, clients, deps } = stage;
@@ -93,7 +93,7 @@ async function backUpAndRestore(stage: Stage): Promise<void> {
   await restoreIntoNew(stage, [backup], earliestMs, machineMs());
 }
 
-/** Resolves with this moment, once the archive has it. */
+/** Resolves with the current point in time, once the archive covers it. */
 async function archivedMoment({ site, deps }: Stage) {
   const [wallMs, atMs] = [nodeClock().wallMs(), machineMs()];
   await site.until('the archive has this moment', async () => {

@@ -4,11 +4,11 @@ import { clientHosts } from '../rig/clients.js';
 import { founders } from '../rig/own-cluster.js';
 import type { ChaosScenario, Stage } from './stage.js';
 
-/** Below five minutes: certificates are valid from so long before they were issued. */
+/** Below five minutes, the time by which certificates are backdated. */
 const clockStepsSeconds = [3, 45, 240];
 const slowDiskMs = 400;
 
-/** Steps one clock forward and another one back; the end of the fault is a second step of each. */
+/** Steps one clock forward and another back; ending the fault steps both again. */
 function stepClocks(stage: Stage, hosts: readonly string[]): Promise<void> {
   const ahead = stage.pick(hosts);
   const behind = stage.pick(hosts.filter((host) => host !== ahead));
@@ -24,7 +24,7 @@ function stepClocks(stage: Stage, hosts: readonly string[]): Promise<void> {
   });
 }
 
-/** Returns the function that mends the disks. */
+/** Returns a function that clears the disk faults. */
 function withDisks({ site }: Stage, hosts: readonly string[], disk: InjectedDisk): () => void {
   for (const host of hosts) site.inject(host, { disk });
   return () => {
@@ -41,7 +41,7 @@ function atLeadersDisk(verb: string, disk: InjectedDisk) {
 
 export const hangDisk = atLeadersDisk('hang', { kind: 'hung' });
 
-/** A node whose log failed has to be started again, as its service manager would. */
+/** A node whose log failed must be restarted, as its service manager would do. */
 async function breakDisk(stage: Stage): Promise<void> {
   const { cluster } = stage;
   const { role, host } = await stage.leader();
@@ -57,7 +57,7 @@ async function breakDisk(stage: Stage): Promise<void> {
   });
 }
 
-/** Each round takes the next node, so that in the end no first folder is left. */
+/** Each round picks the next node, so that eventually none has its original folder. */
 function loseDisk(stage: Stage): Promise<void> {
   const { cluster } = stage;
   const host = `node-${1 + (stage.round % founders.length)}`;

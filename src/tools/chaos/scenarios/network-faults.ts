@@ -9,7 +9,7 @@ const cut = { delayMs: Number.POSITIVE_INFINITY };
 const flaps = 3;
 const resets = 5;
 
-/** Keeps the links so for a round's time. */
+/** Applies a link fault for the length of a round. */
 function disturb(
   stage: Stage,
   plan: string,
@@ -25,7 +25,7 @@ function disturb(
   return stage.fault(plan, hosts, begin, options);
 }
 
-/** A round that disturbs the links of a leader. `plan` has %s for it. */
+/** A round that disturbs the links of a leader; %s in `plan` stands for the leader. */
 function atLeader(plan: string, change: (links: Proxies, leader: StageTarget) => void) {
   return async (stage: Stage): Promise<void> => {
     const leader = await stage.leader();

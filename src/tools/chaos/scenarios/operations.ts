@@ -31,7 +31,7 @@ export async function splitShard(stage: Stage, meanwhile?: (shard: number) => Pr
   };
   const before = await filled();
   await stage.act(`split shard ${shard}`, [], async () => {
-    // Faults may delay the answer; the wait below tells whether the split has begun.
+    // Faults may delay the reply; the wait below checks whether the split has begun.
     await stage.operate('shard', 'split', shard).catch((error: unknown) => {
       if (!messageOf(error).includes('THEMIS_OUTCOME_UNKNOWN')) throw error;
     });
@@ -103,7 +103,7 @@ async function changeAddresses(stage: Stage, hosts: readonly string[]): Promise<
   });
 }
 
-/** The fence reaches a node that is cut off as soon as its links are back. */
+/** The fence reaches a partitioned node as soon as its links are restored. */
 async function fenceNode(stage: Stage): Promise<void> {
   const { cluster, site } = stage;
   const { role, host, peers } = await stage.leader();

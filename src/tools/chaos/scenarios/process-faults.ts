@@ -35,7 +35,7 @@ async function stopLeaseHolder(stage: Stage): Promise<void> {
   await stopClient(stage, host, ', which holds the lease,');
 }
 
-/** Returns the function that starts them again. */
+/** Kills the nodes; returns a function that restarts them. */
 export async function killed({ cluster }: Stage, hosts: readonly string[]) {
   await cluster.end(hosts, 'SIGKILL');
   return () => cluster.start(hosts);
@@ -77,7 +77,7 @@ async function killInCommit(stage: Stage, victim: 'leader' | 'client' | 'both'):
   });
 }
 
-/** A copy of a node's folder starts at another address: beside the node, then while that is cut off. */
+/** Starts a copy of a node's folder at another address, first with the node up, then cut off. */
 async function startTwice(stage: Stage): Promise<void> {
   const { cluster, clients } = stage;
   const { role, host, peers } = await stage.leader();

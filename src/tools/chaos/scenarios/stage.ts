@@ -1,7 +1,7 @@
 /**
- * The means of a scenario in one of its rounds. Each round draws from a stream of its own, and no
- * draw depends on the cluster: so a seed repeats kinds, targets and lengths of the faults. A target
- * is a role, such as the leader of shard 2; the node that has the role may differ between runs.
+ * The tools of a scenario for one round. Each round has its own random stream, and no draw depends
+ * on the cluster, so a seed reproduces the kinds, targets and lengths of the faults. A target is a
+ * role, such as the leader of shard 2; the node in that role may differ between runs.
  */
 import { must } from '../../../runtime/base/index.js';
 import { machineMs, type RandomStream, seededRandom } from '../../../runtime/io/index.js';
@@ -13,21 +13,21 @@ import type { WorkloadName } from '../workloads/workload-names.js';
 
 export interface ChaosScenario {
   readonly name: string;
-  /** One line for the list. */
+  /** One line for `themis chaos list`. */
   readonly summary: string;
   /** A round begins with a healthy cluster, and must leave one that becomes healthy by itself. */
   readonly round: (stage: Stage) => Promise<void>;
   /** Default: one round every five seconds. */
   readonly roundsMax?: number;
-  /** No put may fail. Transactions and scans may, with an error that allows a retry. */
+  /** No put may fail. Transactions and scans may fail, but only with a retryable error. */
   readonly isSmooth?: boolean;
-  /** Addresses that it takes besides those of the three founders. */
+  /** Addresses needed besides those of the three initial nodes. */
   readonly moreAddresses?: number;
-  /** The founders start with the program of `--from`. */
+  /** The initial nodes run the release given by `--from`. */
   readonly isUpgrade?: boolean;
-  /** Flags of the founders. */
+  /** Flags of the initial nodes. */
   readonly flags?: (site: Site) => readonly string[];
-  /** A workload that runs in it, whichever others are chosen. */
+  /** A workload that always runs in this scenario. */
   readonly needs?: WorkloadName;
   /** Workloads that cannot run in it. */
   readonly without?: readonly WorkloadName[];
@@ -57,7 +57,7 @@ export interface StageDeps {
 export interface StageTarget {
   readonly role: string;
   readonly host: string;
-  /** The other founders. */
+  /** The other initial nodes. */
   readonly peers: readonly string[];
 }
 
@@ -82,7 +82,7 @@ export class Stage {
     this.holdMs = 100 * Math.ceil((deps.roundMs * (0.3 + 0.25 * this.random.float())) / 100);
   }
 
-  /** For faults that run beside those of this stage. */
+  /** A second stage, for faults that run concurrently with this stage's. */
   fork(track: string): Stage {
     return new Stage(this.deps, this.round, track);
   }
@@ -124,8 +124,8 @@ export class Stage {
   }
 
   /**
-   * Keeps a fault up for `ms`, and until writes go on despite it, unless it `blocks` them.
-   * `begin` returns the function that ends the fault.
+   * Holds a fault for `ms` and, unless it `blocks` writes, until writes succeed despite it. `begin`
+   * returns the function that ends the fault.
    */
   fault(
     plan: string,

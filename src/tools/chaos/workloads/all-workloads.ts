@@ -1,4 +1,4 @@
-/** The workloads by their names, and the place that they share. */
+/** The workloads by name, and the store that they share. */
 import type { Themis } from '../../../api/database/index.js';
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
 import { machineMs } from '../../../runtime/io/index.js';

@@ -35,7 +35,7 @@ export interface ApiClientDeps extends ReadDeps {
   readonly db: WorkloadKeys;
   /** Unique in a run, also over restarts. */
   readonly number: number;
-  /** Clients 0 and 1 of a run, and their successors, each write one list without reading it. */
+  /** Client slot, kept across restarts. Seats 0 and 1 each write one list without reading it. */
   readonly seat: number;
   readonly protocol: ProtocolName;
   /** Monotonic, and the same for all clients. */
@@ -64,12 +64,12 @@ export class ApiClient {
   readonly #deps: ApiClientDeps;
   #values = 0;
   #calls = 0;
-  /** Null: a write of unknown outcome may still arrive, so the list is left alone. */
+  /** Null if a write of unknown outcome may still arrive; the list is then not written. */
   #own: { readonly generation: number; list: readonly number[] | null };
 
   constructor(deps: ApiClientDeps) {
     this.#deps = deps;
-    // The predecessor in this seat may have written it.
+    // The previous client in this seat may have written the list.
     this.#own = { generation: deps.generation(), list: null };
   }
 

@@ -37,9 +37,9 @@ export interface ClientJob extends SharedPlace {
 }
 
 /**
- * `commit`: one transfer among all accounts; the reply comes when its commit begins.
- * `hold`: the reply comes when this client next has the lease, and it keeps that for a moment.
- * `probe`: writes to every shard; the reply has the same number, and comes when they succeeded.
+ * `commit`: one transfer among all accounts; replies when its commit begins.
+ * `hold`: replies when this client next holds the lease, which it then keeps briefly.
+ * `probe`: writes to every shard; replies with the same number when the writes succeed.
  */
 export type ClientOrder = 'work' | 'rest' | 'commit' | 'hold' | `probe ${number}`;
 export type ClientReply =
@@ -57,15 +57,15 @@ export interface ChaosClientDeps {
   readonly reply: (reply: ClientReply) => void;
 }
 
-/** Even, and at least the lanes of every workload. */
+/** Must be even, and at least the lane count of every workload. */
 const lanesOfLife = 2;
-/** Keys are spread by a hash: so many reach every shard. */
+/** Keys are hashed to shards; this many keys reach every shard. */
 const probeKeys = 32;
 const probeRetryMs = 100;
 const holdMs = 200;
 const yieldMsMax = 1_000;
 
-/** Ends with its orders. Rejects when the watch fails. */
+/** Runs until its stream of orders ends. Rejects if the watch fails. */
 export async function runChaosClient(job: ClientJob, deps: ChaosClientDeps): Promise<void> {
   const { endpoints, certificates, workloads } = job;
   const options = certificates === null ? { insecure: true } : { certificates };
@@ -154,7 +154,7 @@ class ChaosClient {
       while (this.#isWorking) {
         const startMs = machineMs();
         await step();
-        // On a busy machine the load falls, and the writes that measure gaps keep their pace.
+        // On a busy machine other workloads back off; `writes` measures gaps, so it keeps its pace.
         const yieldMs = name === 'writes' ? 0 : Math.min(yieldMsMax, machineMs() - startMs);
         await lane.sleep(lane.random.below(workload.pauseMsMax) + yieldMs);
       }

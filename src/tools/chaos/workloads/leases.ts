@@ -1,6 +1,6 @@
 /**
- * Clients take turns on one lease, and write under it without looking at its signal. Tokens rise,
- * two signals never stand at once, and no write of a holder follows one of the next holder.
+ * Clients compete for one lease and write under it, ignoring its abort signal. Checks that tokens
+ * increase, that no two signals are live at once, and that no holder writes after the next holder.
  */
 import type { Lease } from '../../../protocols/leases/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
@@ -56,11 +56,11 @@ async function hold(lane: WorkloadLane<LeaseEntry>, lease: Lease): Promise<void>
     );
     if (call.kind === 'done') record({ kind: 'wrote', token, found: call.value });
   }
-  // The release of a lease that is lost already does not wait for the storage.
+  // Releasing a lease that is already lost does not wait for the storage.
   const isLost = lease.signal.aborted;
   const release = await timed(lane, () => lease.release());
   if (isLost || release.kind !== 'done') return;
-  // Without the object, so that the storage decides and not this client.
+  // Pass name and token instead of the lease object, so that the storage does the check.
   const late = { lease: { name: lease.name, token } };
   const put = await timed(lane, () => keys.put('lease/late', `${token}`, late));
   if (put.kind === 'done') record({ kind: 'late', token });
@@ -70,7 +70,7 @@ export function findLeaseViolations(entries: readonly LeaseEntry[]): string[] {
   const grants = entries.filter((entry) => entry.kind === 'granted');
   grants.sort((a, b) => b.token - a.token);
   const violations: string[] = [];
-  /** By token: when a higher one was first granted. */
+  /** For each token, when a higher token was first granted. */
   const succeededMs = new Map<number, number>();
   let firstMs = Number.POSITIVE_INFINITY;
   for (const { token, askedMs, atMs } of grants) {

@@ -31,9 +31,9 @@ export interface WatchedCommit {
 }
 
 const readPauseMsMax = 20;
-/** A history of this length that lacks a kind of call has checked less than it claims. */
+/** A history this long must contain every kind of call, or its coverage is incomplete. */
 const recordsForEveryCall = 5_000;
-/** No lane has it. */
+/** A client number that no lane uses. */
 const lastReader = 1_000_000;
 
 export const lists: Workload<ClientRecord> = {
@@ -73,7 +73,7 @@ export const watch: Workload<WatchedCommit> = {
     };
     await ending.comesTrue(() => {
       const anomalies = find();
-      // A gap closes if the watch is only behind.
+      // A gap may only mean that the watch lags, so keep waiting.
       return anomalies.length === 0 || anomalies.some(({ name }) => name !== 'watch-gap');
     });
     return textsOf(find());

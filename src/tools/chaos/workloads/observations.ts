@@ -15,7 +15,7 @@ interface ListCall extends Omit<RecordedTransaction, 'returnedAt'> {
   readonly id: number;
   readonly call: string;
   readonly returnedAt: number | null;
-  /** Moving lists that it found under both of their keys. */
+  /** Moving lists that the call found under both of their keys. */
   readonly torn: readonly string[];
 }
 
@@ -80,7 +80,7 @@ export function tallyOf(observations: readonly ClientRecord[]) {
   return { done, failed };
 }
 
-/** A run in which one of these never succeeds has checked less than it claims. */
+/** A run in which one of these calls never succeeds has incomplete coverage. */
 export const expectedCalls = {
   lists: [
     ...['transaction', 'getMany', 'scan', 'snapshot', 'get', 'put', 'batch'],

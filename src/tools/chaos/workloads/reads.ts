@@ -1,4 +1,4 @@
-/** Every way of the public API to read several keys at one moment. */
+/** Every way in which the public API reads several keys atomically. */
 
 import type { AbstractIteratorOptions, AbstractSnapshot } from 'abstract-level';
 import type { Themis, Transaction } from '../../../api/database/index.js';
@@ -56,7 +56,7 @@ export const storeReads = {
   },
 } as const;
 
-/** Key by key, by `getMany` or by a range, in a transaction or a snapshot. */
+/** Reads the keys singly, by `getMany` or by a range, in a transaction or a snapshot. */
 export function readSomehow(
   reader: KeysReader | Transaction<string, string>,
   wanted: WantedKeys,

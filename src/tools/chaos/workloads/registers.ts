@@ -16,9 +16,9 @@ type RegisterEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
 type RegisterInput = Exclude<KeyValueInput, { f: 'append' }>;
 
 const registerCount = 6;
-/** Writes of unknown outcome stay open and widen the search, so keys are replaced in time. */
+/** Writes of unknown outcome stay open and slow the search, so keys are replaced periodically. */
 const generationsOfKey = 10;
-/** After an unknown outcome a lane goes on as another process. */
+/** After an unknown outcome, a lane continues under a new process number. */
 const processesOfLane = 1_000_000;
 
 export const registers: Workload<RegisterEvent> = {

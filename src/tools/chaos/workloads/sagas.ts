@@ -1,6 +1,6 @@
 /**
- * Sagas whose steps each add one to a counter, and whose compensations subtract it. Every saga
- * ends, also when its client is killed: with each counter at 1, or each at 0, as reported.
+ * Sagas whose steps each add one to a counter, and whose compensations subtract it. Every saga must
+ * end, even if its client is killed, with all counters at 1 or all at 0, matching its outcome.
  */
 
 import type { Transaction } from '../../../api/database/index.js';
@@ -22,7 +22,7 @@ type CounterContext = SagaContext<boolean, unknown, Transaction<string, string>>
 const stepNames = ['reserve', 'charge'];
 const doomedShare = 0.3;
 
-/** Every client does this, so that it takes over the sagas of one that was killed. */
+/** Every client registers the saga, so that it can take over the sagas of a killed client. */
 export function registerCounterSaga({ db, name }: WorkloadPlace): void {
   const sublevel = db.sublevel(name);
   const add = (step: string, amount: number) => (context: CounterContext) =>

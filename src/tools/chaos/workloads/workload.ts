@@ -21,7 +21,7 @@ export interface CallTiming {
   readonly seat: number;
   readonly startMs: number;
   readonly endMs: number;
-  /** A conflict is an answer. `refused`: it had no effect. `unknown`: it may have had one. */
+  /** A conflict counts as `answered`. `refused`: no effect. `unknown`: it may have had one. */
   readonly outcome: 'answered' | 'refused' | 'unknown';
   readonly fault?: CallFault;
 }
@@ -31,10 +31,10 @@ export interface WorkloadPlace {
   readonly db: Themis;
   /** The sublevel that holds all keys of the run. */
   readonly keys: WorkloadKeys;
-  /** Of that sublevel; the names of sagas and leases begin with it. */
+  /** The sublevel's name; also the prefix of saga and lease names. */
   readonly name: string;
   readonly protocol: ProtocolName;
-  /** Rises every two seconds, in all processes at once. */
+  /** Increments every two seconds, in all processes at once. */
   readonly generation: () => number;
 }
 
@@ -48,7 +48,7 @@ export interface WorkloadLane<Entry> extends WorkloadPlace {
   readonly sleep: (ms: number) => Promise<void>;
   /** Keeps the entry even if the process is killed next. */
   readonly record: (entry: Entry) => void;
-  /** Called by the holder of the lease; resolves when a fault that waits for one has begun. */
+  /** Called by the lease holder; resolves once any fault that targets the holder has begun. */
   readonly holding: () => Promise<void>;
   readonly finished: (startMs: number, fault: CallFault | null) => void;
 }
@@ -67,7 +67,7 @@ export interface Workload<Entry> {
   readonly pauseMsMax: number;
   /** Returns the function that makes the lane's next call. */
   open(lane: WorkloadLane<Entry>): () => Promise<void>;
-  /** One text for each violation. Rejects when it cannot tell. */
+  /** One message per violation. Rejects if the check is inconclusive. */
   judge(entries: readonly Entry[], ending: WorkloadEnding): Promise<string[]>;
 }
 
@@ -93,7 +93,7 @@ export async function timed<T>(
   }
 }
 
-/** Errors by which a working store answers the workloads. */
+/** Error codes that a healthy store returns as normal results. */
 const answers: ReadonlySet<string | null> = new Set([
   'THEMIS_FENCED',
   'THEMIS_LEASE_HELD',
@@ -108,7 +108,7 @@ export function outcomeOfCall(fault: CallFault | null): CallTiming['outcome'] {
   return isRefusal ? 'refused' : 'unknown';
 }
 
-/** Whether no fault of a machine or a network excuses the error. */
+/** Whether the error is a bug: no machine or network fault explains it. */
 export function isDefect({ code }: CallFault): boolean {
   if (code === null || code === 'THEMIS_ASSERTION') return true;
   return isErrorCode(code) && ['DATA_LOSS', 'INVALID_ARGUMENT'].includes(errorCodes[code].status);

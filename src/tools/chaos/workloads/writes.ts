@@ -1,4 +1,4 @@
-/** Puts of new keys. In the end every acknowledged one is there, and no refused one. */
+/** Puts of new keys. At the end, every acknowledged put must exist, and no refused put. */
 
 import { machineMs } from '../../../runtime/io/index.js';
 import { rangeOf } from '../../checker/index.js';
@@ -28,7 +28,7 @@ export const writes: Workload<WriteEntry> = {
   judge: async (entries, { keys }) => findLost(entries, await written(keys)),
 };
 
-/** Violations in a copy of the store, which must show one moment between the two times. */
+/** Violations in a copy of the store, which must match one point in time between the two times. */
 export async function findInCopy(
   copy: WorkloadKeys,
   entries: readonly WriteEntry[],
