@@ -1,6 +1,6 @@
 /**
- * checker: judges histories: linearizability of registers, isolation of transactions, watches.
- * Invariants: a verdict depends on the history alone; a search that reaches a limit is no pass.
+ * checker: checks histories: linearizability of registers, isolation of transactions, watches.
+ * Invariants: a verdict depends only on the history; a search that hits a limit never passes.
  */
 export { isAbort } from './isolation/abort.js';
 export { type Anomaly, anomaly } from './isolation/anomaly.js';

@@ -1,4 +1,4 @@
-/** Tells failures without effect from those of unknown outcome. */
+/** Distinguishes failures without effect from failures of unknown outcome. */
 import { errorCodes, isThemisError } from '../../../runtime/base/index.js';
 
 /** Whether the error promises that nothing was written. */

@@ -1,14 +1,14 @@
-/** Names of what can be wrong with a history, as Adya's thesis and Jepsen's Elle use them. */
+/** Names of anomalies, as in Adya's thesis and Jepsen's Elle. */
 import { describeTransaction, type RecordedTransaction } from './transactions.js';
 
 /**
- * A cycle of dependencies, named by its edges: writes over writes (G0), also reads of writes
- * (G1c), one write over a read (G-single), several that are apart (G-nonadjacent) or not (G2).
+ * A dependency cycle, named by its edges: only write-write (G0), also write-read (G1c), one
+ * read-write (G-single), several non-adjacent (G-nonadjacent) or adjacent (G2) read-write edges.
  */
 export type CycleName = 'G0' | 'G1c' | 'G-single' | 'G-nonadjacent' | 'G2';
 
 export type AnomalyName =
-  /** Suffix: the cycle needs the order of a process, or that of real time. */
+  /** Suffix: the cycle exists only with process-order or real-time edges. */
   | `${CycleName}${'' | '-process' | '-realtime'}`
   /** A read of an aborted write. */
   | 'G1a'
@@ -18,19 +18,19 @@ export type AnomalyName =
   | 'internal'
   /** One append took effect twice. */
   | 'duplicate'
-  /** A read of what nobody wrote. */
+  /** A read of a value that was never written. */
   | 'garbage'
   /** Two reads show writes in different orders. */
   | 'incompatible-order'
   /** Transactions read the same version and all wrote the next one. */
   | 'lost-update'
-  /** Broken rules of the workloads that are no lists. */
+  /** A violated invariant of a workload other than list-append. */
   | 'invariant'
-  /** A read found a list that moves between two keys under both. */
+  /** A read found a moving list under both of its keys. */
   | 'torn'
   /** A call failed without a code, or with a failed assertion. */
   | 'error'
-  /** A watch left out a change, showed one twice or too late, or showed one that never was. */
+  /** A watch skipped a change, delivered one twice or too late, or invented one. */
   | `watch-${'gap' | 'repeat' | 'garbage'}`;
 
 export interface Anomaly {

@@ -1,6 +1,6 @@
 /**
- * Is a history of transactions isolated? It appends numbers to lists and reads them, and its
- * dependencies have no cycle unless it broke a rule. Linear in the length of the history.
+ * Checks a history of list-append transactions for isolation: any cycle in their dependency graph
+ * is an anomaly. Linear in the length of the history.
  */
 import { type Anomaly, anomaly } from './anomaly.js';
 import { findCycles } from './cycles.js';
@@ -9,7 +9,7 @@ import { findInKey, leavesOrderOpen } from './key-anomalies.js';
 import { keyHistoriesOf, type ListHistory } from './key-history.js';
 import type { RecordedTransaction } from './transactions.js';
 
-/** Which order the transactions have to keep beside that of their reads. */
+/** The order that transactions must respect in addition to their data dependencies. */
 export type KeptOrder = 'none' | 'process' | 'realtime';
 
 const kindsOf: Readonly<Record<KeptOrder, number>> = {

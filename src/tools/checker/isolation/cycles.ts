@@ -1,6 +1,6 @@
 /**
- * Cycles of dependencies, named by the worst one of each knot (a strongly connected component).
- * One pass finds the knots; only they are looked at again, so a history without any is cheap.
+ * Finds dependency cycles, and reports the worst in each knot (strongly connected component). One
+ * pass finds the knots and only they are searched, so a history without cycles is cheap.
  */
 import { must } from '../../../runtime/base/index.js';
 import type { Anomaly, CycleName } from './anomaly.js';
@@ -13,11 +13,11 @@ const allKinds = ww | wr | rw | process | realtime;
 
 interface CyclePattern {
   readonly name: CycleName;
-  /** Kinds of the cycle's edges beside those of order. */
+  /** Edge kinds that the cycle may use, besides process and real-time order. */
   readonly along: number;
-  /** The kind of one edge that it has to have. */
+  /** The cycle must contain an edge of this kind. */
   readonly through: number;
-  /** The edges of kind `rw` follow others: such a cycle breaks snapshot isolation, too. */
+  /** No two `rw` edges are adjacent; such a cycle violates snapshot isolation too. */
   readonly isApart?: boolean;
 }
 
@@ -36,10 +36,10 @@ const orders = [
   { suffix: '-realtime', kinds: process | realtime },
 ] as const;
 
-/** Edges of a large knot that are tried for a cycle with them. */
+/** Maximum edges of a large knot from which a cycle is searched. */
 const triesMax = 100;
 
-/** `orderKinds`: which edges of order count, `process` and `realtime`. */
+/** `orderKinds`: which order edges to include, of `process` and `realtime`. */
 export function findCycles(
   graph: Graph,
   orderKinds: number,
@@ -113,8 +113,8 @@ function findCycle(
 }
 
 /**
- * In a graph that has every node twice, an `rw` edge leads to the second one, which only other
- * edges leave. So its cycles are those without two `rw` edges in a row.
+ * Duplicates every node: an `rw` edge leads to the duplicate, which has no outgoing `rw` edges.
+ * Cycles of that graph are exactly the cycles without two consecutive `rw` edges.
  */
 function findCycleApart(graph: Graph, order: number): readonly Edge[] | null {
   const { nodes } = graph;
@@ -148,7 +148,7 @@ function describeCycle(
   const lines = nodes.flatMap((_, offset) => {
     const at = (first + offset) % nodes.length;
     const transaction = transactions[nodes[at] ?? -1];
-    // A moment of real time: the edge to it has said that the transaction ended before.
+    // A real-time node: the edge into it has already described the ordering.
     if (transaction === undefined) return [];
     const { kind, label } = must(cycle[at], 'an edge');
     const reason = reasons.get(kind)?.(keyOf(label)) ?? 'ended before';

@@ -1,18 +1,18 @@
 /**
- * Which transaction came before which. Nodes are transactions, and behind them moments between
- * answers and the next invocations: with these, the order of real time takes as many edges as there
- * are transactions, instead of one for each pair.
+ * Builds the dependency graph. Nodes are the transactions, followed by points in time between
+ * responses and later invocations. With these points, real-time order needs a linear number of
+ * edges instead of one per pair of transactions.
  */
 import { Graph } from './graph.js';
 import type { ListHistory, ListRead } from './key-history.js';
 import type { RecordedTransaction } from './transactions.js';
 
 export const edgeKinds = {
-  /** Wrote the version before. */
+  /** The source wrote the version that the target overwrote. */
   ww: 1,
-  /** Wrote what the other read. */
+  /** The source wrote the version that the target read. */
   wr: 2,
-  /** Read the version before the one that the other wrote. */
+  /** The source read the version that the target overwrote. */
   rw: 4,
   process: 8,
   realtime: 16,
@@ -20,7 +20,7 @@ export const edgeKinds = {
 
 const { ww, wr, rw, process, realtime } = edgeKinds;
 
-/** Of those that read a key last, so many are compared with appends that nobody read. */
+/** Maximum readers of a key's last version that are ordered before its unread appends. */
 const lastReadersMax = 16;
 
 /** Labels of edges are positions in `keys`. */
@@ -40,7 +40,7 @@ export function dependenciesOf(
   return graph;
 }
 
-/** Somebody read what they wrote, so they committed, whatever their client was told. */
+/** Transactions whose writes were read: they committed, whatever their client received. */
 function observedWriters(keys: readonly ListHistory[]): Set<number> {
   const observed = new Set<number>();
   for (const { order, writers } of keys) {
@@ -66,12 +66,12 @@ function addVersions(
   for (const { transaction, version } of key.reads) {
     const [seen, next] = [writers[version - 1], writers[version]];
     if (seen !== undefined) graph.add(seen, transaction, wr, label);
-    // Both of one transaction: G1b, which is no cycle.
+    // If one transaction wrote both versions, that is G1b and not a cycle.
     if (next !== undefined && next !== seen) graph.add(transaction, next, rw, label);
   }
 }
 
-/** A committed append that the longest list lacks comes after it. */
+/** A committed append that is missing from the longest list must come after that list. */
 function addUnread(
   graph: Graph,
   transactions: readonly RecordedTransaction[],
@@ -106,7 +106,7 @@ function addProcesses(graph: Graph, transactions: readonly RecordedTransaction[]
     if (outcome === 'aborted') return;
     const before = last.get(own);
     if (before !== undefined) graph.add(before, at, process);
-    // It may take effect after later ones of its process.
+    // A transaction of unknown outcome may take effect after later ones of its process.
     if (outcome !== 'unknown') last.set(own, at);
   });
 }
@@ -124,7 +124,7 @@ function momentsOf(transactions: readonly RecordedTransaction[]): Moments {
       ? [invocation]
       : [invocation, { time: returnedAt, at, isReturn: true }];
   });
-  // At equal times invocations come first: what cannot be told apart counts as concurrent.
+  // At equal times invocations sort first, so that ties count as concurrent.
   ends.sort((a, b) => a.time - b.time || Number(a.isReturn) - Number(b.isReturn));
   const edges: (readonly [number, number])[] = [];
   let count = 0;

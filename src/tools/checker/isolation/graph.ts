@@ -13,7 +13,7 @@ export interface Edge {
   readonly label: number;
 }
 
-/** Edges of some kinds by the node that they leave. */
+/** Edges of selected kinds, grouped by source node. */
 interface Outgoing {
   /** Edges of node n are those from starts[n] to before starts[n + 1]. */
   readonly starts: Int32Array;
@@ -72,7 +72,7 @@ export class Graph {
     for (let node = 2; node < starts.length; node++) {
       starts[node] = (starts[node] ?? 0) + (starts[node - 1] ?? 0);
     }
-    // Filling moves each start to that of the next node, so they are kept one place behind.
+    // Filling advances each start to the next node's, so the starts are stored shifted by one.
     const edges = new Int32Array(starts[this.nodes + 1] ?? 0);
     this.edges.forEach(({ from, kind }, at) => {
       if ((kind & kinds) === 0) return;
@@ -90,9 +90,9 @@ class ComponentSearch {
   readonly #component: Int32Array;
   /** Order of discovery from 1 on; 0 for a node that was not visited. */
   readonly #found: Int32Array;
-  /** The earliest node on the stack that each one reaches. */
+  /** For each node, the earliest stack node that it reaches (Tarjan's lowlink). */
   readonly #lowest: Int32Array;
-  /** Next edge to follow of each node. */
+  /** For each node, the next edge to follow. */
   readonly #next: Int32Array;
   readonly #stack: number[] = [];
   #count = 0;
@@ -148,7 +148,7 @@ class ComponentSearch {
     this.#lowest[node] = Math.min(this.#lowest[node] ?? 0, found);
   }
 
-  /** A node that reaches nothing earlier ends a component: all that is above it on the stack. */
+  /** A node that reaches no earlier node is a root: its component is the stack from it upward. */
   #close(first: number): void {
     const component = this.#components++;
     for (let node = -1; node !== first; ) {

@@ -4,7 +4,7 @@ import { type Anomaly, type AnomalyName, anomaly } from './anomaly.js';
 import type { ListHistory, ListRead } from './key-history.js';
 import type { RecordedTransaction } from './transactions.js';
 
-/** After one of these, the order of the key's versions is not certain. */
+/** These anomalies leave the order of the key's versions uncertain. */
 export const leavesOrderOpen: ReadonlySet<AnomalyName> = new Set([
   'incompatible-order',
   'duplicate',

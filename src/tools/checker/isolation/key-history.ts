@@ -16,7 +16,7 @@ export interface ListWriter {
 export interface ListRead {
   readonly transaction: number;
   readonly list: readonly number[];
-  /** Length of the list without what the reader itself had appended: the version that it saw. */
+  /** The version that the reader saw: the list's length without the reader's own appends. */
   readonly version: number;
   /** The reader appended to the key afterwards. */
   readonly isUpdate: boolean;
@@ -25,7 +25,7 @@ export interface ListRead {
 export class ListHistory {
   readonly key: string;
   readonly writers = new Map<number, ListWriter>();
-  /** Those of committed transactions. */
+  /** Reads of committed transactions only. */
   readonly reads: ListRead[] = [];
   order: readonly number[] = [];
   #lastAppend: (ListWriter & { readonly value: number }) | null = null;
@@ -42,7 +42,7 @@ export class ListHistory {
     this.writers.set(value, this.#lastAppend);
   }
 
-  /** Takes the steps of a transaction on this key. False if they contradict each other. */
+  /** Adds a transaction's steps on this key. False if they contradict each other. */
   addReads(steps: ListSteps, transaction: number): boolean {
     const appended: number[] = [];
     const lastAppend = steps.findLastIndex(({ f }) => f === 'append');
@@ -85,7 +85,7 @@ function isEqual(a: readonly number[], b: readonly number[]): boolean {
   return a.length === b.length && a.every((value, at) => value === b[at]);
 }
 
-/** By key, over all transactions; `contradict` gets each one whose reads of a key do. */
+/** Histories by key. `contradict` receives each transaction with inconsistent reads of a key. */
 export function keyHistoriesOf(
   transactions: readonly RecordedTransaction[],
   contradict: (key: string, transaction: RecordedTransaction) => void,

@@ -18,7 +18,7 @@ export type ListWrite =
   | { readonly type: 'put'; readonly key: string; readonly value: string }
   | { readonly type: 'del'; readonly key: string };
 
-/** Every client appends to the shared lists; each of the others has one writer. */
+/** Every client appends to the shared lists; each owned list has one writer. */
 const names = { shared: ['a', 'b', 'move-a', 'move-b'], owned: ['own', 'move-own'] } as const;
 
 export const allLists = rangeOf('list/');

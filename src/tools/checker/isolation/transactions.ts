@@ -1,6 +1,6 @@
 /**
- * Transactions that append numbers to lists and read them: what a history of them says. A list
- * shows every write before it and their order, so dependencies are found without a search.
+ * Records of transactions that append numbers to lists and read them. A list reveals all earlier
+ * writes and their order, so dependencies follow without a search.
  */
 
 export type ListStep =
@@ -37,7 +37,7 @@ export function describeTransaction({
   return `process ${process}${call === undefined ? '' : `, ${call}`}: ${parts.join(' ')}${end}`;
 }
 
-/** The end of a list says which version it is. */
+/** Keeps the end of the list, which identifies its version. */
 function shortened(list: readonly number[]): string {
   return list.length <= 12 ? list.join(' ') : `.. ${list.slice(-10).join(' ')}`;
 }

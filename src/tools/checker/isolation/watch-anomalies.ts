@@ -43,7 +43,7 @@ function gapsOf(
   seen: ReadonlySet<string>,
   present: ReadonlySet<string>,
 ): Anomaly[] {
-  // Of several appends in one transaction, only the last one has to be shown.
+  // Of several appends in one transaction, the watch must show only the last.
   const missing = order.findIndex((value, at) => {
     return writers.get(value)?.isLast === true && !seen.has(`${key} ${at + 1}`);
   });

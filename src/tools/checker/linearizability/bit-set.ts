@@ -1,7 +1,7 @@
 /**
- * A set of small numbers that is filled roughly in their order, with a hash that follows each
- * change in constant time. A copy keeps only the words between the full ones at the start and the
- * empty ones at the end: a long history costs no more than its concurrency.
+ * A set of small integers that are added in roughly ascending order, with an incremental hash. A
+ * copy omits the leading full words and the trailing empty words, so its size depends on the
+ * history's concurrency, not on its length.
  */
 export interface BitSetCopy {
   /** Number of full words that were left out at the start. */

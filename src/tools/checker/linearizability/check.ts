@@ -10,16 +10,16 @@ import type { Model } from './model.js';
 import { type SearchBudget, type SearchResult, search } from './search.js';
 
 export interface CheckLimit {
-  /** Operations tried in one partition; alone, the verdict is the same on every machine. */
+  /** Search steps per partition. With only this limit, the verdict is the same on every machine. */
   readonly steps: number;
-  /** For the whole check. */
+  /** Time limit for the whole check. */
   readonly time?: { readonly clock: Clock; readonly ms: number };
 }
 
 export type LinearizabilityVerdict<Input, Output> =
   | {
       readonly kind: 'linearizable';
-      /** All that was answered, and what else must have happened. */
+      /** All answered operations, and the unanswered ones that must have taken effect. */
       readonly order: readonly RecordedOperation<Input, Output>[];
       readonly steps: number;
     }
@@ -27,7 +27,7 @@ export type LinearizabilityVerdict<Input, Output> =
       readonly kind: 'not-linearizable';
       readonly partition: string;
       readonly longest: readonly RecordedOperation<Input, Output>[];
-      /** One of them had to come next, and none could. */
+      /** The candidates for the next operation; the model accepted none of them. */
       readonly stuck: readonly RecordedOperation<Input, Output>[];
       readonly text: string;
       readonly steps: number;
@@ -40,7 +40,7 @@ export type LinearizabilityVerdict<Input, Output> =
       readonly steps: number;
     };
 
-/** A step keeps a few hundred bytes. */
+/** Each step retains a few hundred bytes. */
 const usualLimit: CheckLimit = { steps: 2_000_000 };
 const stepsBetweenLooks = 256;
 
@@ -96,7 +96,7 @@ function partitionsOf<State, Input, Output>(
   for (const operation of [...operations].sort((a, b) => a.invoked - b.invoked)) {
     const { input, outcome, invoked, returned } = operation;
     assert(invoked < returned, 'an operation returns after its invocation');
-    // An observation that nobody heard of says nothing.
+    // A read whose result never arrived constrains nothing.
     if (outcome.kind === 'open' && model.isObservation(input, outcome)) continue;
     const key = model.partition(input);
     const own = partitions.get(key);
@@ -132,9 +132,9 @@ function givenUp<Input, Output>(
 }
 
 /**
- * One order of all partitions. In its own order an operation may happen as soon as it and all
- * before it were invoked, and that moment lies within its call: sorted by these moments, each
- * partition keeps its order, and real time is kept between them.
+ * Merges the partitions' orders. Each operation is placed at the latest invocation among itself and
+ * its predecessors, a point that lies within its call. Sorting by these points preserves each
+ * partition's order, and real-time order between partitions.
  */
 function joined<Input, Output>(
   orders: readonly (readonly RecordedOperation<Input, Output>[])[],
@@ -146,6 +146,6 @@ function joined<Input, Output>(
       return { operation, moment };
     });
   });
-  // Equal moments are of one partition, whose order a stable sort keeps.
+  // Equal points belong to one partition, and the stable sort keeps its order.
   return placed.sort((a, b) => a.moment - b.moment).map(({ operation }) => operation);
 }

@@ -1,9 +1,9 @@
 /**
- * Calls and returns of one partition in the order of real time, as a doubly linked list from which
- * an operation is lifted when it is placed, and put back, last one first, when that was wrong.
- * Operations that were never answered have no return; their calls form a list of their own.
+ * The calls and returns of one partition in real-time order, as a doubly linked list. The search
+ * unlinks an operation when it places it, and relinks in reverse order when it backtracks.
+ * Unanswered (open) operations have no return; their calls form a separate list.
  *
- * Entry 0 heads the answered ones, the entry after the last return heads the open ones.
+ * Entry 0 heads the answered list; the entry after the last return heads the open list.
  */
 import type { RecordedOperation } from './history.js';
 
@@ -25,8 +25,8 @@ export class EntryList<Input, Output> {
     this.open = operations.filter(({ outcome }) => outcome.kind === 'open');
     this.#openHead = 2 * this.answered.length + 1;
     const size = this.#openHead + 1 + this.open.length;
-    // Next and previous are the neighbours until something is lifted. The last of each list is
-    // followed by what is never looked at, or by the end of the array.
+    // Initially each entry links to its array neighbours. The link after the last entry of each
+    // list is never followed.
     this.#next = Int32Array.from({ length: size + 1 }, (_, at) => at + 1);
     this.#previous = Int32Array.from({ length: size + 1 }, (_, at) => at - 1);
     this.#index = new Int32Array(size);
@@ -60,8 +60,8 @@ export class EntryList<Input, Output> {
   }
 
   /**
-   * The next candidate: a call that no return precedes. Answered ones come first, so that those
-   * which may never have happened are only used when they are needed.
+   * The next candidate: a call that no return precedes. Answered calls come first, so that open
+   * calls, which may never have happened, are used only when needed.
    */
   after(entry: number): number {
     const next = this.#next[entry] as number;

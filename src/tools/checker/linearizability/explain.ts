@@ -1,4 +1,4 @@
-/** Why a history is not linearizable, in words for the person who has to find the defect. */
+/** Explains in words why a history is not linearizable. */
 import { must } from '../../../runtime/base/index.js';
 import type { RecordedOperation } from './history.js';
 import { type Model, type RefusedStep, refused } from './model.js';
@@ -6,7 +6,7 @@ import { type Model, type RefusedStep, refused } from './model.js';
 /** How many of the placed operations are shown. */
 const shownMax = 12;
 
-/** The answered operations that real time allows after the placed ones. */
+/** The answered operations that real-time order allows next, after the placed ones. */
 export function stuckAfter<Input, Output>(
   operations: readonly RecordedOperation<Input, Output>[],
   placed: readonly RecordedOperation<Input, Output>[],

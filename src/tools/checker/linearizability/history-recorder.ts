@@ -1,6 +1,6 @@
 /**
- * Writes down what clients do while they do it. A client is a process, which does one thing at a
- * time; after an unknown outcome it goes on as another one, with a number of its own.
+ * Records the operations of clients as they run. Each client is a process with one operation at a
+ * time; after an unknown outcome it continues under a new process number.
  */
 import { assert, must } from '../../../runtime/base/index.js';
 import type { HistoryEvent } from './history.js';
@@ -15,8 +15,8 @@ export class HistoryRecorder<Input, Output> {
   #next = 0;
 
   /**
-   * `nanoseconds` never goes back, and recordings that are merged share it. `onEvent` gets each
-   * event at once, for a process that writes it out before it goes on.
+   * `nanoseconds` must be monotonic, and shared by recordings that are merged. `onEvent` receives
+   * each event synchronously, so that a process can persist it before continuing.
    */
   constructor(
     nanoseconds: () => number,
@@ -56,7 +56,7 @@ export class HistoryRecorder<Input, Output> {
     this.#add({ process, time: this.#nanoseconds(), type: 'info' });
   }
 
-  /** Operations without an answer so far; to be made unknown when their client is gone. */
+  /** Unanswered operations; mark them `unknown` when their client has exited. */
   running(): number[] {
     return [...this.#running.keys()];
   }

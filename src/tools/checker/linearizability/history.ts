@@ -10,7 +10,7 @@ interface EventPlace {
   readonly time: number;
 }
 
-/** `fail`: certainly without effect. `info`: nobody knows; its process does nothing after it. */
+/** `fail`: certainly no effect. `info`: unknown outcome; its process makes no further calls. */
 export type HistoryEvent<Input, Output> = EventPlace &
   (
     | { readonly type: 'invoke'; readonly input: Input }
@@ -75,8 +75,8 @@ interface OperationEnd {
 }
 
 /**
- * The operations of several recordings that share a source of time. At equal times invocations
- * come first: what cannot be told apart counts as concurrent, which never accuses falsely.
+ * Merges the operations of recordings that share a clock. At equal times invocations sort first, so
+ * ties count as concurrent and never cause a false violation.
  */
 export function mergedOperationsOf<Input, Output>(
   histories: readonly History<Input, Output>[],

@@ -15,7 +15,7 @@ export type KeyValueInput =
   | { readonly f: 'delete'; readonly key: string }
   | { readonly f: 'cas'; readonly key: string; readonly from: KeyValue; readonly to: KeyValue };
 
-/** A get answers the value, a compare-and-set whether it found `from`, the others true. */
+/** A get returns the value, a compare-and-set whether it found `from`, the others true. */
 export type KeyValueOutput = KeyValue | boolean;
 
 function step(

@@ -11,7 +11,7 @@ export type RefusedStep = typeof refused;
 
 export interface Model<State, Input, Output> {
   readonly initial: State;
-  /** The state after the operation. One that was never answered fits every state. */
+  /** The state after the operation. An unanswered operation is valid in every state. */
   readonly step: (
     state: State,
     input: Input,
@@ -20,9 +20,9 @@ export interface Model<State, Input, Output> {
   readonly equal: (a: State, b: State) => boolean;
   /** 32 bits; equal states have equal hashes. */
   readonly hash: (state: State) => number;
-  /** Operations with different answers touch different objects. */
+  /** The partition of an input; operations in different partitions touch different objects. */
   readonly partition: (input: Input) => string;
-  /** It changes no state that it fits: a read, or a compare-and-set that did not find its value. */
+  /** True if the operation never changes the state: a read, or a failed compare-and-set. */
   readonly isObservation: (input: Input, outcome: OperationOutcome<Output>) => boolean;
   readonly describe: (input: Input, outcome: OperationOutcome<Output>) => string;
   readonly describeState: (state: State) => string;

@@ -1,12 +1,11 @@
 /**
- * Wing and Gong's search with Lowe's cache (G. Lowe, "Testing for linearizability", 2016, and
- * arXiv 1504.00204): place one operation after the other that real time allows and the model
- * accepts, go back where nothing fits, and never be in one situation twice.
+ * Wing and Gong's search with Lowe's cache (G. Lowe, "Testing for linearizability", 2016, and arXiv
+ * 1504.00204): place operations one by one as real time and the model allow, backtrack when none
+ * fits, and never visit a configuration twice.
  *
- * Two things are added. Operations that were never answered need not be placed at all: that they
- * took effect at the very end, where nobody looked, or never, is the same history. And what only
- * observes is placed as soon as it fits, without a way back: if an order exists from here, then
- * also one that begins with it.
+ * Two additions. Unanswered operations need not be placed: taking effect unobserved at the very end
+ * is equivalent to never taking effect. Read-only operations are placed as soon as they fit,
+ * without backtracking: if any valid order exists from here, one exists that begins with them.
  */
 import { BitSet } from './bit-set.js';
 import { EntryList } from './entry-list.js';
@@ -14,7 +13,7 @@ import type { RecordedOperation } from './history.js';
 import { type Model, type RefusedStep, refused } from './model.js';
 import { Visited } from './visited.js';
 
-/** Asked before each step; names what ran out. */
+/** Called before each step; returns the exhausted limit, or null. */
 export type SearchBudget = () => 'steps' | 'time' | null;
 
 export type SearchResult<Input, Output> =
@@ -65,7 +64,7 @@ class SearchPath<State, Input, Output> {
   #answeredCount = 0;
   #longest: number[] = [];
   #longestCount = 0;
-  /** How many entries the path and the longest have in common at their start. */
+  /** Length of the common prefix of the current path and the longest path. */
   #common = 0;
 
   constructor(model: Model<State, Input, Output>, list: EntryList<Input, Output>) {
@@ -90,19 +89,19 @@ class SearchPath<State, Input, Output> {
     return this.#longest;
   }
 
-  /** Places all that only observes and fits here. */
+  /** Places every read-only operation that is valid in the current state. */
   observe(): void {
     for (let entry = this.#list.first(); entry !== 0 && !this.#list.isOpen(entry); ) {
       const isPlaced = this.#isObservation(entry) && this.#step(entry) !== refused;
-      // Its return may have kept others back.
+      // Removing its return may have unblocked other operations.
       if (isPlaced) this.#push(entry, this.#state);
       entry = isPlaced ? this.#list.first() : this.#list.after(entry);
     }
   }
 
   /**
-   * Places what may change the state, and what can be observed after it. False if the model
-   * refuses it here, or the search was there before.
+   * Places a mutating operation, then the reads that fit after it. False if the model refuses it,
+   * or the resulting configuration was already visited.
    */
   change(entry: number): boolean {
     if (this.#isObservation(entry)) return false;
@@ -115,7 +114,7 @@ class SearchPath<State, Input, Output> {
     return false;
   }
 
-  /** Takes back the last change and what was observed after it. Returns it; 0 if there is none. */
+  /** Undoes the last mutation and the reads after it. Returns its entry, or 0 if there is none. */
   goBack(): number {
     this.#remember();
     for (;;) {
@@ -162,7 +161,7 @@ class SearchPath<State, Input, Output> {
     return entry;
   }
 
-  /** Copies only what is new: going back at every step of a long history must stay cheap. */
+  /** Saves the longest path incrementally, so that frequent backtracking stays cheap. */
   #remember(): void {
     if (this.#answeredCount <= this.#longestCount) return;
     this.#longest.length = this.#common;

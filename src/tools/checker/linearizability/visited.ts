@@ -1,7 +1,7 @@
 /**
- * Where a search has been: which answered operations were placed, in which state, at the cost of
- * which open ones. To be there again gains nothing, and neither does being there with more open
- * operations used up, for the search may leave any of them out.
+ * The visited configurations: the placed answered operations, the state, and the open operations
+ * used. The search skips a configuration that was visited with the same open operations or a subset
+ * of them, since open operations are optional.
  */
 import type { BitSet, BitSetCopy } from './bit-set.js';
 import type { Model } from './model.js';
@@ -21,7 +21,7 @@ export class Visited<State> {
     this.#model = model;
   }
 
-  /** False if the search was there, or at a better place; otherwise it is there from now on. */
+  /** Marks a configuration as visited; false if it, or one that subsumes it, already was. */
   add(answered: BitSet, open: BitSet, state: State): boolean {
     const hash = answered.hash ^ Math.imul(this.#model.hash(state), 0x01000193);
     const chain = this.#places.get(hash);
