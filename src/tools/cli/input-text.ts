@@ -5,7 +5,7 @@ import type { FileSystem } from '../../runtime/io/index.js';
 import { readWholeFile } from './common/read-file.js';
 
 const replacement = '\ufffd';
-/** Linux has the raw bytes of the command line here, each word terminated by a zero. */
+/** Linux exposes the raw command line here, as NUL-terminated arguments. */
 const commandLinePath = '/proc/self/cmdline';
 
 /**

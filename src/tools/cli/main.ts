@@ -1,11 +1,11 @@
 #!/usr/bin/env node
 /**
- * The `themis` program: connects the command line to this process. Entry of the folder admin.
+ * The `themis` program: connects the command line to this process.
  *
- * Invariants: results go to stdout and nothing else does; every way to fail has an exit code and
- * one line on stderr; whatever a command opens or starts, it closes or ends, Ctrl-C included.
+ * Invariants: results go to stdout and nothing else does; every failure has an exit code and one
+ * line on stderr; whatever a command opens or starts, it closes or ends, Ctrl-C included.
  *
- * May import: everything below admin (base to slo). Nothing imports it.
+ * Nothing imports this file.
  */
 import { tmpdir } from 'node:os';
 import { isatty } from 'node:tty';
@@ -90,7 +90,7 @@ for (const stream of [process.stdout, process.stderr]) {
 }
 
 async function main(): Promise<void> {
-  // Timers and idle stores keep no process alive, and a command may wait for nothing else.
+  // Timers and idle stores do not keep the process alive, yet a command may be waiting on them.
   const release = holdProcess();
   const exitCode = await runProgram({
     words: process.argv.slice(2),

@@ -124,7 +124,7 @@ function allFlags(commands: readonly Command[]): Flag[] {
   return [...globalFlags.filter((flag) => flag.key !== 'config'), ...own];
 }
 
-/** Errors before the settings are known follow the command line and the environment alone. */
+/** Before the settings are resolved, only flags and environment select the error format. */
 function wantsJson(input: ProgramInput, call: Invocation | null): boolean {
   const words = input.words.slice(0, indexOrEnd(input.words, '--'));
   const alias = input.environment.env['THEMIS_JSON'] ?? '';
@@ -189,13 +189,13 @@ function buildParser(input: ProgramInput, onCall: (call: Invocation) => void): P
     addFlags(parser, [...command.flags, ...globalFlags]);
     parser.action(() => onCall(callOf(command, parser, program)));
     parent.addCommand(parser, { hidden: command.isHidden === true });
-    // `node` starts one, and `node drain` is a verb of it.
+    // `node` is both a command and the parent of verbs such as `node drain`.
     groups.set(command.path.join(' '), parser);
   }
   return program;
 }
 
-/** The parser of a noun, made at its first verb. */
+/** The parser of a command group, created for its first verb. */
 function groupOf(
   groups: Map<string, Parser>,
   path: readonly string[],

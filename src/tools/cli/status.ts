@@ -25,7 +25,7 @@ interface StatusReport {
 export async function run(context: CommandContext): Promise<Answer> {
   const found = await readStore(context, async (store) => {
     await surveyed(store);
-    // First, so that health has the damage that keeps a store from counting.
+    // Runs first, so that the health report includes any damage that counting finds.
     const contents = await store.contents().catch(() => null);
     const [status, health] = [await store.info(), await store.health()];
     return { status, health, contents };

@@ -66,7 +66,7 @@ function unknownCommand(
   return `there is no command '${unknown}'${suggestion(unknown, group, shown)}`;
 }
 
-/** The command that the words begin with, or nothing where they begin with flags. */
+/** The command that the arguments begin with; empty if they begin with a flag. */
 function pathIn(words: readonly string[], shown: readonly Command['path'][]): readonly string[] {
   const found = shown.filter((path) => startsWith(words, path, path.length));
   return found.reduce((longest, path) => (path.length > longest.length ? path : longest), []);

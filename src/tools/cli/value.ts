@@ -47,7 +47,7 @@ function givenValue(context: CommandContext): Uint8Array | ValueInput {
 }
 
 const newline = 0x0a;
-/** Longest value that becomes one text: base64 and JSON make it longer, and texts have a limit. */
+/** Longest value that is printed as one string: base64 and JSON expand it, and V8 caps strings. */
 const textBytesMax = 128 * 1024 * 1024;
 
 export async function get(context: CommandContext): Promise<void> {
@@ -104,7 +104,7 @@ function checkedUtf8(value: Uint8Array, word: string): string {
   );
 }
 
-/** Deleting an absent key is done already: it succeeds, so that scripts can repeat it. */
+/** Deleting an absent key succeeds, so that scripts can repeat the command. */
 export async function remove(context: CommandContext): Promise<Answer> {
   const { word, key } = namedKey(context);
   const wasThere = await withStore(context, async (store) => {

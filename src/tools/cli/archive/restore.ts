@@ -1,4 +1,4 @@
-/** themis restore <archive>: a moment into a new store, or a range of it into one that is in use. */
+/** themis restore <archive>: a point in time into a new store, or a key range into a live one. */
 
 import {
   type RestoreOptions,
@@ -23,7 +23,7 @@ import { keyOf } from '../common/key-argument.js';
 import { afterPrefix } from '../common/key-range.js';
 import { withArchive } from './run.js';
 
-/** Also true for a folder that has lost its descriptor, and for flags that only archives take. */
+/** Also true for an archive that lost its descriptor, or if archive-only flags are given. */
 export function isArchiveRestore(context: CommandContext): boolean {
   const { words, settings, environment } = context;
   const [word = ''] = words;
@@ -68,7 +68,7 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
   });
 }
 
-/** No refusal: a restored copy has an id of its own, and keys may be taken over on purpose. */
+/** Only a warning: a restored copy has its own id, and importing keys may be intended. */
 function warnIfForeign({ terminal }: CommandContext, point: RestorePoint, target: Themis): void {
   const { source, owners } = point;
   const { storeId } = storeOf(target).watches;
@@ -83,7 +83,7 @@ function warnIfForeign({ terminal }: CommandContext, point: RestorePoint, target
 function rangeOfPrefix(context: CommandContext): KeyRange | null {
   const word = context.settings.text('prefix');
   if (word === null) return null;
-  // An unset variable of a script must not replace every key.
+  // An unset shell variable must not replace every key.
   if (word === '') throw new ThemisError('THEMIS_USAGE', '--prefix is empty');
   const gte = keyOf(context, word);
   const lt = afterPrefix(gte);

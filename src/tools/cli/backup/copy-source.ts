@@ -1,4 +1,4 @@
-/** The source of `backup` and `export`, and the large values that it has lost. */
+/** The source of `backup` and `export`, and the handling of its lost large values. */
 
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { decisionAt, inspectFolder } from '../../../store/core/index.js';
@@ -6,7 +6,7 @@ import type { CommandContext } from '../common/command.js';
 import { endpointsOf, storeFolder } from '../common/with-store.js';
 import { escapedLine } from '../text/escapes.js';
 
-/** The folder of `--dir` if it is that of a node, which the command then says; otherwise null. */
+/** The folder of `--dir` if it belongs to a node, with a warning to the user; otherwise null. */
 export function stoppedNodeOf(context: CommandContext): string | null {
   if (endpointsOf(context) !== null) return null;
   const folder = storeFolder(context);

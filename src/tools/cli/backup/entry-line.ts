@@ -45,7 +45,7 @@ export function entryText(
   return `${JSON.stringify(fields)}\n`;
 }
 
-/** Bytes that are cut within a character are not valid text. */
+/** A part that ends inside a character is not valid UTF-8. */
 function field(name: 'key' | 'value', bytes: Uint8Array): Record<string, string> {
   const buffer = bufferOf(bytes);
   return isUtf8(bytes)
@@ -80,7 +80,7 @@ export function parseEntryLine(text: string): EntryLine {
   };
 }
 
-/** The store would refuse the whole batch, with the lines before this one. */
+/** Checked here, since the store would refuse the whole batch, earlier lines included. */
 function checkedKey(key: Buffer): Buffer {
   try {
     checkKey(key);
@@ -122,7 +122,7 @@ function bytesOf(line: string, fields: Record<string, unknown>, name: 'key' | 'v
   const [plain, coded] = [fields[name], fields[`${name}64`]];
   if (plain !== undefined && coded !== undefined) throw wrong(`has "${name}" and "${name}64"`);
   if (typeof plain === 'string') {
-    // UTF-8 has no form for it, and Node would store U+FFFD.
+    // UTF-8 cannot encode a lone surrogate; Node would store U+FFFD.
     if (/\p{Surrogate}/u.test(plain)) throw wrong(`has half a surrogate pair in "${name}"`);
     return Buffer.from(plain);
   }

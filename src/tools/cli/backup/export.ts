@@ -1,4 +1,4 @@
-/** themis export */
+/** themis export: writes the entries of a store as lines of JSON. */
 
 import { readStoppedNode, storeOf } from '../../../api/database/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
@@ -42,7 +42,7 @@ class Exporter {
   /** The keys that are not written yet. */
   #range: KeyRange;
   #entries = 0;
-  /** Snapshots that entries were written of. */
+  /** Number of snapshots from which entries were written. */
   #moments = 0;
 
   constructor(context: CommandContext, store: CopiedStore, range: KeyRange) {
@@ -51,7 +51,7 @@ class Exporter {
     this.#range = range;
   }
 
-  /** A snapshot is lost with a node that holds it; the rest then comes from a new one. */
+  /** If the node that holds the snapshot fails, the export continues from a new snapshot. */
   async run(): Promise<void> {
     const { terminal, signal, environment } = this.#context;
     const { clock, timers } = environment;
@@ -99,7 +99,7 @@ class Exporter {
     }).readAll();
   }
 
-  /** In parts, a line each. */
+  /** Writes a large value in parts, one per line. */
   async #writeLarge(
     key: Uint8Array,
     chunks: AsyncIterable<Uint8Array>,

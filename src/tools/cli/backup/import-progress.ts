@@ -1,6 +1,6 @@
 /**
- * How far an import has come, as a record in its store: the number of lines that are stored, and
- * their digest. `--resume` skips that many lines, and only if they are the same.
+ * The progress of an import, as a record in its store: the number of stored lines and their digest.
+ * `--resume` skips that many lines, but only if their digest matches.
  */
 import { createHash } from 'node:crypto';
 import { ThemisError } from '../../../runtime/base/index.js';
@@ -19,7 +19,7 @@ export class ImportProgress {
   readonly #store: PublicStore;
   readonly #hash = createHash('sha256');
   #lines = 0;
-  /** Where the earlier import ended, until the input has reached that place. */
+  /** Where the earlier import ended; null once the input has reached that position. */
   #earlier: ImportPlace | null = null;
 
   constructor(store: PublicStore) {
@@ -31,7 +31,7 @@ export class ImportProgress {
     return this.#earlier !== null;
   }
 
-  /** After the line that was added last. */
+  /** The position after the most recently added line. */
   get #place(): ImportPlace {
     return { lines: this.#lines, digest: this.#hash.copy().digest('hex') };
   }
@@ -41,7 +41,7 @@ export class ImportProgress {
     this.#earlier = record === undefined ? null : JSON.parse(record.toString());
   }
 
-  /** Null ends the input. Throws THEMIS_CONFIG_INVALID when the skipped lines were others. */
+  /** Null ends the input. Throws THEMIS_CONFIG_INVALID if the skipped lines do not match. */
   add(line: string | null): void {
     const earlier = this.#earlier;
     if (earlier !== null && (line === null || this.#lines === earlier.lines)) {

@@ -1,4 +1,4 @@
-/** themis import [file] */
+/** themis import [file]: stores entries from lines of JSON. */
 
 import { storeOf, type Themis } from '../../../api/database/index.js';
 import { isThemisError, KiB, ThemisError } from '../../../runtime/base/index.js';

@@ -1,6 +1,6 @@
 /** The source text of a member of a JSON object: `JSON.parse` would round its numbers. */
 
-/** `json` is a valid JSON object. Drops white space; of two members of one name, the last counts. */
+/** `json` must be a valid JSON object. Drops white space; of duplicate members, the last wins. */
 export function memberText(json: string, name: string): string | undefined {
   let found: string | undefined;
   let depth = 0;

@@ -45,7 +45,7 @@ async function restoreInto(
   return copied(context, 'Restore', (options) => work(folder, { ...options, store }));
 }
 
-/** A new store gets its archive when it is opened; here the key file is that of the source. */
+/** A new store gets its archive at a later open; here the key file belongs to the source. */
 function withoutOwnArchive(context: CommandContext, isLive: boolean): CommandContext {
   const { settings } = context;
   if (isLive && settings.source('archive') !== null) return context;

@@ -30,7 +30,7 @@ export async function backup(context: CommandContext): Promise<Answer> {
 
 const phases = { check: 'Checking', copy: 'Copying', verify: 'Verifying' } as const;
 
-/** Draws the progress while `work` runs, and answers with its report. */
+/** Shows progress while `work` runs, and returns its report. */
 export async function copied(
   context: CommandContext,
   verb: string,

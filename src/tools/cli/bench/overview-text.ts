@@ -16,7 +16,7 @@ export interface OverviewRow {
   readonly parameters: Readonly<Record<string, number>>;
   readonly result: {
     readonly perSecond: number;
-    /** Processors that other programs used meanwhile; null where the system does not report it. */
+    /** CPU cores that other programs used meanwhile; null where the system does not report it. */
     readonly otherCores: number | null;
   };
 }
@@ -53,7 +53,7 @@ export function overviewText(rows: readonly OverviewRow[], style: Style): string
   return `${charts.join('')}\n${wrap(sentence, pageWidth).join('\n')}\n`;
 }
 
-/** Against the fastest of the others in each workload. */
+/** Compares Themis with the fastest other engine in each workload. */
 function answer(groups: ReadonlyMap<string, readonly OverviewRow[]>): string {
   const faster: string[] = [];
   const slower: string[] = [];

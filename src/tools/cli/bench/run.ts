@@ -46,7 +46,7 @@ export async function run(context: CommandContext): Promise<ExitCode> {
   return isFailed ? exitCodes.unhealthy : exitCodes.ok;
 }
 
-/** The suite and every flag that was given, as the benchmarks' own command line has them. */
+/** The suite and the given flags, as arguments for the benchmarks' own command line. */
 export function benchWords(
   context: Pick<CommandContext, 'command' | 'settings' | 'words'>,
 ): string[] {

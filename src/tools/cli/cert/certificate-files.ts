@@ -48,7 +48,7 @@ export function readText(fileSystem: FileSystem, path: string): string | null {
   return fileSystem.stat(path) === null ? null : decodeFileText(readWholeFile(fileSystem, path));
 }
 
-/** The text with further lines, each of which ends with a line break. */
+/** Appends lines to the text, each ending with a line break. */
 export function withLines(text: string, lines: readonly string[]): string {
   if (lines.length === 0) return text;
   return `${text}${text === '' || text.endsWith('\n') ? '' : '\n'}${lines.join('')}`;

@@ -38,7 +38,7 @@ export interface Issued {
 }
 
 const commonName = '2.5.4.3';
-/** Characters, by RFC 5280. */
+/** Maximum length in characters (RFC 5280). */
 const commonNameMax = 64;
 
 const keyUsages: Readonly<Record<CertificateUse, number>> = {
@@ -145,7 +145,7 @@ function nameOf(text: string): x509.Name {
   return new x509.Name([new x509.RelativeDistinguishedName([part])]);
 }
 
-/** 16 random bytes that are a positive integer without leading zeros. */
+/** 16 random bytes that encode a positive integer without leading zeros. */
 function serialNumber(): ArrayBuffer {
   const [first = 0, ...rest] = randomBytes(16);
   return Uint8Array.of((first & 0x3f) | 0x40, ...rest).buffer;
@@ -162,7 +162,7 @@ function identifierOf(publicKey: KeyObject): ArrayBuffer {
   return exactly(digest.subarray(0, 20));
 }
 
-/** Small Buffers are parts of a larger ArrayBuffer. */
+/** Copies the bytes, because a small Buffer is a slice of a larger ArrayBuffer. */
 function exactly(bytes: Uint8Array): ArrayBuffer {
   return Uint8Array.from(bytes).buffer;
 }

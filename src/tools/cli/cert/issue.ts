@@ -54,7 +54,7 @@ export async function init(context: CommandContext): Promise<Answer> {
   return { value: { folder, files: names }, text };
 }
 
-/** Nodes that one certificate may name. */
+/** Maximum nodes that one certificate may name. */
 const numbersMax = 100;
 
 export async function issue(context: CommandContext): Promise<Answer> {
@@ -69,7 +69,7 @@ export async function issue(context: CommandContext): Promise<Answer> {
   const own = filesOf(identity, { certificate: certificate + authority.intermediates, key });
   checkAbsent(context, folder, Object.keys(own));
   const shared = folder === source ? {} : sharedFiles(fileSystem, source, folder);
-  // Trust first: a running process refuses a certificate whose CA it lacks.
+  // Write the CA files first: a running process refuses a certificate whose CA it lacks.
   const files = { ...shared, ...own };
   await checkUsable(context, folder, identity.kind, files);
   writeFiles(fileSystem, folder, files);
@@ -151,7 +151,7 @@ function filesOf({ kind }: CertificateIdentity, issued: Issued): Readonly<Record
   return { [`${kind}.crt`]: issued.certificate, [`${kind}.key`]: issued.key };
 }
 
-/** Opens the folder as it will be after `written`, so that nothing unusable is written. */
+/** Loads the folder as it would be with `written`, so that no unusable files are written. */
 async function checkUsable(
   { environment }: CommandContext,
   path: string,

@@ -9,7 +9,7 @@ import { readText } from './certificate-files.js';
 import type { Issued } from './issue-certificate.js';
 
 export interface IssuingAuthority extends Issued {
-  /** In PEM: sent with each certificate, for peers that have the root alone. */
+  /** PEM; sent with each certificate, for peers that have only the root. */
   readonly intermediates: string;
 }
 
@@ -45,7 +45,7 @@ function keyIn(context: CommandContext, path: string, key: string): KeyObject {
     // The first line, as openssl reads it.
     return createPrivateKey({ key, passphrase: text.replace(/\r?\n[\s\S]*/, '') });
   } catch {
-    // The cause may quote the file.
+    // Omit the cause, which may quote the key file.
     const why = isEncrypted ? 'cannot be decrypted with this passphrase' : 'holds no key in PEM';
     throw invalid(`${path} ${why}`);
   }

@@ -1,4 +1,4 @@
-/** themis cert revoke */
+/** themis cert revoke: adds certificates to the revocation list. */
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import {
@@ -48,7 +48,7 @@ export async function run(context: CommandContext): Promise<Answer> {
 
 interface Revoked {
   readonly serial: string;
-  /** The serial number, or the fingerprint if that number is no entry or not its own alone. */
+  /** The serial number; the fingerprint if the serial is invalid or shared. */
   readonly entry: string;
   /** A comment that names the certificate's holder. */
   readonly holder: string;
@@ -87,7 +87,7 @@ function revokedBy(context: CommandContext, folder: string, word: string): Revok
   };
 }
 
-/** A certificate may be followed by its issuers. Any other would stay valid unnoticed. */
+/** Only its issuers may follow a certificate; any other would silently stay valid. */
 function checkChain(word: string, first: X509Certificate, text: string): void {
   const rest = certificatesOf(() => text).slice(1);
   const chain = new Set([first]);

@@ -1,4 +1,4 @@
-/** themis cert show */
+/** themis cert show: describes the certificates of a folder. */
 import { join } from 'node:path';
 import {
   CertificateFolder,
@@ -30,7 +30,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   const has = (stem: string): boolean =>
     context.environment.fileSystem.stat(join(path, `${stem}.crt`)) !== null;
   const kinds: HolderKind[] = (['node', 'client'] as const).filter(has);
-  // Beside a file of one kind, tls.crt is used for the other.
+  // tls.crt serves as whichever kind of certificate has no file of its own.
   if (has('tls') && kinds.length < 2) kinds.push(otherKinds[kinds[0] ?? 'any']);
   if (kinds.length === 0) {
     const message = `${path} has no node.crt, client.crt or tls.crt`;

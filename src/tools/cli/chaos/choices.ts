@@ -1,4 +1,4 @@
-/** From the words and flags of `themis chaos run` to its runs. All is checked before one starts. */
+/** Turns the arguments and flags of `themis chaos run` into runs, validating all of them first. */
 import { join } from 'node:path';
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
@@ -57,7 +57,7 @@ export function scenariosOf({ words, settings }: CommandContext): readonly Chaos
 
 export function settingsOfRun(context: CommandContext, usualSeconds: number): ChaosSettings {
   const { settings, environment } = context;
-  // In the environment, THEMIS_DIR names a store.
+  // Only the flag counts: THEMIS_DIR in the environment names a store.
   const parent = settings.source('dir') === 'flag' ? settings.text('dir') : null;
   return {
     seed: settings.number('seed') ?? systemRandom().stream('seed').below(seedsMax),

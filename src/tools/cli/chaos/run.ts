@@ -87,7 +87,7 @@ async function runAll(context: CommandContext): Promise<Answer> {
       keep(await runScenario(scenario, { ...chosen, from }, deps));
       note(`${results.at(-1)?.report.verdict}`);
     } catch (error) {
-      // One cluster that does not start must not cost the verdicts of all others.
+      // A cluster that fails to start must not discard the results of the earlier runs.
       if (results.length === 0 || signal.aborted || !isThemisError(error)) throw error;
       unplayed.push({ name: scenario.name, reason: error.message });
     }
@@ -135,7 +135,7 @@ export function runClient({ words, environment, terminal }: CommandContext): Pro
   });
 }
 
-/** Before the runs, whose result would be lost. An earlier page stays until there is a new one. */
+/** Checked before the runs, so that no result is lost. Keeps an existing page. */
 function checkWritable({ environment: { fileSystem } }: CommandContext, page: string): void {
   try {
     const kind = fileSystem.stat(page)?.kind ?? 'file';

@@ -1,4 +1,4 @@
-/** Ctrl-C during a change of the cluster: nothing more is sent, and the error tells what was. */
+/** Ctrl-C during a cluster change: sends nothing more, and reports what was already sent. */
 import {
   errorCodes,
   isThemisError,

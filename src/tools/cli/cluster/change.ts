@@ -33,13 +33,13 @@ export async function run(context: CommandContext): Promise<Answer> {
   return { value: wanted, isLine: true, text: `${text}${warning} See themis cluster status.` };
 }
 
-/** The directory accepts a split also while no shard can store its copy. */
+/** A warning if the cluster has failed: the directory accepts a split that cannot run yet. */
 async function splitWarning(context: CommandContext): Promise<string> {
   try {
     const { verdict, sentence } = judge((await readReport(context)).report);
     return verdict === 'failed' ? ` That may have to wait: ${sentence}` : '';
   } catch (error) {
-    // The split has begun: after a failure the operator would split again.
+    // The split has begun, so do not fail: the operator would split again.
     if (!isThemisError(error)) throw error;
     return '';
   }

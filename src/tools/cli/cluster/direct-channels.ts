@@ -1,6 +1,6 @@
 /**
- * Channels for the calls that change a cluster. The node that gets such a call audits it, so it
- * is never relayed: it takes the listed address, or a given one that leads to the node.
+ * Channels for the calls that change a cluster. The receiving node audits such a call, so it is
+ * never relayed: it uses the node's listed address, or a given endpoint that reaches the node.
  */
 
 import type { ReachedCluster } from '../../../api/client/index.js';
@@ -10,12 +10,12 @@ import type { NodeRecord } from '../../../protocols/metadata/index.js';
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 
-/** Forwarded ports, load balancers and other names. */
+/** Given endpoints that the cluster does not list: forwarded ports, load balancers, aliases. */
 export function unlistedOf({ cluster, endpoints }: ReachedCluster): string[] {
   return endpoints.filter((one) => !cluster.nodes.some(({ address }) => address === one));
 }
 
-/** `call` must begin at once, so that it gets the connection on which the node named itself. */
+/** `call` must start at once, so that it uses the connection on which the node was identified. */
 export function callNode(
   given: ReachedCluster,
   record: NodeRecord,
@@ -32,7 +32,7 @@ export function callNode(
   });
 }
 
-/** Looks for all `nodes` at once. `channelTo` takes the listed address of one of them. */
+/** Locates all `nodes` concurrently. `channelTo` takes the listed address of one of them. */
 export async function withDirectChannels<T>(
   given: ReachedCluster,
   nodes: readonly NodeRecord[],
@@ -44,9 +44,9 @@ export async function withDirectChannels<T>(
 
 class ChannelSearch {
   readonly #given: ReachedCluster;
-  /** By listed address. */
+  /** Keyed by listed address. */
   readonly #results = new Map<string, Promise<RpcChannel>>();
-  /** By node, until it is found. */
+  /** Keyed by node; an entry is removed when the node is found. */
   readonly #missing = new Map<number, (channel: RpcChannel) => void>();
   readonly #found: RpcChannel[] = [];
 
@@ -111,7 +111,7 @@ class ChannelSearch {
   }
 }
 
-/** A refusal says more than the silence of the listed address, whose failure is the first. */
+/** Prefers a refusal to the first failure, which is the listed address not answering. */
 function unreached(address: string, failures: readonly unknown[]): ThemisError {
   const errors = failures.filter((one) => isThemisError(one));
   const refusal = errors.find(({ code }) => code === 'THEMIS_UNAUTHENTICATED');

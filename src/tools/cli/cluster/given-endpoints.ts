@@ -1,4 +1,4 @@
-/** Finds the cluster that the endpoints of a command lead to, and checks that it is one. */
+/** Finds the cluster behind a command's endpoints, and checks that they all belong to it. */
 
 import { noAnswer } from '../../../api/client/index.js';
 import { readNodeFile } from '../../../cluster/replica/index.js';
@@ -64,7 +64,7 @@ function requireOneCluster(answers: readonly EndpointAnswer[]): void {
   throw new ThemisError('THEMIS_CLUSTER_FOREIGN', message);
 }
 
-/** For the address that the folder of `--dir` remembers: another node may have it by now. */
+/** Checks the address saved in the folder of `--dir`: another node may be using it by now. */
 function requireOfFolder(context: CommandContext, { address, cluster }: EndpointAnswer): void {
   const { settings, environment } = context;
   const folder = absolute(context, settings.text('dir') ?? '');

@@ -48,7 +48,7 @@ async function withCluster<T>(
 }
 
 /**
- * For commands that replace data: a client would take the cluster that answers first. Endpoints
+ * For commands that replace data: a client would use whichever cluster answers first. Endpoints
  * that do not answer are left to the client, which waits for them.
  */
 export async function refuseSeveralClusters(context: CommandContext): Promise<void> {
@@ -78,7 +78,7 @@ export function readReport(
   });
 }
 
-/** The reports of 0.1.0b lack the version, and no relay passes the question on. */
+/** Asks the node for its version, which reports of 0.1.0b lack. The call is never relayed. */
 async function withVersion(node: ReportedNode, channel: RpcChannel): Promise<ReportedNode> {
   if (node.report === null || node.report.version !== undefined) return node;
   try {
@@ -188,7 +188,7 @@ async function changeOnce(
   }
 }
 
-/** The node's own answer; errors of the connection have a cause, or were not sent. */
+/** True if the node itself refused; connection errors have a cause or are marked as not sent. */
 function isRefusal({ code, cause, hints }: ThemisError): boolean {
   return code === 'THEMIS_UNAVAILABLE' && cause === undefined && hints.wasSent !== false;
 }
@@ -215,7 +215,7 @@ const finalCodes: ReadonlySet<ErrorCode> = new Set([
   'THEMIS_PERMISSION_DENIED',
 ]);
 
-/** Without an answer, throws the first error that `explains` why, or else lists all. */
+/** If no node answers, throws the first error that `explains` accepts, or else lists all. */
 async function firstAnswer<T>(
   endpoints: readonly string[],
   question: (address: string) => Promise<T>,

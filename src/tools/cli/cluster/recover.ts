@@ -12,7 +12,7 @@ import { escapedLine } from '../text/escapes.js';
 import { renderTable } from '../text/table.js';
 import { countText, plural } from '../text/units-text.js';
 
-/** How long a node that is given up may take to accept a connection, in milliseconds. */
+/** Connect timeout for probing a node that is declared lost, in milliseconds. */
 const probeMs = 2_000;
 
 export async function run(context: CommandContext): Promise<Answer> {
@@ -40,7 +40,7 @@ function foldersOf(context: CommandContext): string[] {
   return hasDir ? [storeFolder(context), ...named] : named;
 }
 
-/** Nodes that still run may have a majority of their own, and would go on beside the survivors. */
+/** Nodes that still run may have their own majority, and would diverge from the survivors. */
 async function refuseRunning(
   { givenUp }: RecoveryPlan,
   { environment }: CommandContext,

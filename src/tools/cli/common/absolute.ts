@@ -1,4 +1,4 @@
-/** Paths of a command line. */
+/** Resolves the paths given on a command line. */
 import { isAbsolute, join } from 'node:path';
 import type { CommandContext } from './command.js';
 

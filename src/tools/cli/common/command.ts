@@ -28,7 +28,7 @@ export interface CommandExample {
  * starts no engine.
  */
 export interface Command {
-  /** The words that call it: `['get']`; later nouns and verbs, `['object', 'put']`. */
+  /** The words that invoke it: `['get']`, or noun and verb, `['object', 'put']`. */
   readonly path: readonly string[];
   /** One line for the list of commands. */
   readonly summary: string;
@@ -37,7 +37,7 @@ export interface Command {
   readonly arguments: readonly CommandArgument[];
   readonly flags: readonly Flag[];
   readonly examples: readonly CommandExample[];
-  /** The codes it can end with, besides 130. */
+  /** Its possible exit codes, besides 130. */
   readonly exits: readonly ExitCode[];
   /** Hidden from help: for internal use by the command line. */
   readonly isHidden?: boolean;
@@ -49,7 +49,7 @@ export interface Command {
   load(): Promise<RunCommand>;
 }
 
-/** The command returns it, and the program prints it. */
+/** The result of a command, which the program prints. */
 export interface Answer {
   /** For programs: JSON, over several lines unless `isLine`. */
   readonly value: unknown;
@@ -60,13 +60,13 @@ export interface Answer {
   readonly exitCode?: ExitCode;
 }
 
-/** Without an answer or a code it ends with 0. */
+/** A command that returns neither an answer nor a code exits with code 0. */
 export type RunCommand = (
   context: CommandContext,
 ) => Promise<Answer | ExitCode | undefined> | Promise<void>;
 
 export interface CommandContext {
-  /** By the command's `arguments`; an optional one that was not given is missing at the end. */
+  /** Positional arguments, in the order of `arguments`; omitted optional ones are absent. */
   readonly words: readonly string[];
   readonly command: Command;
   readonly settings: Settings;
@@ -103,6 +103,6 @@ export interface CommandEnvironment extends Timing {
   readonly exitOnSignal: () => void;
   readonly workingFolder: string;
   readonly temporaryFolder: string;
-  /** The program and first words that start this command line again, for child processes. */
+  /** The executable and leading arguments that start this command line in a child process. */
   readonly self: readonly [program: string, ...words: string[]];
 }

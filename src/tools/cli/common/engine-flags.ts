@@ -48,7 +48,7 @@ export const demoEngineFlags: readonly Flag[] = engineFlags.filter(
   ({ key }) => !decidedByDemo.has(key),
 );
 
-/** The options to open a store with. Only those that were given: the engine has the defaults. */
+/** The options to open a store with. Includes only given options; the engine has the defaults. */
 export function engineOptions(
   settings: Settings,
   flags = engineFlags,

@@ -8,13 +8,13 @@
 import { assert, GiB, KiB, MiB, must } from '../../../runtime/base/index.js';
 import { bytesText } from '../text/units-text.js';
 
-/** Letters of choices that fit the first column of `--help`. */
+/** Maximum characters of choices that fit the first column of `--help`. */
 const choicesShownMax = 32;
 
 interface FlagBase {
   readonly key: string;
   readonly description: string;
-  /** One letter for `-o`; rarely worth it. */
+  /** A one-letter alias, as in `-o`. */
   readonly letter?: string;
   /** Hidden from `--help`: for internal use by the command line. */
   readonly hidden?: boolean;
@@ -25,7 +25,7 @@ interface FlagBase {
 export type Flag =
   | (FlagBase & { readonly kind: 'switch' })
   | (FlagBase & { readonly kind: 'text'; readonly placeholder: string; readonly default?: string })
-  /** Texts with commas between them; in a file also a JSON list. */
+  /** Comma-separated strings; in a file, also a JSON array. */
   | (FlagBase & { readonly kind: 'list'; readonly placeholder: string })
   | (FlagBase & { readonly kind: 'size'; readonly min: number; readonly max: number })
   | (FlagBase & {

@@ -13,7 +13,7 @@ export interface StoreRange {
   readonly reverse?: boolean;
 }
 
-/** The value is null when it lies on devices: ask `stat`. */
+/** The value is null if it is a large value; use `stat` for those. */
 export type ListedEntry = readonly [key: Uint8Array, value: Uint8Array | null];
 
 /** Entries in the order of their keys; values that lie on devices are not read. */

@@ -23,7 +23,7 @@ export interface SettingSources {
   /** Flags of the command line, by key. Undefined means not given. */
   readonly flags: Readonly<Record<string, unknown>>;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Later ones win. */
+  /** Later files override earlier ones. */
   readonly files: readonly SettingsFile[];
 }
 
@@ -155,7 +155,7 @@ function checkFile(known: readonly Flag[], { path, values }: SettingsFile): void
         `"${key}" in ${path} is not a setting${didYouMean(key, keys)}; remove or correct it`,
       );
     }
-    // Commands may give one key different ranges: the file must suit one of them.
+    // Commands may allow different ranges for one key; the value must fit at least one.
     if (candidates.some((flag) => 'value' in parseFlag(flag, raw))) continue;
     checked(must(candidates[0], 'a candidate'), raw, 'file', path);
   }

@@ -17,7 +17,7 @@ export const keyEncodingFlag: Flag = {
   description: 'how keys are written on the command line',
 };
 
-/** Which keys: see key-range.ts. */
+/** Flags that select keys; see key-range.ts. */
 export const rangeFlags: readonly Flag[] = [
   { key: 'prefix', kind: 'text', placeholder: 'text', description: 'keys that begin so' },
   { key: 'gte', kind: 'text', placeholder: 'key', description: 'from this key on' },

@@ -36,7 +36,7 @@ export interface MeteredTransfer {
   end(): { readonly bytes: number; readonly durationMs: number };
 }
 
-/** Passes chunks on, draws how far they are, and ends with THEMIS_ABORTED on Ctrl-C. */
+/** Passes chunks through, shows progress, and throws THEMIS_ABORTED on Ctrl-C. */
 export function startTransfer(
   context: CommandContext,
   label: string,

@@ -27,7 +27,7 @@ export function fileSource(context: CommandContext, file: string, what: string):
   return { bytes, chunks: readChunks(context, path) };
 }
 
-/** Reads stdin. Throws THEMIS_USAGE with the message `needed` where it cannot have input. */
+/** Reads stdin. Throws THEMIS_USAGE with the message `needed` if stdin cannot supply input. */
 export function stdinSource(context: CommandContext, needed: string): ValueInput {
   const { hasInput, stdin } = context.environment;
   if (!hasInput()) throw new ThemisError('THEMIS_USAGE', needed);

@@ -119,7 +119,7 @@ interface FolderUse {
   readonly isReading: boolean;
 }
 
-/** Concurrent commands take turns on the folder; an application that has it open shares it. */
+/** Concurrent commands wait for the folder's lock; if an application has it, they attach to it. */
 async function openOrAttach(
   context: CommandContext,
   folder: string,
@@ -134,7 +134,7 @@ async function openOrAttach(
       if (!isThemisError(error, 'LEVEL_LOCKED')) throw error;
       const store = await attached(context, folder);
       if (typeof store === 'object') return store;
-      // A process that has the store open with readOnly answers no calls, and admits other readers.
+      // A process that opened the store with readOnly serves no calls, but admits other readers.
       if (store === 'silent' && flags.isReading) readOnly = true;
       if (store === 'ended') deadline = Deadline.after(clock, limits.folderWaitMs);
       if (deadline.isPassed) throw unanswered(folder, error);
@@ -171,7 +171,7 @@ async function attached(context: CommandContext, folder: string): Promise<Themis
   return store;
 }
 
-/** The options of a store are chosen where it is opened. */
+/** Warns of ignored engine flags: only the process that opens a store sets its options. */
 export function noteUnused({ settings, terminal }: CommandContext, why: string): void {
   const given = engineFlags.filter(({ key }) => settings.source(key) === 'flag');
   if (given.length === 0) return;

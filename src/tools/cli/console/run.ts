@@ -4,7 +4,7 @@ import type { CommandContext } from '../common/command.js';
 import { untilSignal } from '../common/with-store.js';
 import { withTarget } from './targets.js';
 
-/** Calls to a cluster without a majority may not end for long. */
+/** Calls to a cluster without a majority may hang for a long time. */
 const closeMsMax = 10_000;
 
 export function run(context: CommandContext): Promise<void> {
@@ -24,7 +24,7 @@ async function serve(context: CommandContext, target: ConsoleTarget): Promise<vo
     target,
     port: settings.number('port') ?? 0,
     signedIn: (url) => {
-      // A reader that has taken the first address and left must not end the console.
+      // The console must keep running if the reader of stdout exits after the first URL.
       announce('A browser has signed in. For another one:', url).catch(() => null);
     },
   });

@@ -1,4 +1,4 @@
-/** The cluster or store of a console. Both are reached again after an outage. */
+/** The cluster or store behind a console; both reconnect after an outage. */
 
 import { observeCluster } from '../../../api/client/index.js';
 import type { Themis } from '../../../api/database/index.js';
@@ -19,7 +19,7 @@ const startAttempts = 5;
 /** Throws if the target cannot be reached at the start. */
 export function withTarget(context: CommandContext, use: TargetUse): Promise<void> {
   const { settings } = context;
-  // The folder of a node names its endpoint.
+  // A node's folder supplies its endpoint.
   const isNode = settings.source('endpoints') === 'file';
   const endpoints = isNode ? settings.text('endpoints') : endpointsOf(context);
   return endpoints === null ? withFolder(context, use) : withNodes(context, endpoints, use);
@@ -61,7 +61,7 @@ async function withNodes(context: CommandContext, endpoints: string, use: Target
       return observe(attemptsLeft - 1);
     });
   const observer = await untilAborted(context.signal, observe(startAttempts));
-  // All nodes, since those that were named may fail later.
+  // Tracks all nodes' addresses, since the given endpoints may fail later.
   let addresses = observer.given;
   const store = new ReopenedStore(() => context.environment.connectStore(addresses, options), null);
   const security = certificates === null ? ['--insecure'] : ['--certs', certificates];
@@ -107,7 +107,7 @@ function controlOf(context: () => CommandContext): ClusterControl {
   };
 }
 
-/** A node's folder may have no certificate of a client. */
+/** A node's folder may have no client certificate. */
 async function openCertificates(context: CommandContext): Promise<CertificateFolder | null> {
   const path = certificatesOf(context);
   if (path === null) return null;
@@ -116,7 +116,7 @@ async function openCertificates(context: CommandContext): Promise<CertificateFol
   return CertificateFolder.open({ path, kind: 'any', files, clock, timers });
 }
 
-/** After its program has ended, a store is not opened: the lock would keep the program out. */
+/** Never opens the store itself after its program exits: the lock would block a restart. */
 async function withFolder(context: CommandContext, use: TargetUse): Promise<void> {
   const { environment, terminal } = context;
   const location = storeFolder(context);
@@ -146,7 +146,7 @@ async function withFolder(context: CommandContext, use: TargetUse): Promise<void
   const target = targetOf(() => store.get());
   const health = async () => {
     const attached = await store.get();
-    // In 0.1.0b, a store that its program has closed still reports its health, but no size.
+    // In 0.1.0b, a closed store still reports its health; asking for its size detects it.
     await attached.approximateSize('a', 'b').catch(() => store.close());
     return target.health();
   };

@@ -24,7 +24,7 @@ export class Child extends ChildProgram {
     this.signal('SIGKILL');
   }
 
-  /** Resolves when the process has ended by `kill`. Throws THEMIS_TASK_FAILED for another end. */
+  /** Resolves when `kill` has ended the process. Throws THEMIS_TASK_FAILED for any other exit. */
   killed(): Promise<void> {
     return this.#expect('SIGKILL');
   }

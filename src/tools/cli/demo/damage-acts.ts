@@ -1,6 +1,6 @@
 /**
- * Act 3: a bit rots in a table of the state, then a table is deleted. Act 4: while clients read,
- * one device is deleted and bits rot on another; then an empty folder replaces the first.
+ * Act 3: flips a bit in a table of the state, then deletes a table. Act 4: while clients read,
+ * deletes one device and flips bits on another; then replaces the first with an empty folder.
  */
 import { join, relative } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
@@ -49,7 +49,7 @@ function survive(scene: Scene, damage: string) {
     const isRebuilt = (await store.info()).recovery.rebuilt !== null;
     const isRepaired = async () => ((await store.health()).audit?.repairedTables ?? 0) > 0;
     const isAuditing = async () => (await store.health()).audit?.isRunning === true;
-    // If no read has met the bit, the audit does.
+    // If no read hits the flipped bit, the background audit finds it.
     await waitFor(scene, async () => isRebuilt || (await isRepaired()) || !(await isAuditing()));
     const isNoticed = isRebuilt || (await isRepaired());
     const repair = isRebuilt ? 'rebuilt from the snapshot' : 'repaired by parity';

@@ -1,4 +1,4 @@
-/** A small shop that gives a demo cluster something to show: about 150 calls a second. */
+/** A light shop workload for the demo cluster: about 150 calls a second. */
 
 import type { Themis } from '../../../api/database/index.js';
 import { isThemisError } from '../../../runtime/base/index.js';

@@ -15,7 +15,7 @@ const readyMsMax = 120_000;
 
 export class NodeProcesses {
   readonly certificates: string;
-  /** Of node 1, 2, ... */
+  /** In the order of the node numbers, from 1. */
   readonly endpoints: readonly string[];
   readonly #httpAddresses: readonly string[];
   readonly #context: CommandContext;

@@ -117,7 +117,7 @@ function checkHttpPort(text: string | null, nodes: number): void {
   throw new ThemisError('THEMIS_USAGE', message);
 }
 
-/** Without a terminal nobody would press Ctrl-C. */
+/** Without a terminal, no user is there to press Ctrl-C. */
 function isStaying({ settings, terminal, isJson }: CommandContext): boolean {
   return settings.isOn('stay') || (terminal.isTty && !isJson);
 }
@@ -135,7 +135,7 @@ function nextSteps(folder: string | null): string {
   return renderPairs(folder === null ? own : kept, Number.POSITIVE_INFINITY, '  ').trimEnd();
 }
 
-/** By default the files of the packages that this one depends on: everybody has those. */
+/** Defaults to this package's dependencies, which every installation has. */
 function sourceFolder(context: CommandContext): string {
   const { fileSystem } = context.environment;
   const given = context.settings.text('from');
@@ -146,7 +146,7 @@ function sourceFolder(context: CommandContext): string {
   throw new ThemisError('THEMIS_USAGE', `${message}; name a folder with --from`);
 }
 
-/** In the package's folder in a checkout, in one above it where it is installed. */
+/** Found in the package's folder in a checkout, and in a parent folder when installed. */
 function dependencies(fileSystem: FileSystem, folder: string): string | null {
   const path = join(folder, 'node_modules');
   if (fileSystem.stat(path)?.kind === 'directory') return path;

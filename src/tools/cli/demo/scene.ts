@@ -38,7 +38,7 @@ export function onStore<T>(
 }
 
 const pollMs = 20;
-/** Beyond the budget of the whole demo. */
+/** Longer than the budget of the whole demo. */
 const waitMsMax = 120_000;
 
 /** Polls until `isDone`. Throws THEMIS_DEADLINE_EXCEEDED, which means that something is broken. */

@@ -35,7 +35,7 @@ export async function stay(scene: Scene, nodes: NodeProcesses): Promise<void> {
       context.environment.connectStore(endpoints, { certificates }),
       async (store) => {
         await introduce(scene, nodes, await first);
-        // Calls may wait long for a cluster that somebody has stopped; closing the store ends them.
+        // Calls may hang on a stopped cluster; closing the store ends them.
         await Promise.race([lightLoad(scene, store), untilSignal(context.signal)]);
       },
     );

@@ -18,9 +18,9 @@ import { bytesText, countText, plural } from '../text/units-text.js';
 import { type Finding, fail, good, warn } from './finding.js';
 
 export interface DeviceCheck {
-  /** Changes nothing: an overlay. */
+  /** An overlay that discards all writes. */
   readonly files: FileSystem;
-  /** Of the store. */
+  /** The store's folder. */
   readonly folder: string;
   readonly kernel: Kernel;
 }

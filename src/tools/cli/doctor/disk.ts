@@ -10,7 +10,7 @@ import { measureSyncs, type SyncCost } from './sync-cost.js';
 const freeBytesFail = 256 * MiB;
 const freeBytesWarn = 2 * GiB;
 const slowSyncMs = 20;
-/** No medium completes a sync this fast: such a disk has not synced. */
+/** No medium syncs this fast; a disk that appears to has skipped the sync. */
 const impossibleSyncMs = 0.003;
 
 export async function examineDisk(context: CommandContext, folder: string): Promise<Finding[]> {

@@ -50,7 +50,7 @@ import { bytesText, countText, plural } from '../text/units-text.js';
 import { checkDevices } from './device-checks.js';
 import { type Finding, fail, good, warn } from './finding.js';
 
-/** Blocks this process: from now on a signal ends it at once. */
+/** Blocks the event loop, so from here on a signal exits the process at once. */
 export async function examineFolder(context: CommandContext, folder: string): Promise<Finding[]> {
   const { fileSystem, exitOnSignal } = context.environment;
   exitOnSignal();
@@ -140,7 +140,7 @@ const missingAdvice = {
   away: 'with a majority left, the store opens without it; repair or mount its drive',
 };
 
-/** Whether each node can take part, and whether they are enough. */
+/** Whether each node can take part, and whether enough of them can. */
 function checkCluster(check: Check): Finding[] {
   const { folder, files, kernel } = check;
   const ports = { fileSystem: files, kernel: kernel.kernel };
@@ -167,7 +167,7 @@ function checkCluster(check: Check): Finding[] {
   return [cluster, ...findings];
 }
 
-/** Problems only: a node may have many shards. */
+/** Reports only problems, because a node may have many shards. */
 function checkShards(check: Check, identity: Identity, expected: number): Finding[] {
   const { files, folder } = check;
   const names = files.stat(`${folder}/shards`) === null ? [] : files.list(`${folder}/shards`);
@@ -187,7 +187,7 @@ function named(whose: string, findings: readonly Finding[]): Finding[] {
   return findings.map((finding) => ({ ...finding, topic: `${whose} ${finding.topic}` }));
 }
 
-/** `groups`: how many a node is known to have, whichever folders are there. */
+/** `groups`: the number of groups that a node must have, even if their folders are missing. */
 function checkClosed(check: Check, groups = 0): Finding[] {
   const { folder, files, kernel } = check;
   const [identity, findings] = checkIdentity(check);

@@ -37,7 +37,7 @@ function kernelFinding(force: string | null): Finding {
   );
 }
 
-/** Which coder cuts large values into fragments, and why not a better one. */
+/** Which erasure coder is active, and why not a better one. */
 function coderFinding(force: string | null): Finding {
   const { kernel, reason } = loadCodingKernel({ force: force ?? undefined });
   if (kernel.name.startsWith('addon/')) return good('coder', reason);

@@ -1,4 +1,4 @@
-/** The commands of a node that runs for long, as data. */
+/** The commands for running a long-lived node, as data. */
 import type { Command } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { nodeFlags } from './flags.js';

@@ -1,4 +1,4 @@
-/** Flags of a node; those of the engine that a cluster leaves to each node are among them. */
+/** Flags of a node, including the engine options that a cluster lets each node choose. */
 
 import { limits } from '../../../runtime/config/index.js';
 import { eventLevels } from '../../../runtime/events/index.js';

@@ -8,7 +8,7 @@ import type { FileSystem } from '../../../runtime/io/index.js';
 import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.js';
 import { writeText } from '../object/target-file.js';
 
-/** These are one choice: setting either one replaces both. */
+/** These are mutually exclusive: setting either replaces both. */
 const encryption = ['certs', 'insecure'];
 
 export function settingsPath(directory: string): string {
@@ -25,9 +25,9 @@ export function lastSettings(
   if (given.value('forgetSettings') === true || fileSystem.stat(path)?.kind !== 'file') return null;
   const values = readKept(fileSystem, path);
   const replaced = encryption.some((key) => given.value(key) !== null) ? [...encryption] : [];
-  // The advertised address leads to the one that the node listened on.
+  // The saved advertised address is valid only for the saved listen address.
   if ((given.value('listen') ?? values['listen']) !== values['listen']) replaced.push('advertise');
-  // The other settings of a fence agent belong to the one that they were given with.
+  // A new fence agent does not inherit the previous agent's settings.
   if (given.value('fenceAgent') !== null) {
     replaced.push(...Object.keys(values).filter((key) => key.startsWith('fence')));
   }
@@ -44,7 +44,7 @@ function readKept(fileSystem: FileSystem, path: string): SettingsFile['values'] 
   }
 }
 
-/** Replaces these settings, if the folder has some and they name another address. */
+/** Saves the `moved` addresses, if the folder has saved settings with different ones. */
 export function keepMove(
   fileSystem: FileSystem,
   directory: string,

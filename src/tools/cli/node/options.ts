@@ -12,7 +12,7 @@ import { storeFolder } from '../common/with-store.js';
 import { failoverOptions } from './failover-flags.js';
 import { nodeEngineFlags } from './flags.js';
 
-/** Throws THEMIS_USAGE for what is missing; the node checks the values. */
+/** Throws THEMIS_USAGE for missing settings; the node validates the values. */
 export function nodeOptions(context: CommandContext): NodeOptions {
   const { settings } = context;
   const engine: NodeStoreOptions = {
@@ -20,7 +20,7 @@ export function nodeOptions(context: CommandContext): NodeOptions {
     ...archiveOf(context),
     ...(settings.text('slo') === '' ? { slo: undefined } : {}),
   };
-  // Without a zone, the node would keep that of its folder.
+  // Without an explicit zone, the node would keep the zone stored in its folder.
   const isZoneEnded = settings.value('forgetSettings') === true;
   return {
     directory: storeFolder(context),
@@ -37,7 +37,7 @@ export function nodeOptions(context: CommandContext): NodeOptions {
   };
 }
 
-/** With an unset variable in `--peers "$PEERS"`, each new node would found a cluster of its own. */
+/** If `$PEERS` is unset in `--peers "$PEERS"`, each new node would bootstrap its own cluster. */
 function peersOf(context: CommandContext): string[] | undefined {
   const { settings, environment } = context;
   const [peers, place] = [settings.list('peers'), settings.place('peers')];

@@ -81,7 +81,7 @@ export async function run(context: CommandContext): Promise<void> {
     observers.manager.stop();
     await node?.stop();
     await http?.close();
-    // Output that nobody reads would keep the process.
+    // Unread output would keep the process alive.
     environment.exitWithin(limits.nodeStopMs);
   }
   observers.report({ event: 'stopped' }, 'Stopped.');
@@ -111,7 +111,7 @@ function remember(
     ...accessOf(options, address),
     ...(announce === undefined ? {} : { announce }),
     ...Object.fromEntries(archiveOptionNames.map((name) => [name, engine?.[name]])),
-    // The log knows it too, but a new incarnation begins without one.
+    // The log records this too, but a new incarnation starts without a log.
     segmentBytes: engine?.segmentBytes,
     ...(zone === undefined ? {} : { zone }),
     ...(http === null ? {} : { http }),
@@ -124,7 +124,7 @@ function remember(
 /** The settings that say how a node is reached. Undefined ones are not saved. */
 function accessOf({ listen, advertise, certificates }: NodeOptions, address: string) {
   return {
-    // The address has the port that the system chose.
+    // For port 0, save the port that the system chose.
     listen: listen === undefined || hostPortOf(listen)?.port === 0 ? address : listen,
     advertise,
     endpoints: address,
@@ -196,7 +196,7 @@ function watch(node: RunningNode, timers: Timers, { report, manager }: Observers
     report({ event: isReady ? 'ready' : 'not ready', level, reasons, notes }, text);
   };
   const timer = timers.every(limits.nodeWatchMs, look);
-  // A failure ends the command elsewhere.
+  // A failure is handled elsewhere, where it ends the command.
   void node.whenReady().then(look, () => undefined);
   look();
   return () => timer.cancel();

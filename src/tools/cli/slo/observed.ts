@@ -1,4 +1,4 @@
-/** The source of measurements that a command names: nodes, which need no majority, or a store. */
+/** The source of a command's measurements: nodes (no majority needed) or a store. */
 import type { Themis } from '../../../api/database/index.js';
 import type { Observable } from '../../../runtime/slo/index.js';
 import type { CommandContext } from '../common/command.js';
@@ -10,7 +10,7 @@ export async function withObserved<T>(
   ofStore: (store: Themis) => Promise<T>,
 ): Promise<T> {
   const { settings } = context;
-  // The folder of a node names its endpoint in a file.
+  // A node's folder supplies its endpoint from a file.
   const isFolder = settings.source('dir') === 'flag' && settings.source('endpoints') !== 'file';
   if (isFolder || settings.list('endpoints').length === 0) return readStore(context, ofStore);
   noteUnused(context, 'the store is a cluster');

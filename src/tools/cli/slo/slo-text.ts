@@ -4,7 +4,7 @@ import { renderTable } from '../text/table.js';
 import { printable } from '../text/text-width.js';
 import { countText, durationText, plural, spanText } from '../text/units-text.js';
 
-/** Alerts that are listed; an outage of 64 shards has twice as many as shards. */
+/** Maximum alerts listed; an outage of 64 shards raises 128. */
 const alertsShownMax = 12;
 
 export function sloText(report: SloReport): string {

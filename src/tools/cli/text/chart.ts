@@ -17,7 +17,7 @@ export function bar(value: number, most: number, width: number): string {
   return '█'.repeat(Math.floor(steps / 8)) + (eighths[steps % 8] as string);
 }
 
-/** A bar of exactly `width` columns with what is missing shaded, for progress. */
+/** A progress bar of exactly `width` columns, with the remainder shaded. */
 export function gauge(ratio: number, width: number): string {
   const filled = bar(ratio, 1, width);
   return filled + '░'.repeat(Math.max(0, width - textWidth(filled)));
@@ -30,7 +30,7 @@ export interface ChartRow {
   readonly text: string;
 }
 
-/** One row a line: label, text, bar. The bars get what the terminal has left; none below 4. */
+/** One line per row: label, text, bar. Bars use the remaining columns, if there are at least 4. */
 export function renderBars(rows: readonly ChartRow[], width: number, indent = ''): string {
   const labelWidth = rows.reduce((most, row) => Math.max(most, textWidth(row.label)), 0);
   const textsWidth = rows.reduce((most, row) => Math.max(most, textWidth(row.text)), 0);

@@ -1,6 +1,6 @@
 /**
- * Makes characters visible that would steer a terminal: controls, line separators and the marks
- * that reorder text. Keys, ids, paths and messages come from stores and from other machines.
+ * Escapes characters that would control a terminal: control codes, line separators and bidi marks.
+ * Keys, ids, paths and messages come from stores and from other machines.
  */
 import { escapedCharacter as escaped, steeringCharacters } from '../../../runtime/base/index.js';
 import { styleSequences } from './style.js';

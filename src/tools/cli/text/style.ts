@@ -10,7 +10,7 @@ const escapeCharacter = String.fromCharCode(27);
 const sequence = (code: number): string => `${escapeCharacter}[${code}m`;
 const codes = { bold: [1, 22], good: [32, 39], warn: [33, 39], bad: [31, 39] } as const;
 
-/** The only escape sequences that a terminal passes on. */
+/** The only escape sequences that `Terminal` lets through. */
 export const styleSequences: readonly string[] = Object.values(codes).flat().map(sequence);
 
 export function createStyle(color: boolean): Style {

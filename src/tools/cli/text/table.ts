@@ -12,7 +12,7 @@ export interface Column {
 
 const gap = '  ';
 
-/** The table, ending in a line feed. A title that begins with `>` is that of a column of numbers. */
+/** The table, ending in a line feed. A title that begins with `>` marks a numeric column. */
 export function renderTable(
   titles: readonly (string | Column)[],
   rows: readonly (readonly string[])[],
@@ -39,7 +39,7 @@ export type Pair = readonly [name: string, text: string];
 
 /** Longer names stand on a line of their own. */
 const nameWidthMax = 40;
-/** Texts are not wrapped to less than this. */
+/** Minimum width of wrapped text. */
 const wrappedWidthMin = 20;
 
 /** Aligned pairs, the texts wrapped to the width of the terminal, ending in a line feed. */

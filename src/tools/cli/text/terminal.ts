@@ -16,8 +16,8 @@ import { escapedStyledText, escapedText } from './escapes.js';
 import { createStyle, type Style } from './style.js';
 
 /**
- * Thrown by writes when stdout takes no more. The handler of `tolerateBrokenPipe` has reported the
- * reason, unless it is a reader that went away.
+ * Thrown by writes when stdout is closed. The handler of `tolerateBrokenPipe` has already reported
+ * the reason, unless the reader simply exited.
  */
 export class PipeClosed extends Error {}
 
@@ -103,7 +103,7 @@ async function writeThroughTo(stream: Writable, data: string | Uint8Array): Prom
  * other failure of the stream is a failure of the command.
  */
 export function tolerateBrokenPipe(stream: Writable, onFailure: (error: Error) => void): void {
-  // Node adds a listener for each thread, and a store may exceed the limit that it warns at.
+  // Node adds a listener per thread, so a store may trigger the max-listeners warning.
   stream.setMaxListeners(0);
   stream.on('error', (error) => {
     if (codeOf(error) !== 'EPIPE') onFailure(error);

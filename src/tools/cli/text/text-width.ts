@@ -14,7 +14,7 @@ export function textWidth(text: string): number {
 }
 
 /**
- * Characters per column that are examined. Values may be huge, and the segmenter copies its text at
+ * Maximum characters examined per column. Values may be huge, and the segmenter copies its input at
  * every step.
  */
 const charactersMax = 64;
