@@ -86,7 +86,7 @@ export interface ActionForecast {
   readonly warnings: readonly string[];
   /** Why it cannot be done now, or null. */
   readonly refusal: string | null;
-  /** The words after `themis` that do the same. */
+  /** The arguments of the equivalent `themis` command. */
   readonly words: readonly string[];
 }
 
@@ -94,7 +94,7 @@ export interface ActionForecast {
 export interface ActionPlan extends Omit<ActionForecast, 'words'> {
   /** Null if the action is refused. */
   readonly id: string | null;
-  /** The same action for a shell. */
+  /** The equivalent shell command. */
   readonly command: string;
 }
 

@@ -1,4 +1,4 @@
-/** The frame of every view: navigation, the sentence of health, actions that run, the theme. */
+/** The frame of every view: navigation, health summary, running actions and theme. */
 import { type FunctionComponent, h, type VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Health } from '../../../store/contract/index.js';

@@ -195,7 +195,7 @@ function repairText({ documentsScanned, documentsRepaired, documentsFailed }: Re
   return `${counted(documentsScanned, 'large value')} checked, ${documentsRepaired} repaired${failed}.`;
 }
 
-/** Quotes a word, so that pasting the command runs nothing that a saga's id holds. */
+/** Quotes an argument, so that a pasted command cannot execute text from a saga's id. */
 function shellWord(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word;
   if (!/\p{C}/u.test(word)) return `'${word.replaceAll("'", "'\\''")}'`;

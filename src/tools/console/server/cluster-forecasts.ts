@@ -16,7 +16,7 @@ const noDirectory =
 
 export function clusterForecast(action: NodeAction | ShardAction, health: Members): ActionForecast {
   const isRecorded = action.kind !== 'drain';
-  // An election is no reason to refuse: the change waits for its end.
+  // An election is no reason to refuse: the change waits until it ends.
   const canRecord = health.groups.some(({ group, mayFail }) => group === 0 && mayFail >= 0);
   const consequences =
     isRecorded && !canRecord ? { refusal: noDirectory } : consequencesOf(action, health);
@@ -100,7 +100,7 @@ function lackOfPlace(
   groups: Health['groups'],
 ): string | false {
   const takers = nodes.filter(({ state, isSpare }) => state === 'ACTIVE' || isSpare === true);
-  // The metadata shard of a larger cluster can do without the node.
+  // In a larger cluster, the metadata shard does not need this node.
   const held = groups.filter(({ group, nodes: members }) => {
     return members.includes(node) && (group !== 0 || members.length <= 3);
   });
@@ -113,7 +113,7 @@ function lackOfPlace(
   return `No other node can take ${stuck.length === held.length ? 'its' : 'some of its'} replicas. Node ${node} keeps them, and stays listed, until you add a node${orStart}.`;
 }
 
-/** Names no number of replicas: each move would outdate the plan while the node goes on leaving. */
+/** Omits the replica count: each move would invalidate the plan while the node is still leaving. */
 function ofStay({ node, state }: NodeHealth): Consequences {
   if (state !== 'DRAINING') return { refusal: `Node ${node} is not leaving.` };
   return { effects: [`Node ${node} stops leaving, and keeps the replicas that it still holds.`] };

@@ -38,7 +38,7 @@ export interface ConsoleListener {
 type ConsoleHandler = (request: ConsoleRequest) => Promise<ConsoleReply>;
 
 const host = '127.0.0.1';
-/** Any port, so that an SSH tunnel works. A rebound DNS name arrives under its own name. */
+/** Any port, so that an SSH tunnel works. DNS rebinding fails, since it sends its own host name. */
 const loopbackHost = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d{1,5})?$/i;
 
 const policy = [

@@ -21,7 +21,7 @@ export interface ConsoleDeps extends ConsoleActionsDeps {
   readonly timers: Timers;
   /** 0 lets the system choose. */
   readonly port: number;
-  /** Called with the next address when a browser has used the last one. */
+  /** Called with a new sign-in URL when a browser has used the previous one. */
   readonly signedIn: (nextUrl: string) => void;
 }
 

@@ -56,7 +56,7 @@ async function ofResolve(id: string, target: ConsoleTarget): Promise<ActionForec
   if (transaction === undefined) return { ...named, refusal: 'This transaction has ended.' };
   const { state, protocol, home, shards } = transaction;
   const isByMajority = protocol === 'three-phase';
-  // Home asks every shard whether it has logged its part.
+  // The home shard asks every participant whether it has logged its part.
   const isByAll = protocol === 'percolator' && state === 'preparing';
   const { groups } = await target.health();
   const deciding = isByMajority || isByAll ? shards : [home];

@@ -8,11 +8,11 @@ import type { NodeAction, ShardAction } from '../model.js';
 export interface ConsoleTarget {
   /** The endpoints, or the folder. */
   readonly location: string;
-  /** The flags by which a command reaches the same target. */
+  /** The flags that connect a command to the same target. */
   readonly flags: readonly string[];
   /** Null for an embedded store. */
   readonly cluster: ClusterControl | null;
-  /** Both answer as long as one node does. */
+  /** `health` and `events` work as long as one node answers. */
   health(): Promise<Health>;
   events(limit: number): Promise<readonly ThemisEvent[]>;
   /** Connects again if an earlier attempt failed. */
@@ -20,7 +20,7 @@ export interface ConsoleTarget {
 }
 
 export interface ClusterControl {
-  /** Of the certificate that the nodes are shown; all roles for that of a node, and without one. */
+  /** The roles of the console's certificate; all roles for a node certificate, or without TLS. */
   roles(): Promise<ReadonlySet<Role>>;
   change(action: NodeAction | ShardAction): Promise<void>;
   /** Throws the error that fencing this node would throw, and changes nothing. */

@@ -46,8 +46,8 @@ function numbersOf(query: URLSearchParams, names: readonly string[]): Record<str
 }
 
 /**
- * Calls that may wait long for a leader. Equal ones share one call, so that a page that polls a
- * stopped cluster does not pile them up.
+ * Deduplicates calls that may wait long for a leader, so that a page polling a stopped cluster does
+ * not pile them up.
  */
 export class SharedCalls {
   readonly #timers: Timers;

@@ -35,7 +35,7 @@ export function actionButton(action: ConsoleAction, subject: string): VNode {
 
 interface Proposal {
   readonly action: ConsoleAction;
-  /** Of the last attempt to run it. */
+  /** The error of the last attempt to run the action. */
   readonly failure: ConsoleFailure | null;
 }
 

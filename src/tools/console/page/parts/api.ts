@@ -13,7 +13,7 @@ export interface LiveView<T> {
   readonly failure: ConsoleFailure | null;
 }
 
-/** Storage is kept apart by port, and the secret ends with the console's process. */
+/** Browser storage is separate per port, and the secret expires when the console exits. */
 const secretName = 'themis-secret';
 const refreshEvent = 'themis-refresh';
 const viewsKeptMax = 32;
@@ -26,7 +26,7 @@ export const consoleEnded: ConsoleFailure = {
   message: 'The console does not answer. Is themis console still running?',
 };
 
-/** The console answers a view within 5 s, whatever the store does. After this time it hangs. */
+/** The console answers every view within 5 s, so after this long it counts as hung. */
 const silentMs = 8_000;
 
 /** A GET, or with a body a POST. */
@@ -48,19 +48,19 @@ export async function call<T>(path: string, body?: object): Promise<ApiResult<T>
   }
 }
 
-/** With a used token, an earlier session of this browser stays valid. */
+/** If the token was already used, this browser's earlier session stays valid. */
 export async function signIn(token: string): Promise<void> {
   const { value } = await call<{ secret: string }>('session', { token });
   if (value !== null) localStorage.setItem(secretName, value.secret);
   lastViews.clear();
 }
 
-/** Makes all views ask again now. */
+/** Makes all views refetch now. */
 export function refreshViews(): void {
   dispatchEvent(new Event(refreshEvent));
 }
 
-/** Asks again `everyMs` after each answer, while the tab is visible. */
+/** Refetches `everyMs` after each response, while the tab is visible. */
 export function useView<Name extends keyof ConsoleViews>(
   name: Name,
   everyMs: number,
@@ -96,6 +96,6 @@ export function useView<Name extends keyof ConsoleViews>(
     };
   }, [path, everyMs]);
   if (shown?.path === path) return shown.view;
-  // Old data is shown only beside a failure, which gives its time.
+  // Stale data is shown only with an error message, which states its age.
   return Date.now() - last().atMs < freshMs ? last() : { value: null, atMs: 0, failure: null };
 }

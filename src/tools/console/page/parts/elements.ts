@@ -89,7 +89,7 @@ export function table<Row>(
   return el('div.scroll', region, el('table', el('thead', el('tr', head)), el('tbody', body)));
 }
 
-/** Buttons of which one is chosen. */
+/** A group of buttons, exactly one of which is selected. */
 export function choice<Value>(
   label: string,
   options: readonly (readonly [text: string, value: Value])[],

@@ -9,7 +9,7 @@ import { amount, moment } from './format.js';
 
 export interface PlotLine {
   readonly label: string;
-  /** A class, and a variable of the style sheet. */
+  /** Names both a CSS class and a CSS variable. */
   readonly color: string;
   readonly value: (point: UsagePoint) => number | null;
 }
@@ -170,7 +170,7 @@ function drawMarks(plot: uPlot, { events, history }: PlotMarks): void {
     const [from, to] = [inside(atMs - halfMs), inside(atMs + halfMs)];
     ctx.fillRect(from, bbox.top, to - from, bbox.height);
   }
-  // Of events whose pins would overlap, the gravest is drawn.
+  // Where pins would overlap, only the most severe event is drawn.
   const pins: number[] = [];
   for (const { timeMs, level } of events.toSorted((a, b) => rank(b) - rank(a))) {
     const x = xOf(timeMs);

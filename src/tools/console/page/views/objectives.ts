@@ -25,7 +25,7 @@ const windows = Object.entries({
 
 interface BudgetRow {
   readonly name: string;
-  /** As in the burn rates. */
+  /** The objective's name, as in the burn rates. */
   readonly slo: string;
   readonly calls: number;
   readonly measured: string;

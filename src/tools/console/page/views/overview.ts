@@ -66,7 +66,7 @@ export function OverviewView({ health }: ViewProps): VNode {
   const isReplicated = health.nodes.length > 0;
   return el(
     'div.stack',
-    // These figures have no time beside them, so none of them may be old.
+    // These figures have no timestamp, so stale values must not be shown.
     headline(recent.failure ? null : recent.value, objectives.failure ? null : objectives.value),
     activityPanel(health.activities),
     panel(
