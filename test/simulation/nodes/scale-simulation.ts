@@ -1,6 +1,7 @@
 /** Healthy clusters of any size: the cost of a put, and that of an idle second. */
 
 import { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
+import type { Themis } from '../../../src/index.js';
 import { KiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
@@ -77,6 +78,42 @@ export class ScaleSimulation {
   /** Each node gets `putsOfNode` puts in a second, on average. Throws the first failure. */
   run(putsOfNode: number): ScaleResult {
     const nodes = this.#machines.length;
+    this.#found();
+    const idle = this.#cost((nodes * idleMs) / 1000, () => this.#pass(idleMs));
+    // Opens the sessions.
+    this.#put(8 * this.#shards);
+    const put = this.#cost(nodes * putsOfNode, () => this.#put(nodes * putsOfNode));
+    const folders = this.#machines.flatMap(({ disk }) => disk.files.list(`${location}/shards`));
+    for (const machine of this.#machines) machine.end('killed');
+    return { put, idle, states: folders.length };
+  }
+
+  /** Gives `measure` one awaited call of a warm client after the other, and returns its results. */
+  measureCalls<T>(
+    count: number,
+    call: (db: Themis) => Promise<unknown>,
+    measure: (run: () => void) => T,
+  ): T[] {
+    const { scheduler, fail } = this.#run;
+    this.#found();
+    this.#put(8 * this.#shards);
+    const db = publicStoreOf(must(this.#client.store, 'the client is connected'), scheduler);
+    const run = (): void => {
+      let isAnswered = false;
+      const answered = (): void => {
+        isAnswered = true;
+      };
+      scheduler.after(0, () => void db.then(call).then(answered, fail));
+      scheduler.run(scheduler.nowMs + livenessMs, () => isAnswered);
+    };
+    run();
+    const results = Array.from({ length: count }, () => measure(run));
+    for (const machine of this.#machines) machine.end('killed');
+    if (this.#run.failure !== null) throw new Error(this.#run.failure);
+    return results;
+  }
+
+  #found(): void {
     this.#until('a cluster is founded', () => {
       return this.#machines.every(({ isUsed }) => isUsed) ? whyNotVoters(this.#machines) : 'starts';
     });
@@ -87,13 +124,6 @@ export class ScaleSimulation {
       );
       return restless === undefined ? null : `machine ${restless.number} is not`;
     });
-    const idle = this.#cost((nodes * idleMs) / 1000, () => this.#pass(idleMs));
-    // Opens the sessions.
-    this.#put(8 * this.#shards);
-    const put = this.#cost(nodes * putsOfNode, () => this.#put(nodes * putsOfNode));
-    const folders = this.#machines.flatMap(({ disk }) => disk.files.list(`${location}/shards`));
-    for (const machine of this.#machines) machine.end('killed');
-    return { put, idle, states: folders.length };
   }
 
   #cost(count: number, work: () => void): Cost {
