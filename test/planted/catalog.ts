@@ -5,6 +5,7 @@ import { engineBugs } from './engine-bugs.js';
 import { leaseBugs } from './lease-bugs.js';
 import { momentBugs } from './moment-bugs.js';
 import { nodeBugs } from './node-bugs.js';
+import { orderBugs } from './order-bugs.js';
 import { percolatorBugs } from './percolator-bugs.js';
 import { sagaBugs } from './saga-bugs.js';
 import { valueBugs } from './value-bugs.js';
@@ -16,6 +17,7 @@ export const testedBugs = [
   ...sagaBugs,
   ...leaseBugs,
   ...momentBugs,
+  ...orderBugs,
   ...votingBugs,
 ];
 

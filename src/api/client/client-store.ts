@@ -66,7 +66,7 @@ interface ClientParts {
   readonly source: DirectorySlots;
 }
 
-type TimedMethod = 'getMany' | 'stat' | 'put' | 'delete' | 'write' | 'afterWrites';
+type TimedMethod = 'getMany' | 'stat' | 'put' | 'delete' | 'write';
 type ArgumentsOf<Method extends TimedMethod | 'iterate'> = Parameters<RoutedStore[Method]>;
 
 export class ClientStore extends RoutedStore {
@@ -196,11 +196,6 @@ export class ClientStore extends RoutedStore {
 
   override write(...taken: ArgumentsOf<'write'>): Promise<void> {
     return this.bounded(super.write(...taken));
-  }
-
-  /** A conditional write. */
-  override afterWrites(...taken: ArgumentsOf<'afterWrites'>): Promise<void> {
-    return this.bounded(super.afterWrites(...taken));
   }
 
   override iterate(...taken: ArgumentsOf<'iterate'>): StoreCursor {

@@ -18,7 +18,6 @@ import { kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import {
   abortable,
-  clearGateOf,
   keptKey,
   optionNames,
   ownOptions,
@@ -33,7 +32,7 @@ import { soleUpdate, Transaction } from './transaction.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
 
-type TransactionStore = Pick<PublicStore, 'transactions' | 'arbitration' | 'expiryClock' | 'calls'>;
+type TransactionStore = Pick<PublicStore, 'order' | 'transactions' | 'arbitration' | 'expiryClock' | 'calls'>;
 
 interface TransactionCall<K, V, T> {
   readonly db: Database<K, V>;
@@ -67,7 +66,7 @@ export function timedTransaction<K, V, T>(
 
 async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   const { db, clock, callback, records } = call;
-  const { transactions, arbitration, expiryClock, calls = unmeasured } = call.store();
+  const { order, transactions, arbitration, expiryClock, calls = unmeasured } = call.store();
   const budget = checkedBudget(call.options);
   const protocol = checkedProtocol(call.options);
   if (typeof callback !== 'function') {
@@ -80,7 +79,6 @@ async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<
   if (lease !== undefined) checkFence(lease);
   const isSerializable = commitProtocols[protocol].isolation === 'serializable';
   const outer = outerScope(transactions);
-  const gate = clearGateOf(transactions);
   let writes: CallbackWrites | undefined;
   let runs = 0;
   const run = (attempt: Attempt): Promise<T> => {
@@ -108,15 +106,15 @@ async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<
       const operations = attempt.operations.concat(records?.operations() ?? []);
       if (operations.length === 0) return attempt.commit(operations);
       if (!isSerializable) operations.push(...(writes?.fences ?? []).map(fenceWrite));
-      return gate.commit(operations, () => sendCommit(sending, () => attempt.commit(operations)));
+      return order.commit(operations, () => sendCommit(sending, () => attempt.commit(operations)));
     };
     const start = (): Promise<T> => {
       const left = runs === 0 ? budget : { ...budget, attemptsMax: budget.attemptsMax - runs };
       return transactions.run({ run, commit, protocol }, left);
     };
-    const again = (error: unknown, wasRepeated = false): Promise<T> => {
+    const again = (error: unknown, wasRetried = false): Promise<T> => {
       if (runs >= budget.attemptsMax) throw error;
-      return gate.repeat(error, start, wasRepeated).catch((next) => again(next, true));
+      return order.retry(error, start, wasRetried).catch((next) => again(next, true));
     };
     return (expiryClock?.whenSet()?.then(start) ?? start()).catch(again);
   });

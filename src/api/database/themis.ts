@@ -58,7 +58,6 @@ import {
   openVersion,
   optionNames,
   optionsOf,
-  orderedWrites,
   ownLevel,
   ownOptions,
   type PutStreamOptions,
@@ -157,8 +156,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
       const put = async () => {
         const store = this[openedStore]();
         const set = ttlMs !== undefined && store.expiryClock?.whenSet();
-        if (set) this[orderedWrites]().holdUntil([own], set);
-        return streamedWrite(store, this[orderedWrites]().putStream(own, chunks, expiry));
+        return streamedWrite(store, store.putStream(own, chunks, set ? set.then(expiry) : expiry()));
       };
       await abortable<unknown>(options.signal, (sending) => {
         chunks.onEnd = sending;

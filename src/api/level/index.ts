@@ -1,11 +1,10 @@
 /**
- * level: the interface of Level over a store: options, signals, hooks, the order of writes and
- * iterators. Invariants: a write is validated once, and those of one key keep their order.
+ * level: the interface of Level over a store: options, signals, hooks and iterators.
+ * Invariants: a write is validated once, and reaches the store in the order of its call.
  */
 
 export { chainedBatch } from './chained-batch.js';
 export { checkedWrite, type EncodedOperation, noFences, withFence } from './checked-write.js';
-export { clearGateOf } from './clear-gate.js';
 export { coded } from './coded-errors.js';
 export {
   checkHolds,
@@ -64,6 +63,5 @@ export {
   heldLeases,
   type OpenFlags,
   openedStore,
-  orderedWrites,
   runningCalls,
 } from './store-level.js';

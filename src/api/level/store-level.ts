@@ -22,9 +22,11 @@ import {
   type PublicStore,
   type RemoteClock,
   stoppedClock,
+  type WriteHooks,
 } from '../../store/contract/index.js';
 import { chainedBatch } from './chained-batch.js';
-import { checkedWrite, type EncodedOperation } from './checked-write.js';
+import { writeUnder } from './conditional-writes.js';
+import { type CheckedWrite, checkedWrite, type EncodedOperation } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import { entryFormOf, takesStrings } from './entry-form.js';
 import { directPut, guardCalls, passedCalls, stringGets } from './guarded-calls.js';
@@ -34,10 +36,9 @@ import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options
 import { type AnyLevel, isObserved, storedKey, storedValue } from './levels.js';
 import { optionNames } from './near-misses.js';
 import { refuseOtherOptions } from './open-options.js';
-import { OrderedWrites } from './ordered-writes.js';
 import { KeyIterator, ValueIterator } from './part-iterators.js';
 import { RunningCalls } from './running-calls.js';
-import { abortable, checkIteratorSignal, checkSignal, type SignalOptions } from './signals.js';
+import { abortable, type BeforeSend, checkIteratorSignal, checkSignal, type SignalOptions } from './signals.js';
 import { ThemisSnapshot } from './snapshot.js';
 import { StringGets } from './string-gets.js';
 
@@ -46,7 +47,6 @@ export const currentStore = Symbol('currentStore');
 export const expiryClock = Symbol('expiryClock');
 export const heldLeases = Symbol('heldLeases');
 export const openedStore = Symbol('openedStore');
-export const orderedWrites = Symbol('orderedWrites');
 export const runningCalls = Symbol('runningCalls');
 
 const timers = nodeTimers();
@@ -66,7 +66,6 @@ export interface StoreLevelDeps {
 
 interface OpenedLevel {
   readonly store: PublicStore;
-  readonly writes: OrderedWrites;
   readonly leases: HeldLeases;
   readonly calls: CallTimer;
   readonly strings: StringGets | null;
@@ -117,11 +116,6 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   }
 
   /** Throws THEMIS_CLOSED unless the database is open. */
-  protected [orderedWrites](): OrderedWrites {
-    return this.#opened().writes;
-  }
-
-  /** Throws THEMIS_CLOSED unless the database is open. */
   protected [heldLeases](): HeldLeases {
     return this.#opened().leases;
   }
@@ -149,7 +143,6 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     const leases = new HeldLeases({ arbitration, clock, timers, hold: holdProcess });
     this.#level = {
       store,
-      writes: new OrderedWrites(store, timers),
       leases,
       calls: store.calls ?? unmeasured,
       strings: hasStringGets(this, this.#options)
@@ -164,7 +157,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     this.#level = null;
     if (level !== null && lastUse !== undefined) await lastUse(level.store);
     await outlastCallers();
-    await level?.writes.drain();
+    await level?.store.order.drain();
+    await level?.store.drain?.();
     await level?.leases.close();
     await level?.store.close();
   }
@@ -185,9 +179,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
 
   _put(key: Uint8Array, value: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
-    const { store, writes, calls } = this.#opened();
-    if (isPlain(options) && writes.isIdle)
-      return calls.end(write, calls.begin(write), store.put(key, value));
+    const { store, calls } = this.#opened();
+    if (isPlain(options)) return calls.end(write, calls.begin(write), store.put(key, value));
     const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
     const operation = { type: 'put', key, value, ttlMs, expiresMs, ifVersion, ifAbsent } as const;
     return this.#write([operation], options, sendSingle);
@@ -195,9 +188,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
 
   _del(key: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
-    const { store, writes, calls } = this.#opened();
-    if (isPlain(options) && writes.isIdle)
-      return calls.end(write, calls.begin(write), store.delete(key));
+    const { store, calls } = this.#opened();
+    if (isPlain(options)) return calls.end(write, calls.begin(write), store.delete(key));
     const { ifVersion, ifAbsent } = options;
     return this.#write([{ type: 'del', key, ifVersion, ifAbsent }], options, sendSingle);
   }
@@ -274,19 +266,16 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     const { snapshot, limit, signal } = options;
     const range = ownRange(options);
     const most = limit === undefined || limit < 0 ? Number.POSITIVE_INFINITY : limit;
-    const { store, writes, calls } = this.#opened();
-    const cleared = abortable(signal, (sending) =>
-      writes.clear(range, async () => {
-        sending();
-        // After an abort abstract-level no longer keeps the snapshot open.
-        snapshot?.ref();
-        try {
-          await store.clear(range, most, snapshot?.versionIn(store));
-        } finally {
-          snapshot?.unref();
-        }
-      }),
-    );
+    const { store, calls } = this.#opened();
+    const cleared = abortable(signal, async (sending) => {
+      // After an abort abstract-level no longer keeps the snapshot open.
+      snapshot?.ref();
+      try {
+        await store.clear(range, most, snapshot?.versionIn(store), sending);
+      } finally {
+        snapshot?.unref();
+      }
+    });
     await calls.count(write, cleared);
   }
 
@@ -320,38 +309,16 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     options: SignalOptions,
     send: typeof sendBatch,
   ): Promise<void> {
-    const { store, writes, calls } = this.#opened();
+    const { store, calls } = this.#opened();
     const checked = checkedWrite(encoded, this[expiryClock], options);
     const { operations, conditions, fences, signal } = checked;
-    const timed = store.expiryClock === undefined ? unchanged : this.#timing(encoded);
+    const timing = store.expiryClock && untilClockIsSet(store.expiryClock, encoded);
     const beganMs = calls.begin(write);
     const written = abortable(signal, (sending) => {
-      if (conditions.length + fences.length > 0) return writes.writeIf(checked, sending, timed);
-      return writes.write(operations, (own) => {
-        sending();
-        return send(store, timed(own));
-      });
+      if (conditions.length + fences.length > 0) return sendIf(store, checked, timing, sending);
+      return send(store, operations, signal === undefined ? timing : withSending(timing, sending));
     });
     return calls.end(write, beganMs, written);
-  }
-
-  /** Holds the write back while the nodes' clock is unknown; its times to live begin after that. */
-  #timing(encoded: readonly EncodedOperation[]): typeof unchanged {
-    const { store, writes } = this.#opened();
-    const set = encoded.some(({ ttlMs }) => ttlMs !== undefined) && store.expiryClock?.whenSet();
-    if (!set) return unchanged;
-    writes.holdUntil(
-      encoded.map(({ key }) => key),
-      set,
-    );
-    const lifetimes = encoded.map(({ ttlMs, expiresMs }) => ({ ttlMs, expiresMs }));
-    const clock = stoppedClock(store.expiryClock as RemoteClock);
-    return (operations) =>
-      operations.map((one, at) => {
-        return one.type === 'del'
-          ? one
-          : { ...one, expiresMs: expiryOf(lifetimes[at] ?? {}, clock) };
-      });
   }
 
   #opened(): OpenedLevel {
@@ -368,8 +335,34 @@ function hasStringGets<K, V>(level: StoreLevel<K, V>, { keyEncoding }: ThemisOpt
   return (keyEncoding ?? 'utf8') === 'utf8' && takesStrings(level.valueEncoding()) && !isOverridden;
 }
 
-function unchanged(operations: readonly TransactionOperation[]): readonly TransactionOperation[] {
-  return operations;
+/** Delays a write with a TTL while the nodes' clock is unknown; the TTL begins after that. */
+function untilClockIsSet(
+  remote: RemoteClock,
+  encoded: readonly EncodedOperation[],
+): WriteHooks | undefined {
+  const notBefore = encoded.some(({ ttlMs }) => ttlMs !== undefined) ? remote.whenSet() : null;
+  if (notBefore === null) return undefined;
+  const lifetimes = encoded.map(({ ttlMs, expiresMs }) => ({ ttlMs, expiresMs }));
+  const clock = stoppedClock(remote);
+  return {
+    notBefore,
+    beforeSend: (operations) =>
+      operations.map((one, at) => {
+        if (one.type === 'del') return one;
+        return { ...one, expiresMs: expiryOf(lifetimes[at] ?? {}, clock) };
+      }),
+  };
+}
+
+/** Lets a signal cancel the write until it is sent. */
+function withSending(hooks: WriteHooks | undefined, sending: BeforeSend): WriteHooks {
+  return {
+    notBefore: hooks?.notBefore ?? null,
+    beforeSend: (operations) => {
+      sending();
+      return hooks?.beforeSend(operations) ?? operations;
+    },
+  };
 }
 
 function isPlain(options: SingleOptions): boolean {
@@ -379,17 +372,36 @@ function isPlain(options: SingleOptions): boolean {
   return !isTimed && !isConditional && signal === undefined;
 }
 
-function sendBatch(store: PublicStore, operations: readonly TransactionOperation[]): Promise<void> {
-  return store.write(operations);
+function sendIf(
+  store: PublicStore,
+  { operations, conditions, fences }: CheckedWrite,
+  hooks: WriteHooks | undefined,
+  sending: BeforeSend,
+): Promise<void> {
+  const fencing = { fences, arbitration: store.arbitration };
+  const written = store.order.writeIf({ operations, hooks }, (own) => {
+    const ready = own as readonly TransactionOperation[];
+    return writeUnder(store.transactions, conditions, ready, sending, fencing);
+  });
+  return store.bounded?.(written, 'write') ?? written;
+}
+
+function sendBatch(
+  store: PublicStore,
+  operations: readonly TransactionOperation[],
+  hooks: WriteHooks | undefined,
+): Promise<void> {
+  return store.write(operations, hooks);
 }
 
 /** The metrics count it as a put or a delete, and a connection sends a long value in chunks. */
 function sendSingle(
   store: PublicStore,
   operations: readonly TransactionOperation[],
+  hooks: WriteHooks | undefined,
 ): Promise<void> {
   const [only] = operations;
-  if (only?.type === 'del') return store.delete(only.key);
-  if (only === undefined || only.expiresMs !== undefined) return store.write(operations);
-  return store.put(only.key, only.value);
+  if (only?.type === 'del') return store.delete(only.key, hooks);
+  if (only === undefined || only.expiresMs !== undefined) return store.write(operations, hooks);
+  return store.put(only.key, only.value, hooks);
 }

@@ -61,11 +61,6 @@ async function commit(
 ): Promise<void> {
   const home = routeTo(must(unnamed.parts[0], 'a commit has a part').shard);
   const isOverShards = unnamed.parts.length > 1;
-  // A watch that was opened before must have its start at each shard that is written.
-  const gates = unnamed.parts.flatMap(({ shard, operations }) => {
-    return (operations.length > 0 && routeTo(shard).writer.gate()) || [];
-  });
-  if (gates.length > 0) await Promise.all(gates);
   // Names need no ballot, because a session's number is never reused.
   const named = home.commits.newName(0);
   const name = typeof named === 'string' ? named : await named;

@@ -11,6 +11,7 @@ import type {
   ChangePage,
   ChangePlace,
   CutPlace,
+  Latches,
   ShardService,
   StartVersions,
   Versions,
@@ -28,6 +29,7 @@ import { WatchStarts } from './watch-starts.js';
 export interface RoutedChangesDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly clusterId: string;
   readonly kernel: Kernel;
+  readonly latches: Latches;
   readonly leaderWaitMs?: number;
   readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
   readonly cuts: Pick<RoutedCuts, 'of'>;
@@ -48,14 +50,13 @@ export class RoutedChanges implements WatchedLogs {
   readonly #deps: RoutedChangesDeps;
 
   constructor(deps: RoutedChangesDeps) {
-    const { clusterId, timers, hold, followed, leaderWaitMs = limits.leaderWaitMs } = deps;
+    const { clusterId, timers, hold, leaderWaitMs = limits.leaderWaitMs } = deps;
     this.#deps = deps;
     this.storeId = clusterId;
     this.timers = timers;
     this.hold = hold;
     this.starts = new WatchStarts({
-      timers,
-      followed,
+      ...deps,
       leaderWaitMs,
       newestAt: (shard) => this.#newestAt(shard),
     });

@@ -79,7 +79,7 @@ function throwUnfinished(error: unknown): never {
 
 async function markAll(shards: ClearedShards): Promise<Marks> {
   const marked = shards.all().map(async ({ leader, writer }) => {
-    await Promise.all([writer.whenEnded(), writer.gate()]);
+    await writer.whenEnded();
     // A released node marks without waiting for commits that others have decided; `confirm` waits.
     const mark = (service: ShardService) => service.confirm().then(() => service.mark());
     return [leader.group, await repeated(leader, mark)] as const;

@@ -58,7 +58,7 @@ export class RoutedCuts {
 
   /** While it has returned nothing, a scan starts over once when its nodes are lost. */
   scan(range: KeyRange): StoreCursor {
-    const isOvertaken = this.#deps.order.watch();
+    const isOvertaken = this.#deps.order.trackWrites();
     let target: Uint8Array | null = null;
     let asked = 0;
     const scan = { scans: this.#scans, wanted: () => (target === null ? asked : 0) };

@@ -29,6 +29,11 @@ import {
   type NodeCoordinator,
   noDevices,
   notFound,
+  keysOf,
+  type OrderedWrites,
+  type StreamExpiry,
+  type WriteHooks,
+  copyOf,
   type PublicStore,
   SnapshotLeases,
   type StoreSpace,
@@ -86,6 +91,7 @@ type Routed = Omit<
 >;
 
 export class RoutedStore implements Routed {
+  readonly order: OrderedWrites;
   readonly #deps: RoutedStoreDeps;
   readonly #routes = new Map<number, Route>();
   readonly #values: RoutedValues;
@@ -95,7 +101,7 @@ export class RoutedStore implements Routed {
   readonly #cuts: RoutedCuts;
   readonly #commits: RecentCommits;
   readonly #reads: RoutedReads;
-  readonly #order: ReadOrder;
+  readonly #readOrder: ReadOrder;
   readonly #followed: FollowedSlots;
   readonly #changes: RoutedChanges;
   readonly watches: Watches;
@@ -132,15 +138,19 @@ export class RoutedStore implements Routed {
       places: () => this.#places,
       leaderOf: (shard: number) => this.routeTo(shard).leader,
     };
-    this.#order = new ReadOrder({
+    const leaderOf = (key: Uint8Array) => this.routeTo(this.shardOf(key)).leader;
+    this.#values = new RoutedValues(leaderOf);
+    this.#writer = this.#createWriter();
+    this.order = this.#writer.order;
+    this.#readOrder = new ReadOrder({
       timers,
       silent: new SilentShards(shards, timers),
-      // The callers of a node send single calls, which have no order.
-      holdWrites: form === 'node' ? null : (keys) => this.#writer.holdWrites(keys),
+      order: this.order,
+      latchesReads: form !== 'node',
     });
     this.#cuts = new RoutedCuts({
       ...shards,
-      order: this.#order,
+      order: this.#readOrder,
       form,
       clock,
       moved: ({ slots }) => this.#followed.follow(slots),
@@ -148,14 +158,7 @@ export class RoutedStore implements Routed {
       pick: Math.floor(clock.monotonicMs()),
     });
     this.#runner = this.#createRunner();
-    this.transactions = {
-      run: (work, budget) => {
-        const ordered = this.#order.afterReads(work);
-        // A shard that has given slots away begins no transaction, and prepares none.
-        return this.#followed.call(() => this.#runner.run(ordered, budget));
-      },
-      close: () => this.#runner.close(),
-    };
+    this.transactions = this.#createTransactions();
     this.#followed = new FollowedSlots({
       source,
       timers,
@@ -168,6 +171,7 @@ export class RoutedStore implements Routed {
     this.#changes = new RoutedChanges({
       ...deps,
       followed: this.#followed,
+      latches: this.order.latches,
       cuts: this.#cuts,
       leaderOf: (shard) => this.routeTo(shard).leader,
       writerOf: (shard) => this.routeTo(shard).writer,
@@ -176,17 +180,14 @@ export class RoutedStore implements Routed {
     this.watches = new Watches(this.#changes);
     this.#reads = new RoutedReads({
       ...shards,
-      order: this.#order,
+      order: this.#readOrder,
       cuts: this.#cuts,
       followed: this.#followed,
       transactions: this.#runner,
       whole: (reference) => this.whole(reference),
       readNear: deps.readNear ?? null,
     });
-    const leaderOf = (key: Uint8Array) => this.routeTo(this.shardOf(key)).leader;
-    this.#values = new RoutedValues(leaderOf);
     this.#repair = new RoutedRepair({ clock: deps.clock, leaders: () => this.leaders, leaderOf });
-    this.#writer = this.#createWriter();
     this.arbitration = this.#createArbitration();
   }
 
@@ -195,54 +196,30 @@ export class RoutedStore implements Routed {
     await Promise.all(this.leaders.map((leader) => leader.whenFound()));
   }
 
-  put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    this.#order.write([key]);
-    return this.#writer.put(key, value);
+  put(key: Uint8Array, value: Uint8Array, hooks?: WriteHooks): Promise<void> {
+    return this.#writer.put(key, value, hooks);
   }
 
-  delete(key: Uint8Array): Promise<void> {
-    this.#order.write([key]);
-    return this.#writer.delete(key);
+  delete(key: Uint8Array, hooks?: WriteHooks): Promise<void> {
+    return this.#writer.delete(key, hooks);
   }
 
-  write(operations: readonly WriteOperation[]): Promise<void> {
+  write(operations: readonly WriteOperation[], hooks?: WriteHooks): Promise<void> {
     if (operations.length === 0) return Promise.resolve();
-    this.#order.write(operations.map(({ key }) => key));
-    if (this.#shardsOf(operations).size < 2) return this.#writer.write(operations);
+    if (this.#shardsOf(operations).size < 2) return this.#writer.write(operations, hooks);
     const number = this.#batches.called();
-    return this.#writer.writeInTurn(operations, (own) => this.#writeAcross(own, number));
-  }
-
-  #writeAcross(operations: readonly WriteOperation[], number = this.#batches.called()) {
-    const shards = this.#shardsOf(operations);
-    return this.#batches.run({ number, shards }, async () => {
-      // Earlier writes must reach the logs first, because a commit bypasses the sessions.
-      const keys = operations.map(({ key }) => key);
-      await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
-      await this.#followed.call(() => writeBlind(this.#runner, operations));
+    return this.order.queue({ operations, hooks }, 'write', async (queued) => {
+      await this.#writeAcross(await queued.ready(operations.map(copyOf)), number);
     });
   }
 
-  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
-    const slots = this.#slots;
-    this.#order.write(keys);
-    return this.#writer.afterWrites(keys, async () => {
-      const shards = new Set(keys.map((key) => this.shardOf(key)));
-      await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
-      // A new slot map hands writes over to other shards.
-      await (this.#slots === slots ? write() : this.afterWrites(keys, write));
-    });
-  }
-
-  putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
-    this.#order.write([key]);
+  putStream(key: Uint8Array, source: StreamSource, expiresMs?: StreamExpiry): Promise<void> {
     return this.#writer.putStream(key, source, expiresMs, this);
   }
 
   /** Must not delete later writes of others, so a move of slots after its marks fails it. */
-  clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
-    this.#order.write(range);
-    return this.#writer.clear(range, { limit, snapshot }, (release) => {
+  clear(range: KeyRange, limit: number, snapshot?: number, beforeSend?: () => void): Promise<void> {
+    return this.order.clear({ range, limit, snapshot, beforeSend }, (release) => {
       let isMarked = false;
       const marked = (): void => {
         isMarked = true;
@@ -388,6 +365,7 @@ export class RoutedStore implements Routed {
   /** Waits for the answers to pending writes, as far as there are leaders. */
   async close(): Promise<void> {
     this.watches.close();
+    this.#changes.starts.close();
     this.arbitration.close();
     this.transactions.close();
     await this.#writer.close();
@@ -406,10 +384,11 @@ export class RoutedStore implements Routed {
         put: (key, value) => this.#write([{ type: 'put', key, value }]),
         delete: (key) => this.#write([{ type: 'del', key }]),
         write: (operations) => this.#write(operations),
+        flush: (keys) => this.#flush(keys),
         openWriters: 0,
         allProposed: async () => undefined,
       },
-      writeIfSplit: (all) => (this.#shardsOf(all).size < 2 ? null : this.#writeAcross(all)),
+      writeIfSplit: (all) => (this.#fitsSession(all) ? null : this.#writeAcross(all, this.#batches.called())),
       blobs: this.#values,
       timers: this.#deps.timers,
       inlineBytesMax: this.#deps.inlineBytesMax ?? limits.clusterInlineBytesMax,
@@ -425,6 +404,17 @@ export class RoutedStore implements Routed {
       shardOf: (key) => this.shardOf(key),
       leaderOf: (shard) => this.routeTo(shard).leader,
     });
+  }
+
+  #createTransactions(): Transactions {
+    return {
+      run: (work, budget) => {
+        const ordered = this.#readOrder.afterReads(work);
+        // A shard that has given slots away begins no transaction, and prepares none.
+        return this.#followed.call(() => this.#runner.run(ordered, budget));
+      },
+      close: () => this.#runner.close(),
+    };
   }
 
   #createRunner(): Transactions {
@@ -456,12 +446,46 @@ export class RoutedStore implements Routed {
     return this.routeTo(shard).writer.write(operations);
   }
 
-  /** A write that its shard refused, because it does not own the keys any more. */
+  /** False if the keys lie in several shards, or a moved write of one of them must come first. */
+  #fitsSession(operations: readonly WriteOperation[]): boolean {
+    const isFirst = this.order.latches.isFree('moved', keysOf(operations));
+    return isFirst && this.#shardsOf(operations).size < 2;
+  }
+
+  /** Writes a batch as a transaction. `number` is from `WaitingBatches.called`. */
+  #writeAcross(operations: readonly WriteOperation[], number: number, isMoved = false) {
+    return this.#batches.run({ number, shards: this.#shardsOf(operations) }, async () => {
+      await this.#flush(keysOf(operations), isMoved);
+      await this.#followed.call(() => writeBlind(this.#runner, operations));
+    });
+  }
+
+  /** Waits for the outcome of the sent writes of these keys, because a commit bypasses sessions. */
+  async #flush(keys: readonly Uint8Array[], isMoved = false): Promise<void> {
+    // A new slot map hands the writes of a session over to other shards.
+    for (let slots: SlotMap | null = null; slots !== this.#slots; ) {
+      slots = this.#slots;
+      const shards = new Set(keys.map((key) => this.shardOf(key)));
+      await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
+      // A moved write would wait for its own latch.
+      if (!isMoved) await this.order.latches.whenReleased('moved', keys);
+    }
+  }
+
+  /** Repeats a write that its shard refused, because it does not own the keys any more. */
   #writeMoved(operations: readonly WriteOperation[]): Promise<void> {
-    if (this.#shardsOf(operations).size < 2) return this.#write(operations);
-    // Staged fragments are kept for one leader only, so they cannot span shards.
-    if (operations.some(({ type }) => type === 'blob')) throw movedApart();
-    return this.write(operations);
+    if (this.#fitsSession(operations)) return this.#write(operations);
+    const number = this.#batches.called();
+    return this.order.queue({ operations }, 'moved', async (queued) => {
+      await queued.ready(operations);
+      // Staged fragments are kept for one leader only, so `#write` refuses them across shards.
+      const hasValues = operations.some(({ type }) => type === 'blob');
+      const isAcross = !hasValues && this.#shardsOf(operations).size > 1;
+      if (isAcross) return this.#writeAcross(operations, number, true);
+      const written = this.#write(operations);
+      queued.release();
+      return written;
+    });
   }
 
   /** The route to a shard, whether or not the slot map names it. */
@@ -471,7 +495,6 @@ export class RoutedStore implements Routed {
       route = routeOf(shard, this.#deps, {
         // The caller of the write gets the error.
         moved: () => void this.#followed.moved(shard).catch(() => undefined),
-        gate: () => this.#changes.starts.gate(shard),
         writeAlone: (operations) => writeBlind(this.#runner, operations),
       });
       this.#routes.set(shard, route);

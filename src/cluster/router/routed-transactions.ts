@@ -46,11 +46,9 @@ export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
     shardOf,
     shardOfRange,
     open: (shard) => {
-      const { leader, writer } = routeTo(shard);
-      const [{ served }, gate] = [leader, writer.gate()];
-      if (served !== null && gate === null) return served.transactionShard();
-      const open = () => leader.call(async (service) => service.transactionShard());
-      return gate?.then(open) ?? open();
+      const { leader } = routeTo(shard);
+      const opened = leader.served?.transactionShard();
+      return opened ?? leader.call(async (service) => service.transactionShard());
     },
     write: (shard, leader, operations, check) => {
       const write = (numbered: WriteCheck) => leader.writeChecked(operations, numbered);

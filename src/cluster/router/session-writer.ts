@@ -46,8 +46,6 @@ interface UnansweredWrite {
   /** The attachment whose leader may have logged it. */
   sentTo: SessionAttachment | null;
   isAnswered: boolean;
-  /** It waits for a gate, or for an earlier write that does. */
-  isHeld: boolean;
   /** The leader has refused it, because a key is locked. */
   isLocked: boolean;
   /** It names large values. */
@@ -72,8 +70,6 @@ export interface SessionWriterDeps {
   readonly moved: () => void;
   /** Counts the writes, and refuses them past saturation. */
   readonly load?: LoadLimit | null;
-  /** A write is sent once this resolves, and fails if it rejects. Null: at once. */
-  readonly gate?: () => Promise<void> | null;
   /** It copies another shard: its writes are no calls. For large values see ValueService.keep. */
   readonly isMover?: boolean;
   /** Memory of writes without an answer. */
@@ -89,9 +85,6 @@ export class SessionWriter {
   readonly #leader: ShardLeader;
   readonly #moved: SessionWriterDeps['moved'];
   readonly #load: LoadLimit | null;
-  readonly #gate: () => Promise<void> | null;
-  /** Resolves when the last held write is released; null without one. */
-  #held: Promise<void> | null = null;
   readonly #bytesMax: number;
   readonly #sequenceMax: number;
   readonly #kept = new KeptOperations();
@@ -132,7 +125,6 @@ export class SessionWriter {
     this.#leader = leader;
     this.#moved = deps.moved;
     this.#isMover = deps.isMover === true;
-    this.#gate = deps.gate ?? (() => null);
     const rejoin = (write: AsideWrite): void => {
       if (this.#closed !== null) write.reject(this.#closed);
       else this.#add(write, write.bytes - limits.writerWaitingBytes);
@@ -183,7 +175,6 @@ export class SessionWriter {
       sequence: 0,
       sentTo: null,
       isAnswered: false,
-      isHeld: false,
       isLocked: false,
     };
     this.#writes.push(write);
@@ -191,16 +182,9 @@ export class SessionWriter {
     this.#bytes += bytes;
     this.#leader.asked();
     this.#load?.began();
-    const gate = this.#gate();
-    if (gate !== null || this.#held !== null) this.#holdBack(write, gate);
     if (this.#isOver) return;
     if (this.#attached === null) void this.#attach();
     else this.#send(this.#attached, write, operations);
-  }
-
-  /** For writes that bypass the session: see SessionWriterDeps. */
-  gate(): Promise<void> | null {
-    return this.#gate();
   }
 
   /** Its writes wait for `leave`. */
@@ -268,21 +252,6 @@ export class SessionWriter {
     return this.#writes.filter(({ isAnswered }) => !isAnswered);
   }
 
-  #holdBack(write: UnansweredWrite, gate: Promise<void> | null): void {
-    write.isHeld = true;
-    const release = (): void => {
-      write.isHeld = false;
-      if (this.#held === held) this.#held = null;
-      if (write.isAnswered || this.#attached === null || this.#isOver) return;
-      this.#sendAgain(this.#attached, write);
-    };
-    const held: Promise<void> = Promise.resolve(this.#held)
-      .then(() => gate)
-      .catch((error: unknown) => this.#rejectAll([write], error))
-      .then(release);
-    this.#held = held;
-  }
-
   #send(
     attached: SessionAttachment,
     write: UnansweredWrite,
@@ -290,7 +259,6 @@ export class SessionWriter {
   ): void {
     assert(attached === this.#attached, 'a write goes to the current attachment');
     assert(!write.isAnswered, 'an answered write is not sent again');
-    if (write.isHeld) return;
     if (write.sequence === 0) {
       // The session has no number left: another one is opened when all of this one are answered.
       if (this.#sequence === this.#sequenceMax) return;

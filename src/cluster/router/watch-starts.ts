@@ -1,7 +1,7 @@
 /**
- * Asks leaders for the versions at which watches begin, and holds back the router's later writes
- * until they have answered. Otherwise a write could pass a question that is repeated at the next
- * leader, and the watch would miss it.
+ * Asks leaders for the versions at which watches begin. Each question latches its shard until it is
+ * answered: a later write could otherwise overtake a question that is repeated at the next leader,
+ * and the watch would miss that write.
  */
 
 import { groupOf, type SlotMap } from '../../protocols/metadata/index.js';
@@ -12,11 +12,15 @@ import {
   type Timers,
   throughOutages,
 } from '../../runtime/io/index.js';
-import type { Versions } from '../../store/contract/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import type { Latch, Latches, Versions } from '../../store/contract/index.js';
 import type { FollowedSlots } from './followed-slots.js';
+import { KeyPlaces } from './key-places.js';
 
 export interface WatchStartsDeps {
   readonly timers: Timers;
+  readonly kernel: Kernel;
+  readonly latches: Latches;
   /** Longest wait of a write, in milliseconds. */
   readonly leaderWaitMs: number;
   readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
@@ -25,19 +29,16 @@ export interface WatchStartsDeps {
 }
 
 interface StartQuestion {
-  readonly shard: number;
-  readonly map: SlotMap;
   readonly askers: (() => boolean)[];
   readonly versions: Promise<Versions>;
 }
 
 export class WatchStarts {
   readonly #deps: WatchStartsDeps;
-  readonly #open = new Set<StartQuestion>();
+  /** The latches of the unanswered questions. */
+  readonly #open = new Set<Latch>();
   /** Questions of this tick by shard: no write can be acknowledged between their askers. */
   readonly #fresh = new Map<number, StartQuestion>();
-  /** By shard, until a question is added or the gate settles. */
-  readonly #gates = new Map<number, Promise<void>>();
 
   constructor(deps: WatchStartsDeps) {
     this.#deps = deps;
@@ -52,44 +53,30 @@ export class WatchStarts {
     }
     const [map, askers] = [this.#deps.followed.current, [isWanted]];
     const versions = this.#versionsOf(shard, map, () => askers.some((wants) => wants()));
-    const question = { shard, map, askers, versions };
-    const end = (): boolean => this.#open.delete(question);
-    versions.then(end, end);
-    this.#open.add(question);
-    this.#gates.clear();
-    if (this.#fresh.set(shard, question).size === 1) queueMicrotask(() => this.#fresh.clear());
+    const latch = this.#latch(shard, map);
+    const release = (): void => {
+      this.#open.delete(latch);
+      latch.release();
+    };
+    versions.then(release, release);
+    this.#open.add(latch);
+    this.#fresh.set(shard, { askers, versions });
+    if (this.#fresh.size === 1) queueMicrotask(() => this.#fresh.clear());
     return versions;
   }
 
-  /**
-   * Resolves when a write that is called now may be sent to the shard; null when it may at once.
-   * Rejects with THEMIS_UNAVAILABLE when no leader answers in time.
-   */
-  gate(shard: number): Promise<void> | null {
-    if (this.#open.size === 0) return null;
-    const known = this.#gates.get(shard);
-    if (known !== undefined) return known;
-    // A shard that a question's map lacks may be a successor of the one that was asked.
-    const awaited = [...this.#open].filter((one) => {
-      return one.shard === shard || !one.map.shards.includes(shard);
-    });
-    if (awaited.length === 0) return null;
-    const gate = this.#whenAnswered(awaited);
-    const end = (): boolean => this.#gates.get(shard) === gate && this.#gates.delete(shard);
-    gate.then(end, end);
-    this.#gates.set(shard, gate);
-    return gate;
+  /** Lets the waiting writes proceed; call it after the watches are closed. */
+  close(): void {
+    for (const latch of this.#open) latch.release();
   }
 
-  #whenAnswered(questions: readonly StartQuestion[]): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const deadline = new RunDeadline(this.#deps.timers, this.#deps.leaderWaitMs, () => {
-        reject(unanswered(questions.filter((question) => this.#open.has(question))));
-      });
-      void Promise.allSettled(questions.map(({ versions }) => versions)).then(() => {
-        deadline.cancel();
-        resolve();
-      });
+  /** Covers the keys that the shard has in this map, so also those that a split moves away. */
+  #latch(shard: number, map: SlotMap): Latch {
+    const { timers, kernel, latches, leaderWaitMs } = this.#deps;
+    const places = new KeyPlaces(map, kernel);
+    const isOfShard = (key: Uint8Array): boolean => places.shardOf(key) === shard;
+    return latches.acquire('watch', isOfShard, (latch) => {
+      return new RunDeadline(timers, leaderWaitMs, () => latch.refuseWaiters(unanswered(shard)));
     });
   }
 
@@ -115,10 +102,9 @@ export class WatchStarts {
   }
 }
 
-function unanswered(questions: readonly StartQuestion[]): ThemisError {
-  const groups = [...new Set(questions.map(({ shard }) => groupOf(shard)))].join(', ');
+function unanswered(shard: number): ThemisError {
   const message =
-    `Shard ${groups} has no leader that answers, and a watch that was opened before this write ` +
-    'waits for it. Nothing was done; retry, or bring nodes back.';
+    `Shard ${groupOf(shard)} has no leader that answers, and a watch that was opened before this ` +
+    'write waits for it. Nothing was done; retry, or bring nodes back.';
   return new ThemisError('THEMIS_UNAVAILABLE', message);
 }

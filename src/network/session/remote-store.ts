@@ -16,6 +16,9 @@ import {
   type Health,
   logsOfOne,
   noDevices,
+  OrderedWrites,
+  type StreamExpiry,
+  type WriteHooks,
   type PublicStore,
   type ReadPoint,
   type RepairRequest,
@@ -52,6 +55,7 @@ interface RemoteSnapshot {
 
 /** Invariant: each entry of `#snapshots` has one hold at the other end, released with the entry. */
 export class RemoteStore implements PublicStore {
+  readonly order = new OrderedWrites({ timers: nodeTimers(), flush: () => this.#caller.written() });
   readonly #caller: Caller;
   readonly #reads: RemoteReads;
   readonly #snapshots = new Map<number, RemoteSnapshot>();
@@ -81,31 +85,60 @@ export class RemoteStore implements PublicStore {
     this.unfinished = remoteUnfinished((name, argument) => ask(caller, name, argument));
   }
 
-  put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    if (value.length > wholeBytesMax) return this.#putLong(key, value);
+  put(key: Uint8Array, value: Uint8Array, hooks?: WriteHooks): Promise<void> {
+    return this.#inOrder([{ type: 'put', key, value }], hooks, this.#sendSingle);
+  }
+
+  delete(key: Uint8Array, hooks?: WriteHooks): Promise<void> {
+    return this.#inOrder([{ type: 'del', key }], hooks, this.#sendSingle);
+  }
+
+  write(operations: readonly WriteOperation[], hooks?: WriteHooks): Promise<void> {
+    return this.#inOrder(operations, hooks, this.#sendBatch);
+  }
+
+  /** The owner applies the rule of streams, so the call is ordered like a write of its key. */
+  putStream(key: Uint8Array, source: StreamSource, expiresMs?: StreamExpiry): Promise<void> {
+    const own = { type: 'del', key: Uint8Array.from(key) } as const;
+    return this.order.queue({ operations: [own] }, 'write', async (queued) => {
+      await queued.ready([own]);
+      const written = this.#sendStream(own.key, source, await expiresMs);
+      queued.release();
+      return written;
+    });
+  }
+
+  clear(range: KeyRange, limit: number, snapshot?: number, beforeSend?: () => void): Promise<void> {
+    return this.order.clear({ range, limit, snapshot, beforeSend }, async (sent) => {
+      const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
+      const cleared = this.#caller.call(methods.clear, limit, at, range);
+      sent();
+      return cleared;
+    });
+  }
+
+  #inOrder(
+    operations: readonly WriteOperation[],
+    hooks: WriteHooks | undefined,
+    send: (operations: readonly WriteOperation[]) => Promise<void>,
+  ): Promise<void> {
+    if (this.order.mayBypass(hooks)) return send(operations);
+    return this.order.write({ operations, hooks }, send);
+  }
+
+  readonly #sendSingle = (operations: readonly WriteOperation[]): Promise<void> => {
+    const only = operations[0] as WriteOperation;
+    if (only.type === 'del') return this.#caller.call(methods.delete, only.key);
+    if (only.value.length > wholeBytesMax) return this.#putLong(only.key, only.value);
     const body = this.#caller.begin(methods.put.number);
-    body.blob(key);
-    body.rest(value);
+    body.blob(only.key);
+    body.rest(only.value);
     return this.#caller.write();
-  }
+  };
 
-  delete(key: Uint8Array): Promise<void> {
-    return this.#caller.call(methods.delete, key);
-  }
-
-  write(operations: readonly WriteOperation[]): Promise<void> {
+  readonly #sendBatch = (operations: readonly WriteOperation[]): Promise<void> => {
     return this.#caller.call(methods.write, operations);
-  }
-
-  async afterWrites(_keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
-    await this.#caller.written();
-    await write();
-  }
-
-  async clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
-    const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
-    return this.#caller.call(methods.clear, limit, at, range);
-  }
+  };
 
   getSync(): never {
     return noSyncReads();
@@ -128,7 +161,7 @@ export class RemoteStore implements PublicStore {
     return Promise.all(keys.map((key) => this.has(key, snapshot)));
   }
 
-  async putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
+  async #sendStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
     const caller = this.#caller;
     const number = caller.newResource();
     const written =
@@ -266,13 +299,14 @@ export class RemoteStore implements PublicStore {
 
   async close(): Promise<void> {
     this.#isOpen = false;
+    await this.order.whenSent();
     await this.#caller.written();
     this.#caller.close();
   }
 
   #putLong(key: Uint8Array, value: Uint8Array): Promise<void> {
     // Copied, because the caller may reuse its buffer after the call.
-    return this.putStream(key, new StreamSource([Uint8Array.from(value)]));
+    return this.#sendStream(key, new StreamSource([Uint8Array.from(value)]));
   }
 
   async *#readBlob({ manifest }: BlobReference): AsyncGenerator<Buffer, void, undefined> {

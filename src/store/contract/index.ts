@@ -58,11 +58,13 @@ export type {
   ReplicaHealth,
   ReportedNode,
 } from './health-report.js';
+export type { Latch, Latches } from './latches.js';
 export { LeasedCursor } from './leased-cursor.js';
 export { noDevices } from './no-devices.js';
 export type { NodeAnswer, NodeReport, SplitReport } from './node-report.js';
 export { notLeader } from './not-leader.js';
 export { orInline } from './or-inline.js';
+export { OrderedWrites, type WriteHooks } from './ordered-writes.js';
 export { PageCommands } from './page-commands.js';
 export {
   type EncodedValue,
@@ -130,7 +132,7 @@ export type {
 export { type AuditProgress, sumOfAudits } from './status.js';
 export { HoldingCursor, ListCursor, WaitingCursor } from './store-cursor.js';
 export type { KeyTotals, StoreContents, StoreSpace } from './store-space.js';
-export { type SourceOptions, StreamSource } from './stream-source.js';
+export { type SourceOptions, type StreamExpiry, StreamSource } from './stream-source.js';
 export type { RawChange } from './subscription.js';
 export {
   checkTtl,
@@ -141,7 +143,6 @@ export {
 } from './time-to-live.js';
 export { lostBeforeWrite, type ValueChunks, type ValueService } from './value-service.js';
 export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';
-export { WaitingWrites } from './waiting-writes.js';
 export { positionInvalid, readPosition, shardSplit, type Versions } from './watch-position.js';
 export {
   logsOfOne,
@@ -156,11 +157,10 @@ export {
   checkValueBytes,
   copyOf,
   inFittingBatches,
+  keysOf,
   notFound,
-  payloadBytes,
   sizeOf,
   tooLarge,
   type WriteOperation,
   type WriteSize,
 } from './write-operation.js';
-export { WriteOrder } from './write-order.js';

@@ -19,10 +19,11 @@ import {
 import type { BlobSource } from './blob-source.js';
 import type { ChangeFeed } from './change-feed.js';
 import type { Health } from './health-report.js';
+import type { OrderedWrites, WriteHooks } from './ordered-writes.js';
 import type { SnapshotLeases } from './snapshot-leases.js';
 import type { StoreStatus, ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
-import type { StreamSource } from './stream-source.js';
+import type { StreamExpiry, StreamSource } from './stream-source.js';
 import type { StoreWatches } from './watches.js';
 import type { WriteOperation } from './write-operation.js';
 
@@ -30,18 +31,15 @@ export type EncodedValue = string | Buffer | undefined;
 
 /** `snapshot` is a number from `acquireSnapshot`; without one, a read sees every acknowledged write. */
 export interface PublicStore extends Observable {
-  put(key: Uint8Array, value: Uint8Array): Promise<void>;
-  delete(key: Uint8Array): Promise<void>;
+  /** Keeps the writes below in the order of their calls; conditional writes and commits use it. */
+  readonly order: OrderedWrites;
+  put(key: Uint8Array, value: Uint8Array, hooks?: WriteHooks): Promise<void>;
+  delete(key: Uint8Array, hooks?: WriteHooks): Promise<void>;
   /** Writes an atomic batch. */
-  write(operations: readonly WriteOperation[]): Promise<void>;
-  /**
-   * Calls `write` when transactions see the earlier writes and clears of these keys, streams apart.
-   * The caller holds back its later writes of the keys.
-   */
-  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void>;
-  putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void>;
+  write(operations: readonly WriteOperation[], hooks?: WriteHooks): Promise<void>;
+  putStream(key: Uint8Array, source: StreamSource, expiresMs?: StreamExpiry): Promise<void>;
   /** Deletes up to `limit` keys of a range in several atomic rounds. Later writes stay. */
-  clear(range: KeyRange, limit: number, snapshot?: number): Promise<void>;
+  clear(range: KeyRange, limit: number, snapshot?: number, beforeSend?: () => void): Promise<void>;
   getSync(key: Uint8Array, snapshot?: number): Buffer | undefined;
   get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined>;
   /**

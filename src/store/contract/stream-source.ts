@@ -10,6 +10,9 @@ import { abortedStream } from '../../storage/blob/index.js';
 type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
 type ChunkIterator = AsyncIterator<unknown> | Iterator<unknown>;
 
+/** When a streamed value expires; a promise while the clock of the nodes is not known. */
+export type StreamExpiry = number | undefined | Promise<number | undefined>;
+
 export interface SourceOptions {
   /** Aborts the write: THEMIS_ABORTED, or THEMIS_OUTCOME_UNKNOWN once all of it was read. */
   readonly signal?: AbortSignal | undefined;

@@ -1,39 +1,19 @@
 /**
- * Routes values: a small one goes into the log; a large one goes to the devices first, and its
- * manifest into the log once the data is durable.
+ * Chooses where a value goes. A small value goes into the log. A large value goes to the devices
+ * first, and its manifest into the log once the data is durable.
  *
- * The order of writes, whatever the size of their values:
- * - Writes that share a key are proposed in the order of their calls. A write that has to wait, for
- *   its own data or for an earlier write, holds back later writes of its keys and no others. A
- *   batch waits for all of its keys at once, so there is no deadlock.
- * - A clear is a write of all keys of its range.
- * - A write that fails has no effect on later ones.
- * - No write waits for a stream: see streamed-values.ts.
- * - Writes without a common key are in the log in the order in which they became ready.
- * - The bytes of a value are those at the call.
- *
- * A batch is atomic whatever its values. Fragments that the log certainly does not name are deleted
- * at once. While no write waits, small ones go straight to the committer.
+ * Invariants: a batch is atomic whatever its values; fragments that the log certainly does not
+ * name are deleted at once.
  */
 
-import { isInRange, nameOf, type WriteCheck } from '../../protocols/transaction/index.js';
-import { type ErrorCode, errorCodes, isThemisError, must } from '../../runtime/base/index.js';
+import type { WriteCheck } from '../../protocols/transaction/index.js';
+import { Deferred, type ErrorCode, errorCodes, isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Timers } from '../../runtime/io/index.js';
 import type { BlobDraft, BlobWriteStream } from '../../storage/blob/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
 import { type FencedStore, RestoreFences } from './restore-fences.js';
-import type { StreamSource } from './stream-source.js';
-import { type StreamedValue, StreamedValues } from './streamed-values.js';
-import { WaitingWrites } from './waiting-writes.js';
-import {
-  checkKey,
-  checkPieceBytes,
-  copyOf,
-  payloadBytes,
-  type WriteOperation,
-} from './write-operation.js';
-import { WriteOrder } from './write-order.js';
+import { OrderedWrites, type OrderedWritesDeps, type QueuedWrite, type WriteHooks } from './ordered-writes.js';
+import type { StreamExpiry, StreamSource } from './stream-source.js';
+import { checkKey, checkPieceBytes, copyOf, type WriteOperation } from './write-operation.js';
 
 /** Staged fragments, or the bytes of a value that has to go to the log after all. */
 export type WrittenValue = BlobDraft | { readonly inline: Uint8Array };
@@ -60,19 +40,17 @@ export interface WriteSink {
   write(operations: readonly WriteOperation[]): Promise<void>;
   /** Absent where transactions commit elsewhere. */
   writeChecked?(operations: readonly WriteOperation[], check: WriteCheck): Promise<void>;
+  /** Resolves when transactions see the earlier writes of these keys; null if they do. */
+  flush(keys: readonly Uint8Array[]): Promise<unknown> | null;
   /** Writes without an answer yet. */
   readonly openWriters: number;
   /** Resolves when no write waits for room in the log. */
   allProposed(): Promise<void>;
 }
 
-export interface ValueWriterDeps {
+export interface ValueWriterDeps extends Pick<OrderedWritesDeps, 'timers' | 'writeIfSplit'> {
   readonly committer: WriteSink;
-  /** Writes a batch whose keys a split has parted while it waited; null if they are together. */
-  readonly writeIfSplit?: (operations: readonly WriteOperation[]) => Promise<void> | null;
   readonly blobs: BlobSink;
-  /** Absent where no value goes to devices: then no write waits for long. */
-  readonly timers?: Timers;
   /** Longer values go to the devices. */
   readonly inlineBytesMax: number;
   /** Called with the errors that writers get after their call returned, except the committer's. */
@@ -80,148 +58,78 @@ export interface ValueWriterDeps {
 }
 
 /** Operations of a write, and the large values that they refer to. */
-interface ReadyWrite {
+interface StagedWrite {
   readonly operations: readonly WriteOperation[];
   readonly drafts: readonly BlobDraft[];
-  readonly check?: WriteCheck | undefined;
 }
 
 export class ValueWriter {
+  readonly order: OrderedWrites;
   readonly #deps: ValueWriterDeps;
-  readonly #order = new WriteOrder();
-  /** Clears until their end; they hold back conditional writes and limited clears only. */
-  readonly #clears = new WriteOrder();
-  readonly #waiting = new WaitingWrites();
-  readonly #streamed = new StreamedValues();
   readonly #sources = new Set<StreamSource>();
 
   constructor(deps: ValueWriterDeps) {
     this.#deps = deps;
+    const flush: WriteSink['flush'] = (keys) => this.order.reporting(() => deps.committer.flush(keys));
+    this.order = new OrderedWrites({ ...deps, flush });
   }
 
-  put(key: Uint8Array, value: Uint8Array): Promise<void> {
+  put(key: Uint8Array, value: Uint8Array, hooks?: WriteHooks): Promise<void> {
     const { committer, inlineBytesMax } = this.#deps;
-    if (value.length > inlineBytesMax) return this.#writeLarge([{ type: 'put', key, value }]);
-    if (this.#isIdle) return committer.put(key, value);
-    return this.#writeSmall([{ type: 'put', key, value }]);
+    const isSmall = value.length <= inlineBytesMax;
+    if (isSmall && this.order.mayBypass(hooks)) return committer.put(key, value);
+    return this.write([{ type: 'put', key, value }], hooks);
   }
 
-  delete(key: Uint8Array): Promise<void> {
-    if (this.#isIdle) return this.#deps.committer.delete(key);
-    return this.#writeSmall([{ type: 'del', key }]);
+  delete(key: Uint8Array, hooks?: WriteHooks): Promise<void> {
+    if (this.order.mayBypass(hooks)) return this.#deps.committer.delete(key);
+    return this.write([{ type: 'del', key }], hooks);
   }
 
-  write(operations: readonly WriteOperation[], check?: WriteCheck): Promise<void> {
+  write(
+    operations: readonly WriteOperation[],
+    hooks?: WriteHooks,
+    check?: WriteCheck,
+  ): Promise<void> {
     for (const operation of operations) {
-      if (this.#isLarge(operation)) return this.#writeLarge(operations, check);
+      if (this.#isLarge(operation)) return this.#writeLarge(operations, hooks, check);
     }
-    if (this.#isIdle) return this.#toLog(operations, check);
-    return this.#writeSmall(operations, check);
+    if (this.order.mayBypass(hooks)) return this.#toLog(operations, check);
+    const call = { operations, hooks, isCommit: check !== undefined };
+    return this.order.write(call, (own) => this.#toLog(own, check));
   }
 
-  /** The commit of a transaction. That of a restore may name a staged value, and nothing else. */
+  /** The commit of a transaction. The commit of a restore may name one staged value. */
   writeChecked(operations: readonly WriteOperation[], check: WriteCheck): Promise<void> {
     const [first] = operations;
     const kept = first?.type === 'blob' ? this.#deps.blobs.keep?.(first.value) : undefined;
-    return kept?.then(() => this.write(operations, check)) ?? this.write(operations, check);
+    if (kept === undefined) return this.write(operations, undefined, check);
+    return kept.then(() => this.write(operations, undefined, check));
   }
 
   /** A value that comes in chunks; it goes to the devices when it turns out to be large. */
   async putStream(
     key: Uint8Array,
     source: StreamSource,
-    expiresMs?: number,
+    expiry?: StreamExpiry,
     store?: FencedStore,
   ): Promise<void> {
     const ownKey = Uint8Array.from(key);
-    const leave = this.#reporting(() => {
-      checkKey(ownKey);
-      return this.#waiting.enter(ownKey.length);
-    });
-    const streamed = this.#streamed.begin(ownKey);
-    try {
-      const { operations, drafts } = await this.#readStream(ownKey, source);
-      const ready = { operations: operations.map((one) => ({ ...one, expiresMs })), drafts };
-      const { restoreOwner } = source;
-      if (restoreOwner === undefined)
-        return await this.#writeStreamed(ownKey, ready, streamed, leave);
-      const fences = new RestoreFences(must(store, 'a store takes restores'), restoreOwner);
-      await this.#settle(drafts, fences.write(ready.operations));
-    } finally {
-      this.#streamed.end(ownKey, streamed);
-      leave();
-    }
-  }
-
-  /**
-   * Runs a custom write after the earlier writes of its keys; later ones wait until it has ended.
-   */
-  writeInTurn(
-    operations: readonly WriteOperation[],
-    write: (own: readonly WriteOperation[]) => Promise<void>,
-  ): Promise<void> {
-    const leave = this.#waiting.enter(payloadBytes(operations));
-    const own = operations.map(copyOf);
-    const keys = own.map(({ key }) => key);
-    const written = this.#inOrder(keys, leave, async (before) => {
-      await before;
-      await write(own);
-      return { operations: [], drafts: [] };
-    });
-    this.#streamed.written(keys, written);
-    return written;
-  }
-
-  /** See PublicStore.afterWrites: calls `write` when the earlier ones are proposed. */
-  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
-    const written = Promise.all([this.#order.before(keys), this.#clears.before(keys)]).then(write);
-    this.#streamed.written(keys, written);
-    return written;
-  }
-
-  /** Holds back later writes of these keys until the returned function is called. */
-  holdWrites(keys: KeyRange | readonly Uint8Array[]): () => void {
-    const leave = this.#waiting.enter(0);
-    const order = this.#order;
-    const end = 'length' in keys ? order.enter(keys, order.before(keys)) : order.enterRange(keys);
-    return () => {
-      end();
-      leave();
-    };
-  }
-
-  /**
-   * Clears a range. `clearLogged` is called when the earlier writes in the range are proposed, and
-   * later ones wait until it calls `marked`. Earlier streams are replaced by deletes, unless a
-   * limit or a snapshot selects the keys.
-   */
-  async clear(
-    range: KeyRange,
-    { limit, snapshot }: { readonly limit: number; readonly snapshot: number | undefined },
-    clearLogged: (marked: () => void) => Promise<void>,
-  ): Promise<void> {
-    const isLimited = limit !== Number.POSITIVE_INFINITY;
-    const leave = this.#waiting.enter(0);
-    const writes = this.#order.beforeRange(range);
-    // A limit must not count keys that an earlier clear deletes.
-    const clears = isLimited ? this.#clears.beforeRange(range) : null;
-    const streamed = isLimited || snapshot !== undefined ? [] : this.#streamed.keys();
-    const replaced = streamed
-      .filter((key) => isInRange(nameOf(key), range))
-      .map(async (key) => this.delete(key));
-    const marked = this.#order.enterRange(range);
-    const ended = this.#clears.enterRange(range);
-    const clear = async (): Promise<void> => {
-      try {
-        if (writes !== null || clears !== null) await Promise.all([writes, clears]);
-        await clearLogged(marked);
-      } finally {
-        marked();
-        ended();
-        leave();
+    this.order.reporting(() => checkKey(ownKey));
+    await this.order.stream(ownKey, async () => {
+      const { operations: read, drafts } = await this.#readStream(ownKey, source);
+      const expiresMs = await expiry;
+      const operations = read.map((one) => ({ ...one, expiresMs }));
+      if (source.restoreOwner === undefined) {
+        return {
+          write: (queued) => this.#propose(queued, queued.ready(operations), drafts),
+          drop: () => this.#abandon(drafts),
+        };
       }
-    };
-    await Promise.all([...replaced, clear()]);
+      const fences = new RestoreFences(must(store, 'a store takes restores'), source.restoreOwner);
+      await this.#settle(drafts, fences.write(operations));
+      return null;
+    });
   }
 
   /**
@@ -231,99 +139,64 @@ export class ValueWriter {
   async close(): Promise<void> {
     const { committer, timers } = this.#deps;
     let unanswered = 0;
-    let giveUp: () => void = () => undefined;
-    const isStuck = new Promise<void>((resolve) => {
-      giveUp = resolve;
-    });
-    const ticker = timers?.every(limits.closeStalledMs, () => {
+    const stalled = new Deferred();
+    const ticker = timers.every(limits.closeStalledMs, () => {
       for (const source of this.#sources) source.failIfStalled();
-      if (unanswered > 0 && committer.openWriters === unanswered) giveUp();
+      if (unanswered > 0 && committer.openWriters === unanswered) stalled.resolve();
       unanswered = committer.openWriters;
     });
-    const allProposed = this.#waiting.none().then(() => committer.allProposed());
-    await Promise.race([allProposed, isStuck]);
-    ticker?.cancel();
-  }
-
-  get #isIdle(): boolean {
-    return this.#waiting.count === 0 && this.#streamed.isEmpty;
+    const allProposed = this.order.whenSent().then(() => committer.allProposed());
+    await Promise.race([allProposed, stalled.promise]);
+    ticker.cancel();
   }
 
   #isLarge(operation: WriteOperation): boolean {
     return operation.type === 'put' && operation.value.length > this.#deps.inlineBytesMax;
   }
 
-  /** A small write while others wait: it is ordered after those of its own keys. */
-  #writeSmall(operations: readonly WriteOperation[], check?: WriteCheck): Promise<void> {
-    const keys = operations.map(({ key }) => key);
-    const written =
-      this.#order.before(keys) === null
-        ? this.#toLog(operations, check)
-        : this.#writeSmallInOrder(operations, check);
-    this.#streamed.written(keys, written);
-    return written;
-  }
-
-  #writeSmallInOrder(operations: readonly WriteOperation[], check?: WriteCheck): Promise<void> {
-    const leave = this.#waiting.enter(payloadBytes(operations));
-    const own = operations.map(copyOf);
-    const keys = own.map(({ key }) => key);
-    return this.#inOrder(keys, leave, async (before) => {
-      await before;
-      const across = this.#deps.writeIfSplit?.(own) ?? null;
-      if (across !== null) await across;
-      return { operations: across === null ? own : [], drafts: [], check };
-    });
-  }
-
-  #writeLarge(operations: readonly WriteOperation[], check?: WriteCheck): Promise<void> {
+  #writeLarge(
+    operations: readonly WriteOperation[],
+    hooks: WriteHooks | undefined,
+    check: WriteCheck | undefined,
+  ): Promise<void> {
     const { committer, blobs } = this.#deps;
+    // The committer refuses it.
     if (operations.length > limits.batchOperationsMax) return committer.write(operations);
     for (const operation of operations) {
       checkKey(operation.key);
       if (operation.type === 'put') checkPieceBytes(operation.value.length);
     }
-    const leave = this.#waiting.enter(payloadBytes(operations));
-    const drafts: (Promise<WrittenValue> | null)[] = [];
-    const own = operations.map((operation): WriteOperation => {
-      if (operation.type === 'del' || !this.#isLarge(operation)) {
-        drafts.push(null);
-        return copyOf(operation);
-      }
-      drafts.push(blobs.write(operation.key, operation.value, false));
-      return copyOf({ ...operation, type: 'blob', value: noManifest });
+    const call = { operations, hooks, isCommit: check !== undefined };
+    return this.order.queue(call, 'write', async (queued) => {
+      const staging = operations.map((one) => {
+        return one.type === 'put' && this.#isLarge(one) ? blobs.write(one.key, one.value, false) : null;
+      });
+      const own = operations.map((one, at) => {
+        return copyOf(staging[at] === null ? one : { ...one, type: 'blob', value: noManifest });
+      });
+      const ready = queued.ready(own);
+      ready.catch(() => undefined); // `#propose` gets it, unless the devices fail first.
+      const values = await this.#whenDurable(staging);
+      const named = ready.then((all) => all.map((one, at) => withValue(one, values[at] ?? null)));
+      await this.#propose(queued, named, draftsOf(values), check);
     });
-    const keys = own.map(({ key }) => key);
-    const written = this.#inOrder(keys, leave, async (before) => {
-      const ready = await this.#whenDurable(own, drafts);
-      await before;
-      return { ...ready, check };
-    });
-    this.#streamed.written(keys, written);
-    return written;
   }
 
-  /** Replaces the values with their manifests when all are durable, or abandons all. */
+  /** Resolves when all values are durable. If one fails, the others are abandoned. */
   async #whenDurable(
-    operations: readonly WriteOperation[],
-    writing: readonly (Promise<WrittenValue> | null)[],
-  ): Promise<ReadyWrite> {
-    const settled = await Promise.allSettled(writing);
-    const drafts: BlobDraft[] = [];
-    const ready = operations.map((operation, at): WriteOperation => {
-      const result = settled[at];
-      if (result?.status !== 'fulfilled' || result.value === null) return operation;
-      return { ...operation, ...named(result.value, drafts) };
-    });
+    staging: readonly (Promise<WrittenValue> | null)[],
+  ): Promise<(WrittenValue | null)[]> {
+    const settled = await Promise.allSettled(staging);
+    const values = settled.map((result) => (result.status === 'fulfilled' ? result.value : null));
     const failed = settled.find((result) => result.status === 'rejected');
-    if (failed === undefined) return { operations: ready, drafts };
-    this.#abandon(drafts);
+    if (failed === undefined) return values;
+    this.#abandon(draftsOf(values));
     this.#deps.rejected(failed.reason);
     throw failed.reason;
   }
 
   /** Reads a stream to its end: into memory as long as it may be small, then to the devices. */
-  async #readStream(key: Uint8Array, source: StreamSource): Promise<ReadyWrite> {
+  async #readStream(key: Uint8Array, source: StreamSource): Promise<StagedWrite> {
     const { blobs, inlineBytesMax, rejected } = this.#deps;
     const head: Uint8Array[] = [];
     let headBytes = 0;
@@ -347,8 +220,9 @@ export class ValueWriter {
       if (stream === null) {
         return { operations: [{ type: 'put', key, value: Buffer.concat(head) }], drafts: [] };
       }
-      const drafts: BlobDraft[] = [];
-      return { operations: [{ key, ...named(await stream.finish(), drafts) }], drafts };
+      const value = await stream.finish();
+      const operation = withValue({ type: 'blob', key, value: noManifest }, value);
+      return { operations: [operation], drafts: draftsOf([value]) };
     } catch (error) {
       source.cancel();
       stream?.abort();
@@ -360,57 +234,22 @@ export class ValueWriter {
     }
   }
 
-  /** Proposes a streamed value, unless a later write has replaced it already. */
-  async #writeStreamed(
-    key: Uint8Array,
-    ready: ReadyWrite,
-    streamed: StreamedValue,
-    leave: () => void,
+  /** Proposes the operations when they are ready; resolves when the log has answered. */
+  async #propose(
+    queued: QueuedWrite,
+    ready: Promise<readonly WriteOperation[]>,
+    drafts: readonly BlobDraft[],
+    check?: WriteCheck,
   ): Promise<void> {
-    for (let later = streamed.decided(); later !== null; later = streamed.decided()) await later;
-    if (streamed.isReplaced) {
-      this.#abandon(ready.drafts);
-      return;
-    }
-    const written = this.#inOrder([key], leave, async (before) => {
-      await before;
-      return ready;
-    });
-    this.#streamed.written([key], written, streamed);
-    await written;
-  }
-
-  /** Proposes a write after the earlier ones of its keys, which `prepare` has to await. */
-  async #inOrder(
-    keys: readonly Uint8Array[],
-    leave: () => void,
-    prepare: (before: Promise<unknown> | null) => Promise<ReadyWrite>,
-  ): Promise<void> {
-    const before = this.#order.before(keys);
-    const end = this.#order.enter(keys, before);
-    let answered: Promise<void>;
-    try {
-      const ready = await prepare(before);
-      answered = this.#propose(ready);
-    } finally {
-      end();
-      leave();
-    }
-    await answered;
-  }
-
-  /** Proposes before it returns; resolves when the log has answered. */
-  async #propose({ operations, drafts, check }: ReadyWrite): Promise<void> {
-    if (operations.length === 0) return;
-    const { rejected } = this.#deps;
     let written: Promise<void>;
     try {
-      written = this.#toLog(operations, check);
+      const operations = await ready;
+      written = this.order.reporting(() => this.#toLog(operations, check));
     } catch (error) {
       this.#abandon(drafts);
-      rejected(error);
       throw error;
     }
+    queued.release();
     await this.#settle(drafts, written);
   }
 
@@ -441,15 +280,6 @@ export class ValueWriter {
   #abandon(drafts: readonly BlobDraft[]): void {
     for (const draft of drafts) this.#deps.blobs.settle(draft, 'abandoned');
   }
-
-  #reporting<T>(work: () => T): T {
-    try {
-      return work();
-    } catch (error) {
-      this.#deps.rejected(error);
-      throw error;
-    }
-  }
 }
 
 /** Stands for the manifest of a value that is not durable yet. */
@@ -463,11 +293,15 @@ const unknownOutcomes: ReadonlySet<string> = new Set([
   'THEMIS_STATE_CORRUPT',
 ]);
 
-/** The type and value of the operation; adds the value's draft, if any, to `drafts`. */
-function named(written: WrittenValue, drafts: BlobDraft[]) {
-  if ('inline' in written) return { type: 'put', value: written.inline } as const;
-  drafts.push(written);
-  return { type: 'blob', value: written.manifest } as const;
+/** Puts the manifest of a staged value, or its bytes, in place of `noManifest`. */
+function withValue(operation: WriteOperation, staged: WrittenValue | null): WriteOperation {
+  if (staged === null) return operation;
+  if ('inline' in staged) return { ...operation, type: 'put', value: staged.inline };
+  return { ...operation, type: 'blob', value: staged.manifest };
+}
+
+function draftsOf(values: readonly (WrittenValue | null)[]): BlobDraft[] {
+  return values.flatMap((value) => (value === null || 'inline' in value ? [] : [value]));
 }
 
 function mayBeWritten(code: ErrorCode): boolean {

@@ -68,6 +68,10 @@ export async function inFittingBatches<T>(
   }
 }
 
+export function keysOf(operations: readonly WriteOperation[]): Uint8Array[] {
+  return operations.map(({ key }) => key);
+}
+
 /** Bytes of the keys and values. */
 export function payloadBytes(operations: readonly WriteOperation[]): number {
   let bytes = 0;

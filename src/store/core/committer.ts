@@ -165,9 +165,9 @@ export class Committer {
     return this.#open.size + this.#ahead.size + this.#waiting.size + this.#parked.size;
   }
 
-  /** Whether a write is not proposed yet. */
-  get hasWaiting(): boolean {
-    return this.#waitingBytes > 0;
+  /** Transactions see proposed writes, so this waits for the writes that have no room yet. */
+  flush(): Promise<void> | null {
+    return this.#waitingBytes > 0 ? this.writeAt(() => []) : null;
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {

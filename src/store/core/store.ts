@@ -52,6 +52,9 @@ import {
   logsOfOne,
   neverSurveyed,
   notFound,
+  type OrderedWrites,
+  type StreamExpiry,
+  type WriteHooks,
   type SnapshotLeases,
   type StoreSpace,
   type StoreStatus,
@@ -193,39 +196,35 @@ export class Store {
     };
   }
 
-  put(key: Uint8Array, value: Uint8Array): Promise<void> {
+  get order(): OrderedWrites {
+    return this.#deps.writer.order;
+  }
+
+  put(key: Uint8Array, value: Uint8Array, hooks?: WriteHooks): Promise<void> {
     this.#count.put.inc();
     try {
-      return this.#deps.writer.put(key, value);
+      return this.#deps.writer.put(key, value, hooks);
     } catch (error) {
       throw this.#counted(error);
     }
   }
 
-  delete(key: Uint8Array): Promise<void> {
+  delete(key: Uint8Array, hooks?: WriteHooks): Promise<void> {
     this.#count.delete.inc();
     try {
-      return this.#deps.writer.delete(key);
+      return this.#deps.writer.delete(key, hooks);
     } catch (error) {
       throw this.#counted(error);
     }
   }
 
-  write(operations: readonly WriteOperation[]): Promise<void> {
+  write(operations: readonly WriteOperation[], hooks?: WriteHooks): Promise<void> {
     this.#count.batch.inc();
     try {
-      return this.#deps.writer.write(operations);
+      return this.#deps.writer.write(operations, hooks);
     } catch (error) {
       throw this.#counted(error);
     }
-  }
-
-  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
-    return this.#deps.writer.afterWrites(keys, async () => {
-      // Transactions see proposed writes, but not those that wait for room in the log.
-      if (this.#committer.hasWaiting) await this.mark();
-      await write();
-    });
   }
 
   /**
@@ -260,9 +259,9 @@ export class Store {
    * Deletes up to `limit` keys that a range has at the call, in bounded batches. Each batch is
    * atomic, the whole is not. Later writes are kept.
    */
-  clear(range: KeyRange, limit: number, version?: number): Promise<void> {
+  clear(range: KeyRange, limit: number, version?: number, beforeSend?: () => void): Promise<void> {
     this.#count.clear.inc();
-    return this.#deps.writer.clear(range, { limit, snapshot: version }, (marked) => {
+    return this.order.clear({ range, limit, snapshot: version, beforeSend }, (marked) => {
       const clear = async (): Promise<number> => {
         const marking = this.mark();
         // The committer keeps later writes after the mark. A limit must not count their keys.
@@ -345,7 +344,7 @@ export class Store {
     return isInline(value) ? value : undefined;
   }
 
-  putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
+  putStream(key: Uint8Array, source: StreamSource, expiresMs?: StreamExpiry): Promise<void> {
     this.#count.put.inc();
     return this.#deps.writer.putStream(key, source, expiresMs, this);
   }

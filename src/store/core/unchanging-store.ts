@@ -4,7 +4,8 @@
  */
 
 import { type Attempt, unfinishedOver } from '../../protocols/transaction/index.js';
-import type { BlobSource, PublicStore } from '../contract/index.js';
+import { nodeTimers } from '../../runtime/io/index.js';
+import { type BlobSource, OrderedWrites, type PublicStore } from '../contract/index.js';
 import { readOnlyError } from './backend/read-only-backend.js';
 
 async function refuse(): Promise<never> {
@@ -14,10 +15,10 @@ async function refuse(): Promise<never> {
 export function unchangingStore(store: PublicStore): PublicStore {
   const { transactions, unfinished = unfinishedOver(async () => new Map()) } = store;
   return {
+    order: new OrderedWrites({ timers: nodeTimers(), flush: refuse }),
     put: refuse,
     delete: refuse,
     write: refuse,
-    afterWrites: refuse,
     clear: refuse,
     putStream: refuse,
     takeSnapshot: refuse,

@@ -32,9 +32,9 @@ test('a write of a locked key holds up later writes of its keys, and no others',
     waiting.push(write('third', put('joined', '3')));
     await write('free again', put('free', '2'));
     await other.put(bytes('elsewhere'), bytes('1'));
-    await client.afterWrites([bytes('free')], async () => undefined);
+    await client.order.writeIf({ operations: [put('free', '')] }, async () => undefined);
     assert.equal(answered, ['free', 'free again']);
-    const ordered = client.afterWrites([bytes('joined')], async () => void answered.push('after'));
+    const ordered = client.order.writeIf({ operations: [put('joined', '')] }, async () => void answered.push('after'));
     await calls.finishAll([{ transaction: 't', isCommitted: false }]);
     await Promise.all([...waiting, ordered]);
     assert.equal(answered.slice(2), ['first', 'second', 'third', 'after']);

@@ -1,6 +1,6 @@
 /**
  * Calls of one handle that are not awaited act like the same calls on a map, one after the other,
- * in every form of the store. fast-check prints the seed of a failure.
+ * in every form of the store, or in the one that an argument names. fast-check prints the seed.
  */
 // real-time: clusters in memory elect their leaders by the real clock
 import fc from 'fast-check';
@@ -223,7 +223,10 @@ const forms: Record<string, () => Promise<Form>> = {
   },
 };
 
+const [, , only] = process.argv;
+
 for (const [name, open] of Object.entries(forms)) {
+  if (only !== undefined && name !== only) continue;
   test(`${name}: calls that overlap act in their order`, async () => {
     const { store, largeBytes, owner } = await open();
     const db = await opened(new RemoteThemis(name, {}, async () => store));

@@ -1,12 +1,9 @@
 /** A transaction or a conditional write that never ends does not keep its database open. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { checkedWrite } from '../../../src/api/level/index.js';
-import { drainStalledMs, OrderedWrites } from '../../../src/api/level/ordered-writes.js';
 import { RunningCalls } from '../../../src/api/level/running-calls.js';
-import { noSignal } from '../../../src/api/level/signals.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import type { PublicStore } from '../../../src/store/contract/index.js';
+import { drainStalledMs, OrderedWrites } from '../../../src/store/contract/ordered-writes.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 test('a callback that waits for the close delays it by closeStalledMs', async () => {
@@ -27,15 +24,11 @@ test('a callback that waits for the close delays it by closeStalledMs', async ()
 
 test('a conditional write without an answer delays the close by drainStalledMs', async () => {
   const clock = new ManualClock();
-  const stalled: Pick<PublicStore, 'afterWrites'> = {
-    afterWrites: () => new Promise(() => undefined),
-  };
-  const writes = new OrderedWrites(stalled as PublicStore, memoryTimers(clock));
-  const key = Buffer.from('key');
-  const write = checkedWrite([{ type: 'del', key, ifAbsent: true }], clock);
-  void writes.writeIf(write, noSignal, (own) => own);
+  const writes = new OrderedWrites({ timers: memoryTimers(clock), flush: () => null });
+  const operations = [{ type: 'del', key: Buffer.from('key') }] as const;
+  void writes.writeIf({ operations }, () => new Promise(() => undefined));
   let isDrained = false;
-  void writes.drain().then(() => {
+  void writes.drain().then(() => writes.whenSent()).then(() => {
     isDrained = true;
   });
   for (const ms of [drainStalledMs - 1, 1]) {

@@ -5,21 +5,25 @@ import { ReadOrder } from '../../../src/cluster/router/read-order.js';
 import type { Attempt } from '../../../src/protocols/transaction/index.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import { type Latch, OrderedWrites } from '../../../src/store/contract/index.js';
+import type { LatchScope } from '../../../src/store/contract/latches.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 const [a, b] = [Buffer.from('a'), Buffer.from('b')];
 
 function setUp() {
   const clock = new ManualClock();
-  const held = new Set<object>();
-  const order = new ReadOrder({
-    timers: memoryTimers(clock),
-    silent: { areElsewhere: async () => false },
-    holdWrites: (keys) => {
-      held.add(keys);
-      return () => held.delete(keys);
-    },
-  });
+  const timers = memoryTimers(clock);
+  const writes = new OrderedWrites({ timers, flush: () => null });
+  const silent = { areElsewhere: async () => false };
+  const order = new ReadOrder({ timers, silent, order: writes, latchesReads: true });
+  const latches: Latch[] = [];
+  const write = (scope: LatchScope) => void latches.push(writes.latches.acquire('write', scope));
+  /** The number of writes that wait. */
+  const held = (): number => {
+    for (const latch of latches) if (latch.isGranted) latch.release();
+    return latches.filter(({ isGranted }) => !isGranted).length;
+  };
   /** The result answers the read, and resolves with its outcome. */
   const read = (keys: Buffer[]) => {
     let answer: (value: string) => void = () => undefined;
@@ -32,28 +36,28 @@ function setUp() {
       return outcome;
     };
   };
-  return { clock, held, order, read };
+  return { clock, held, order, read, write };
 }
 
 test('a write waits for the earlier reads of its key only', async () => {
-  const { held, order, read } = setUp();
+  const { held, read, write } = setUp();
   const [first, second] = [read([a]), read([a])];
-  order.write([b]);
-  order.write({ gt: a });
-  assert.is(held.size, 0);
-  order.write({ gte: a });
+  write([b]);
+  write({ gt: a });
+  assert.is(held(), 0);
+  write({ gte: a });
   const later = read([a]);
   await second();
-  assert.is(held.size, 1);
+  assert.is(held(), 1);
   await first();
-  assert.is(held.size, 0);
+  assert.is(held(), 0);
   await later();
-  order.write([a]);
-  assert.is(held.size, 0);
+  write([a]);
+  assert.is(held(), 0);
 });
 
 test('a transaction waits for earlier reads of the keys that it writes', async () => {
-  const { order, read } = setUp();
+  const { order, read, write } = setUp();
   const committed: string[] = [];
   const begin = (name: string, key: Buffer) => {
     const commit = async () => void committed.push(name);
@@ -64,7 +68,7 @@ test('a transaction waits for earlier reads of the keys that it writes', async (
   const earlier = begin('earlier', a);
   const answer = read([a]);
   const [same, other] = [begin('same key', a), begin('other key', b)];
-  order.write([a]);
+  write([a]);
   const commits = [same(), other(), earlier()];
   assert.equal(committed, ['other key', 'earlier']);
   await Promise.all([answer(), ...commits]);
@@ -72,21 +76,21 @@ test('a transaction waits for earlier reads of the keys that it writes', async (
 });
 
 test('writes overtake a read that takes too long; one of several shards fails then', async () => {
-  const { clock, held, order, read } = setUp();
+  const { clock, held, read, write } = setUp();
   const [one, several, unwritten] = [read([a]), read([a, b]), read([b, b])];
-  order.write([a]);
+  write([a]);
   clock.advance(limits.readOrderMs);
-  assert.is(held.size, 0);
+  assert.is(held(), 0);
   const outcomes = await Promise.all([one(), several(), unwritten()]);
   assert.equal(outcomes, ['read', 'THEMIS_UNAVAILABLE', 'read']);
 });
 
 test('a late cut fails only if a key of its range was written meanwhile', async () => {
-  const { clock, order } = setUp();
+  const { clock, order, write } = setUp();
   const [ofA, ofB, ofC] = [a, b, Buffer.from('c')].map((key) =>
     order.forCut({ gte: key, lte: key }),
   );
-  order.write([a]);
+  write([a]);
   clock.advance(limits.readOrderMs);
   const work = order.afterReads({ run: async () => undefined, commit: async () => undefined });
   const attempt: Pick<Attempt, 'operations'> = { operations: [{ type: 'del', key: b }] };

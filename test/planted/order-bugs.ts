@@ -1,0 +1,24 @@
+/** Bugs in the order of the calls of one handle. */
+import type { PlantedBug } from './run-planted.js';
+
+const file = 'src/store/contract/latches.js';
+
+export const orderBugs: readonly PlantedBug[] = [
+  {
+    name: 'latches: a write does not wait for the latch of a range',
+    file,
+    find: 'if (scanned.size === 0)',
+    replace: 'if (true)',
+    test: 'test/api/level/call-order.test.js',
+    filter: 'plain',
+    expects: 'plain: calls that overlap act in their order',
+  },
+  {
+    name: 'latches: a write that fails early lets later ones pass',
+    file,
+    find: 'if (!this.isGranted) {',
+    replace: 'if (false) {',
+    test: 'test/store/contract/latches.test.js',
+    expects: 'a write is granted when no earlier read or write of its keys is left',
+  },
+];
