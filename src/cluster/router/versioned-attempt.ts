@@ -10,8 +10,7 @@
 import { shownVersion } from '../../protocols/metadata/index.js';
 import {
   type AttemptDeps,
-  endedError,
-  firstExpiry,
+  AttemptShell,
   isRefused,
   type KeySpan,
   keyOf,
@@ -21,11 +20,8 @@ import {
   type RunningAttempt,
   type ShardCommits,
   spanOf,
-  TransactionCursor,
   type TransactionOperation,
   type ValueRead,
-  WriteSet,
-  withWritten,
   writeConflict,
   writesByShard,
   writtenKeys,
@@ -67,12 +63,11 @@ const versionsAtOnce = 128;
 const nothingRead = { keys: [], ranges: [], tracked: null } as const;
 const noKeys: Reads = { keys: [], spans: [] };
 
-export class VersionedAttempt implements RunningAttempt {
+export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   readonly unlocked = null;
   readonly #shards: RemoteShards;
   readonly #deps: AttemptDeps;
   readonly #isSerializable: boolean;
-  readonly #writes = new WriteSet();
   readonly #known = new Map<string, ValueRead>();
   readonly #ledgers = new Map<number, ShardLedger>();
   /** Under snapshot isolation no read may be in flight while the shards confirm the others. */
@@ -82,53 +77,30 @@ export class VersionedAttempt implements RunningAttempt {
   /** Versions that open cursors read. */
   readonly #held = new Set<HeldShard>();
   #hasHeld = false;
-  readonly #cursors = new Set<StoreCursor>();
-  #committed: readonly TransactionOperation[] = [];
-  /** When values that were read expire, by the names of their keys; null for none. */
-  #expiries: Map<string, number> | null = null;
-  /** The earliest of those times. */
-  #expiresMs = Number.POSITIVE_INFINITY;
-  /** The same for each cursor, and under null for the reads of keys. */
+  /** The earliest expiry that each cursor has read; under null, that of the reads of keys. */
   readonly #expiresMsBy = new Map<StoreCursor | null, number>();
   /** The latest time at which a key was found absent. */
   #absentMs = 0;
-  #ended: (() => ThemisError) | null = null;
-  #isCommitting = false;
-  conflict: ThemisError | null = null;
 
   constructor(shards: RemoteShards, deps: AttemptDeps) {
+    super();
     this.#shards = shards;
     this.#deps = deps;
     this.#isSerializable = deps.protocol.isolation === 'serializable';
   }
 
-  get isOpen(): boolean {
-    return this.#ended === null && !this.#isCommitting;
-  }
-
-  get operations(): TransactionOperation[] {
-    return this.#writes.operations();
-  }
-
   touched(): Map<number, Reads> {
-    const names = [...this.#writes.names(), ...this.#committed.map(({ key }) => nameOf(key))];
-    const written = groupBy(names, (name) => this.#shards.shardOf(keyOf(name)));
-    return withWritten(this.#ledgers.values(), written);
-  }
-
-  async get(key: Uint8Array): Promise<Buffer | undefined> {
-    const [value] = await this.getMany([key]);
-    return value;
+    return this.withWritten(this.#ledgers.values(), this.#shards);
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    this.#checkCallback();
+    this.checkCallback();
     const names = keys.map(nameOf);
-    const own = names.map((name) => this.#writes.get(name));
+    const own = names.map((name) => this.writes.get(name));
     const unknown = names.filter((name, at) => own[at] === undefined && !this.#known.has(name));
     if (unknown.length > 0) await this.#fetch({ keys: this.#byShard(unknown.map(keyOf)) });
     // Another read may have fetched the values, and still wait for their confirmation.
-    else if (!this.#isSerializable) await this.#fetches.take(async () => this.#checkOpen());
+    else if (!this.#isSerializable) await this.#fetches.take(async () => this.checkOpen());
     return names.map((name, at) => {
       if (own[at] !== undefined) return own[at] ?? undefined;
       const { value } = must(this.#known.get(name), 'it was read');
@@ -137,7 +109,7 @@ export class VersionedAttempt implements RunningAttempt {
   }
 
   async versionOf(key: Uint8Array): Promise<number> {
-    this.#checkCallback();
+    this.checkCallback();
     const name = nameOf(key);
     const known = this.#known.get(name);
     if (known === undefined || (known.value !== undefined && known.version === 0)) {
@@ -147,34 +119,23 @@ export class VersionedAttempt implements RunningAttempt {
     return shownVersion(this.#shards.shardOf(key), version);
   }
 
-  expiryOf(key: Uint8Array): number | undefined {
-    const name = nameOf(key);
-    if (this.#writes.get(name) !== undefined) return this.#writes.expiryOf(name);
-    return this.#known.get(name)?.expiresMs || undefined;
-  }
-
   iterate(range: KeyRange): StoreCursor {
-    this.#checkCallback();
+    this.checkCallback();
     const shards = this.#shards.shardsOf(range);
     const ledgers = () => shards.map((shard) => must(this.#ledgers.get(shard), 'it was opened'));
     let unchecked: KeySpan[] = [];
-    const cursor = new TransactionCursor({
-      checkOpen: () => this.#checkCallback(),
+    const cursor = this.cursorOver(range, {
       open: () => this.#orConflict(this.#openCursor(shards, range)),
-      range,
-      own: this.#writes.cursor(range),
       track: (span) => {
         for (const { spans } of ledgers()) spans.push(span);
       },
       check: (span) => unchecked.push({ ...span }),
-      closed: () => this.#cursors.delete(cursor),
     });
-    this.#cursors.add(cursor);
     // The cursor reads a later version than the keys before it, so each page is validated.
     return readBy(cursor, async (count) => {
       const entries = await this.#orConflict(cursor.nextv(count));
       for (const [key, , expiresMs = 0] of entries) {
-        if (expiresMs > 0) this.#noteExpiry(nameOf(key), expiresMs, cursor);
+        if (expiresMs > 0) this.#noteExpiryBy(nameOf(key), expiresMs, cursor);
       }
       const spans = unchecked;
       unchecked = [];
@@ -185,25 +146,14 @@ export class VersionedAttempt implements RunningAttempt {
     });
   }
 
-  write(operations: readonly TransactionOperation[]): void {
-    this.#checkCallback();
-    for (const operation of operations) this.#writes.add(operation);
-  }
-
-  endCallback(): void {
-    this.#isCommitting = true;
-  }
-
-  end(error = endedError): void {
-    this.#ended ??= error;
-    for (const cursor of this.#cursors) cursor.close().catch(() => undefined); // It reads no more.
-    this.#cursors.clear();
+  override end(error?: () => ThemisError): void {
+    super.end(error);
     this.#release(this.#held);
   }
 
   async commit(operations: readonly TransactionOperation[]): Promise<void> {
-    this.#checkOpen();
-    this.#committed = operations;
+    this.checkOpen();
+    this.committed = operations;
     if (operations.length === 0) return this.#commitReads();
     const written = writesByShard(operations, this.#shards);
     const shards = [...written.keys()].sort((a, b) => a - b);
@@ -212,7 +162,7 @@ export class VersionedAttempt implements RunningAttempt {
     for (const { number, isEmpty } of this.#isSerializable ? this.#ledgers.values() : []) {
       if (!isEmpty && !written.has(number)) shards.push(number);
     }
-    const expiresMs = this.#commitBeforeMs(operations);
+    const expiresMs = this.commitBeforeMs(this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)]);
     const parts = shards.map((shard) => {
       const own = written.get(shard) ?? [];
       const guarded = this.#isSerializable ? undefined : writtenKeys(own);
@@ -223,7 +173,7 @@ export class VersionedAttempt implements RunningAttempt {
     try {
       await this.#shards.commit({ protocol: protocol.name, parts }, proposed);
     } catch (error) {
-      if (isRefused(error)) this.conflict = error;
+      if (isRefused(error)) this.conflicted(error);
       throw error;
     }
   }
@@ -248,13 +198,13 @@ export class VersionedAttempt implements RunningAttempt {
       const shard = await this.#shards.hold(number);
       this.#held.add(shard);
       this.#hasHeld = true;
-      if (this.#ended !== null) this.end();
-      this.#checkOpen();
+      if (this.hasEnded) this.end();
+      this.checkOpen();
       this.#ledgers.get(number)?.held(await shard.held);
       return shard;
     });
     const held = await Promise.all(opened);
-    this.#checkOpen();
+    this.checkOpen();
     const cursors = held.map((shard) => shard.iterate(range));
     const merged = new MergedCursor(cursors, range.reverse === true);
     return {
@@ -310,7 +260,7 @@ export class VersionedAttempt implements RunningAttempt {
       if (!ledger.add(keys, names, read)) throw writeConflict();
       for (const [at, name] of names.entries()) {
         const value = must(read.values[at], 'each key has an answer');
-        if (value.expiresMs > 0) this.#noteExpiry(name, value.expiresMs, null);
+        if (value.expiresMs > 0) this.#noteExpiryBy(name, value.expiresMs, null);
         if (value.value === undefined) this.#absentMs = Math.max(this.#absentMs, read.wallMs);
         const known = this.#known.get(name);
         if (known === undefined) this.#known.set(name, value);
@@ -324,12 +274,12 @@ export class VersionedAttempt implements RunningAttempt {
     try {
       await Promise.all(reads);
       // An absent key may have expired together with a value that was read before that time.
-      if (this.#absentMs >= this.#expiresMs) throw writeConflict();
+      if (this.#absentMs >= this.firstExpiryMs) throw writeConflict();
     } catch (error) {
-      if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflict ??= error;
+      if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflicted(error);
       throw error;
     }
-    this.#checkOpen();
+    this.checkOpen();
   }
 
   /** Rejects with a conflict unless the leaders confirm that `reads`, or all, are unchanged. */
@@ -346,7 +296,7 @@ export class VersionedAttempt implements RunningAttempt {
     try {
       await Promise.all(checks);
     } catch (error) {
-      if (isRefused(error)) this.conflict ??= error;
+      if (isRefused(error)) this.conflicted(error);
       throw error;
     }
   }
@@ -356,19 +306,16 @@ export class VersionedAttempt implements RunningAttempt {
     try {
       return await work;
     } catch (error) {
-      this.#checkOpen();
+      this.checkOpen();
       if (!isLeaderLost(error) || !this.#hasHeld) throw error;
       const message = 'A node was lost that the transaction reads; it has to run again.';
-      this.conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, error);
-      throw this.conflict;
+      throw this.conflicted(new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, error));
     }
   }
 
-  #noteExpiry(name: string, expiresMs: number, by: StoreCursor | null): void {
+  #noteExpiryBy(name: string, expiresMs: number, by: StoreCursor | null): void {
     this.#expiresMsBy.set(by, Math.min(this.#expiresMsBy.get(by) ?? expiresMs, expiresMs));
-    this.#expiries ??= new Map();
-    this.#expiries.set(name, expiresMs);
-    this.#expiresMs = Math.min(this.#expiresMs, expiresMs);
+    this.noteExpiry(name, expiresMs);
   }
 
   /** Its own entries do not count, or no scan of many short-lived values would end. */
@@ -378,25 +325,8 @@ export class VersionedAttempt implements RunningAttempt {
     return first;
   }
 
-  /** Every shard validates before this time, so all locks are held before a value expires. */
-  #commitBeforeMs(operations: readonly TransactionOperation[]): number | undefined {
-    if (this.#expiries === null) return undefined;
-    const guarded = this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)];
-    return firstExpiry(this.#expiries, guarded);
-  }
-
   #byShard(keys: readonly Uint8Array[]): Map<number, Uint8Array[]> {
     return groupBy(keys, (key) => this.#shards.shardOf(key));
-  }
-
-  #checkCallback(): void {
-    this.#checkOpen();
-    if (this.#isCommitting) throw endedError();
-  }
-
-  #checkOpen(): void {
-    if (this.#ended !== null) throw this.#ended();
-    if (this.conflict !== null) throw this.conflict;
   }
 }
 

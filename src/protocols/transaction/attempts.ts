@@ -59,19 +59,6 @@ export function writesByShard<T extends { readonly key: Uint8Array }>(
   });
 }
 
-/** Adds the written keys to those that were read, by shard. */
-export function withWritten(
-  read: Iterable<Reads & { readonly number: number }>,
-  written: ReadonlyMap<number, readonly string[]>,
-): Map<number, Reads> {
-  const touched = new Map<number, Reads>();
-  for (const [shard, keys] of written) touched.set(shard, { keys, spans: [] });
-  for (const { number, keys, spans } of read) {
-    touched.set(number, { keys: [...keys, ...(written.get(number) ?? [])], spans });
-  }
-  return touched;
-}
-
 export function writeConflict(cause?: unknown): ThemisError {
   const message = 'A concurrent write conflicted; the transaction has to run again.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);

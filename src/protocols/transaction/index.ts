@@ -31,7 +31,6 @@ export {
   type AttemptDeps,
   type Attempts,
   type RunningAttempt,
-  withWritten,
   writeConflict,
   writesByShard,
   writtenKeys,
@@ -69,7 +68,6 @@ export {
   defineTransactionMetrics,
   type TransactionMeter,
 } from './common/metrics.js';
-export { firstExpiry } from './common/read-expiries.js';
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
 export { recordKeys } from './common/record.js';
 export {
@@ -110,7 +108,8 @@ export type {
 } from './participant/shard-commits.js';
 export { namesOf, trackedRead, whileUnchanged } from './remote-reads.js';
 export { ResultGroups } from './result-groups.js';
-export { endedError, TransactionAttempt } from './transaction-attempt.js';
+export { AttemptShell, endedError } from './attempt-shell.js';
+export { TransactionAttempt } from './transaction-attempt.js';
 export { TransactionCursor } from './transaction-cursor.js';
 export { TransactionRunner } from './transaction-runner.js';
 export type { TransactionShard, TransactionShards } from './transaction-shard.js';

@@ -13,21 +13,19 @@ import { far, type KeyRange, type StoreCursor } from '../../storage/state/index.
 import {
   type AttemptDeps,
   type RunningAttempt,
-  withWritten,
   writeConflict,
   writesByShard,
   writtenKeys,
 } from './attempts.js';
 import { isRefused } from './common/cross-shard-commit.js';
-import { keyOf, nameOf } from './common/key-span.js';
-import { firstExpiry } from './common/read-expiries.js';
+import { nameOf } from './common/key-span.js';
+import { AttemptShell } from './attempt-shell.js';
 import type { Reads } from './common/recent-writes.js';
 import { LocalPart } from './local-part.js';
 import { MergedCursor } from './merged-cursor.js';
 import { ShardReads } from './shard-reads.js';
-import { TransactionCursor } from './transaction-cursor.js';
 import type { TransactionShard, TransactionShards } from './transaction-shard.js';
-import { type TransactionOperation, WriteSet } from './write-set.js';
+import type { TransactionOperation } from './write-set.js';
 
 /** Memory of a key or a range that was read, beside its bytes. */
 const trackedReadBytes = 96;
@@ -35,50 +33,26 @@ const trackedReadBytes = 96;
 /** The shard number in a store with one shard. */
 const onlyShard = 0;
 
-/** The callback may use the attempt only while it is open. */
-type AttemptState =
-  | { readonly kind: 'open' }
-  | { readonly kind: 'committing' }
-  | { readonly kind: 'ended'; readonly error: () => ThemisError };
-
-export class TransactionAttempt implements RunningAttempt {
+export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   readonly #shards: TransactionShards;
   readonly #deps: AttemptDeps;
   #readBytes = 0;
-  /** When values that were read expire, by the names of their keys; null for none. */
-  #expiries: Map<string, number> | null = null;
-  /** The earliest of those times. */
-  #expiresMs = Number.POSITIVE_INFINITY;
-  /** The earliest of those that the commit guards: every shard validates before it. */
+  /** See `commitBeforeMs`. */
   #commitBeforeMs: number | undefined;
-  /** When the callback last began at a shard: the time by which values expire. */
+  /** Values count as expired by this time: when the callback last began to read a shard. */
   #wallMs = 0;
-  readonly #writes = new WriteSet();
-  #cursors: Set<StoreCursor> | null = null;
-  #conflict: ThemisError | null = null;
   /** Resolves when the conflicting locks are released. */
   #unlocked: Promise<unknown> | null = null;
-  #state: AttemptState = { kind: 'open' };
   #beginning: Map<number, Promise<ShardReads>> | null = null;
-  /** Shards that were touched, each as it was then. */
+  /** The shards that the attempt has touched, each at the version of its first use. */
   readonly #begun: ShardReads[] = [];
-  /** Those of `commit`. */
-  #committed: readonly TransactionOperation[] = [];
 
   constructor(shards: TransactionShards, options: AttemptDeps) {
+    super();
     this.#shards = shards;
     this.#deps = options;
     // Otherwise a shard that is named late finds the earlier reads changed in every attempt.
     if (!this.#isSerializable) for (const shard of options.shardsBefore) this.#beginEarly(shard);
-  }
-
-  get isOpen(): boolean {
-    return this.#state.kind === 'open';
-  }
-
-  /** Why the callback has to run again, or null. */
-  get conflict(): ThemisError | null {
-    return this.#conflict;
   }
 
   /** Resolves when a retry would not meet the same locks; null when it can start at once. */
@@ -87,26 +61,13 @@ export class TransactionAttempt implements RunningAttempt {
   }
 
   touched(): Map<number, Reads> {
-    const names = [...this.#writes.names(), ...this.#committed.map(({ key }) => nameOf(key))];
-    return withWritten(
-      this.#begun,
-      groupBy(names, (name) => this.#shards.shardOf(keyOf(name))),
-    );
-  }
-
-  get operations(): TransactionOperation[] {
-    return this.#writes.operations();
-  }
-
-  async get(key: Uint8Array): Promise<Buffer | undefined> {
-    const [value] = await this.getMany([key]);
-    return value;
+    return this.withWritten(this.#begun, this.#shards);
   }
 
   getNear(key: Uint8Array): Buffer | undefined | typeof far {
-    this.#checkCallback();
+    this.checkCallback();
     const name = nameOf(key);
-    const own = this.#writes.get(name);
+    const own = this.writes.get(name);
     if (own !== undefined) return own ?? undefined;
     const begun = this.#begin(this.#shards.shardOf(key));
     if (begun instanceof Promise) return far;
@@ -118,9 +79,9 @@ export class TransactionAttempt implements RunningAttempt {
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    this.#checkCallback();
+    this.checkCallback();
     const names = keys.map(nameOf);
-    const values = names.map((name) => this.#writes.get(name));
+    const values = names.map((name) => this.writes.get(name));
     const missing = [...keys.keys()].filter((at) => values[at] === undefined);
     const byShard = groupBy(missing, (at) => this.#shards.shardOf(keys[at] as Uint8Array));
     const reads = Array.from(byShard, async ([shard, places]) => {
@@ -134,7 +95,7 @@ export class TransactionAttempt implements RunningAttempt {
 
   /** Version of the stored value, 0 for none; this transaction's own writes have none yet. */
   async versionOf(key: Uint8Array): Promise<number> {
-    this.#checkCallback();
+    this.checkCallback();
     const name = nameOf(key);
     const begun = await this.#begin(this.#shards.shardOf(key));
     this.#track(begun, name);
@@ -143,21 +104,13 @@ export class TransactionAttempt implements RunningAttempt {
     return version;
   }
 
-  /** Expiry of the value last read or written; undefined for never. */
-  expiryOf(key: Uint8Array): number | undefined {
-    const name = nameOf(key);
-    const isWritten = this.#writes.get(name) !== undefined;
-    return isWritten ? this.#writes.expiryOf(name) : this.#expiries?.get(name);
-  }
-
   /** Entries as of this call, including the transaction's own writes. */
   iterate(range: KeyRange): StoreCursor {
-    this.#checkCallback();
+    this.checkCallback();
     const shard = this.#shards.shardOfRange(range);
     const numbers = shard === null ? this.#several.all() : [shard];
     let begun: readonly ShardReads[] = [];
-    const cursor = new TransactionCursor({
-      checkOpen: () => this.#checkCallback(),
+    return this.cursorOver(range, {
       open: async () => {
         begun = await Promise.all(numbers.map((number) => this.#begin(number)));
         await this.#read(() => Promise.all(begun.map((reads) => reads.whenCommitted())));
@@ -166,8 +119,6 @@ export class TransactionAttempt implements RunningAttempt {
         const isOne = cursors.length === 1 && only !== undefined;
         return isOne ? only : new MergedCursor(cursors, range.reverse === true);
       },
-      range,
-      own: this.#writes.cursor(range),
       track: (span) => {
         for (const { spans } of begun) spans.push(span);
         this.#addRead(span.low.length + (span.high?.length ?? 0));
@@ -175,20 +126,7 @@ export class TransactionAttempt implements RunningAttempt {
       check: (span) => {
         for (const reads of begun) this.#checkUnchanged(reads, { keys: [], spans: [span] });
       },
-      closed: () => this.#cursors?.delete(cursor),
     });
-    this.#cursors ??= new Set();
-    this.#cursors.add(cursor);
-    return cursor;
-  }
-
-  write(operations: readonly TransactionOperation[]): void {
-    this.#checkCallback();
-    for (const operation of operations) this.#writes.add(operation);
-  }
-
-  endCallback(): void {
-    if (this.#state.kind === 'open') this.#state = { kind: 'committing' };
   }
 
   /**
@@ -196,11 +134,11 @@ export class TransactionAttempt implements RunningAttempt {
    * the log, or one in each shard, if nothing that was read has changed.
    */
   commit(operations: readonly TransactionOperation[]): Promise<void> {
-    this.#checkOpen();
-    this.#committed = operations;
-    if (this.#expiries !== null && operations.length > 0) {
+    this.checkOpen();
+    this.committed = operations;
+    if (Number.isFinite(this.firstExpiryMs) && operations.length > 0) {
       const guarded = this.#isSerializable ? this.#begun : [writtenKeys(operations)];
-      this.#commitBeforeMs = firstExpiry(this.#expiries, guarded);
+      this.#commitBeforeMs = this.commitBeforeMs(guarded);
     }
     return this.#shards.several === undefined && operations.length > 0
       ? this.#commitWithin(onlyShard, operations)
@@ -225,11 +163,8 @@ export class TransactionAttempt implements RunningAttempt {
     }
   }
 
-  end(error = endedError): void {
-    if (this.#state.kind !== 'ended') this.#state = { kind: 'ended', error };
-    // A pending read gets the error; no other caller waits for the cursor.
-    for (const cursor of this.#cursors ?? []) cursor.close().catch(() => undefined);
-    this.#cursors = null;
+  override end(error?: () => ThemisError): void {
+    super.end(error);
     for (const reads of this.#begun) reads.end();
   }
 
@@ -316,9 +251,7 @@ export class TransactionAttempt implements RunningAttempt {
   readonly #hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
     if (expiresMs === 0) return false;
     if (expiresMs <= this.#wallMs) return true;
-    this.#expiries ??= new Map();
-    this.#expiries.set(nameOf(key), expiresMs);
-    this.#expiresMs = Math.min(this.#expiresMs, expiresMs);
+    this.noteExpiry(nameOf(key), expiresMs);
     return false;
   };
 
@@ -335,7 +268,7 @@ export class TransactionAttempt implements RunningAttempt {
   }
 
   #checkUnchanged(begun: ShardReads, reads: Reads): void {
-    this.#checkOpen();
+    this.checkOpen();
     if (!begun.isUnchanged(reads)) throw this.#conflicted();
   }
 
@@ -394,13 +327,13 @@ export class TransactionAttempt implements RunningAttempt {
   }
 
   #beginAt(number: number, shard: TransactionShard): ShardReads {
-    this.#checkOpen();
+    this.checkOpen();
     // Keeps the reads of all shards consistent with this moment.
     if (this.#begun.length > 0) this.#checkTogether(this.#begun);
     if (this.isOpen) {
       // This shard may have deleted values that expired together with one that was read.
       this.#wallMs = Math.max(this.#wallMs, shard.wallMs);
-      if (this.#expiresMs <= this.#wallMs) throw this.#conflicted();
+      if (this.firstExpiryMs <= this.#wallMs) throw this.#conflicted();
     }
     assert(this.#begunAt(number) === undefined, 'an attempt reads one version of a shard');
     const reads = new ShardReads(number, shard);
@@ -411,7 +344,7 @@ export class TransactionAttempt implements RunningAttempt {
   async #read<T>(work: () => Promise<T>): Promise<T> {
     try {
       const result = await work();
-      this.#checkOpen();
+      this.checkOpen();
       return result;
     } catch (error) {
       throw this.#asConflict(error);
@@ -433,23 +366,7 @@ export class TransactionAttempt implements RunningAttempt {
     return false;
   }
 
-  #checkCallback(): void {
-    this.#checkOpen();
-    if (this.#state.kind === 'committing') throw endedError();
-  }
-
-  #checkOpen(): void {
-    if (this.#state.kind === 'ended') throw this.#state.error();
-    if (this.#conflict !== null) throw this.#conflict;
-  }
-
   #conflicted(cause?: unknown): ThemisError {
-    this.#conflict ??= writeConflict(cause);
-    return this.#conflict;
+    return this.conflict ?? this.conflicted(writeConflict(cause));
   }
-}
-
-export function endedError(): ThemisError {
-  const message = 'The transaction has ended; use it inside of its callback, and await every call.';
-  return new ThemisError('THEMIS_TRANSACTION_ENDED', message);
 }

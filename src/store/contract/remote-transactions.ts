@@ -51,7 +51,8 @@ export class RemoteTransactions implements Transactions {
         if (!attempt.isSettled) await transaction.abort(number, error);
         else if (attempt.conflict === null) throw error;
       } finally {
-        attempt.end(transaction.failure);
+        const { failure } = transaction;
+        attempt.end(failure === null ? undefined : () => failure);
       }
     }
   }

@@ -1,0 +1,165 @@
+/**
+ * The part of an attempt that does not depend on where its reads are tracked: its state, write set,
+ * cursors and expiries. Subclasses read and commit: at leaders in this process, at leaders behind
+ * connections, or through the process that has the store open.
+ *
+ * Invariants: the state only advances, from open over committing to ended; after a conflict every
+ * call fails, so the callback never sees two versions; an ended attempt has no open cursor.
+ */
+import { groupBy, ThemisError } from '../../runtime/base/index.js';
+import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
+import { isInSpans, joined, keyOf, nameOf } from './common/key-span.js';
+import type { Reads } from './common/recent-writes.js';
+import { TransactionCursor, type TransactionCursorDeps } from './transaction-cursor.js';
+import type { Attempt } from './transactions.js';
+import { type TransactionOperation, WriteSet } from './write-set.js';
+
+/** The callback may use the attempt only while it is open. */
+type AttemptState =
+  | { readonly kind: 'open' | 'committing' }
+  | { readonly kind: 'ended'; readonly error: () => ThemisError };
+
+export abstract class AttemptShell implements Attempt {
+  protected readonly writes = new WriteSet();
+  /** The operations that were given to `commit`. */
+  protected committed: readonly TransactionOperation[] = [];
+  /** The earliest expiry among the values that were read. */
+  protected firstExpiryMs = Number.POSITIVE_INFINITY;
+  #state: AttemptState = { kind: 'open' };
+  #conflict: ThemisError | null = null;
+  #cursors: Set<StoreCursor> | null = null;
+  /** The expiries of the values that were read, by the names of their keys; null for none. */
+  #expiries: Map<string, number> | null = null;
+
+  abstract getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
+  abstract versionOf(key: Uint8Array): Promise<number>;
+  abstract iterate(range: KeyRange): StoreCursor;
+  abstract commit(operations: readonly TransactionOperation[]): Promise<void>;
+
+  get isOpen(): boolean {
+    return this.#state.kind === 'open';
+  }
+
+  /** Why the callback has to run again, or null. */
+  get conflict(): ThemisError | null {
+    return this.#conflict;
+  }
+
+  get operations(): TransactionOperation[] {
+    return this.writes.operations();
+  }
+
+  async get(key: Uint8Array): Promise<Buffer | undefined> {
+    const [value] = await this.getMany([key]);
+    return value;
+  }
+
+  expiryOf(key: Uint8Array): number | undefined {
+    const name = nameOf(key);
+    const isWritten = this.writes.get(name) !== undefined;
+    return isWritten ? this.writes.expiryOf(name) : this.#expiries?.get(name);
+  }
+
+  write(operations: readonly TransactionOperation[]): void {
+    this.checkCallback();
+    for (const operation of operations) this.writes.add(operation);
+  }
+
+  endCallback(): void {
+    if (this.#state.kind === 'open') this.#state = { kind: 'committing' };
+  }
+
+  end(error = endedError): void {
+    if (this.#state.kind !== 'ended') this.#state = { kind: 'ended', error };
+    // A pending read gets the error; no other caller waits for the cursor.
+    for (const cursor of this.#cursors ?? []) cursor.close().catch(() => undefined);
+    this.#cursors = null;
+  }
+
+  protected get hasEnded(): boolean {
+    return this.#state.kind === 'ended';
+  }
+
+  /** Throws unless the callback may still read and write. */
+  protected checkCallback(): void {
+    this.checkOpen();
+    if (this.#state.kind === 'committing') throw endedError();
+  }
+
+  /** Throws after the end, and after a conflict. */
+  protected checkOpen(): void {
+    if (this.#state.kind === 'ended') throw this.#state.error();
+    if (this.#conflict !== null) throw this.#conflict;
+  }
+
+  /** Makes the callback run again. Returns the attempt's first conflict. */
+  protected conflicted(error: ThemisError): ThemisError {
+    this.#conflict ??= error;
+    return this.#conflict;
+  }
+
+  /** Merges the stored entries with the attempt's writes so far. The end closes the cursor. */
+  protected cursorOver(
+    range: KeyRange,
+    { open, track, check }: Pick<TransactionCursorDeps, 'open' | 'track' | 'check'>,
+  ): StoreCursor {
+    const cursor = new TransactionCursor({
+      checkOpen: () => this.checkCallback(),
+      open,
+      range,
+      own: this.writes.cursor(range),
+      track,
+      check,
+      closed: () => this.#cursors?.delete(cursor),
+    });
+    this.#cursors ??= new Set();
+    this.#cursors.add(cursor);
+    return cursor;
+  }
+
+  protected noteExpiry(name: string, expiresMs: number): void {
+    this.#expiries ??= new Map();
+    this.#expiries.set(name, expiresMs);
+    this.firstExpiryMs = Math.min(this.firstExpiryMs, expiresMs);
+  }
+
+  /**
+   * The first expiry among the keys and ranges that the commit guards; undefined for none. An
+   * expiry counts as a write at its time, so every shard must validate the commit before it.
+   */
+  protected commitBeforeMs(guarded: Iterable<Reads>): number | undefined {
+    const expiries = this.#expiries;
+    if (expiries === null) return undefined;
+    let first = Number.POSITIVE_INFINITY;
+    const spans = new Set<Reads['spans'][number]>();
+    for (const reads of guarded) {
+      for (const name of reads.keys) first = Math.min(first, expiries.get(name) ?? first);
+      for (const span of reads.spans) spans.add(span);
+    }
+    if (spans.size > 0) {
+      const disjoint = joined([...spans]);
+      for (const [name, ms] of expiries) if (ms < first && isInSpans(name, disjoint)) first = ms;
+    }
+    return Number.isFinite(first) ? first : undefined;
+  }
+
+  /** Adds the written keys to the reads of each shard. */
+  protected withWritten(
+    read: Iterable<Reads & { readonly number: number }>,
+    shards: { shardOf(key: Uint8Array): number },
+  ): Map<number, Reads> {
+    const names = [...this.writes.names(), ...this.committed.map(({ key }) => nameOf(key))];
+    const written = groupBy(names, (name) => shards.shardOf(keyOf(name)));
+    const touched = new Map<number, Reads>();
+    for (const [shard, keys] of written) touched.set(shard, { keys, spans: [] });
+    for (const { number, keys, spans } of read) {
+      touched.set(number, { keys: [...keys, ...(written.get(number) ?? [])], spans });
+    }
+    return touched;
+  }
+}
+
+export function endedError(): ThemisError {
+  const message = 'The transaction has ended; use it inside of its callback, and await every call.';
+  return new ThemisError('THEMIS_TRANSACTION_ENDED', message);
+}
