@@ -32,7 +32,10 @@ import { soleUpdate, Transaction } from './transaction.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
 
-type TransactionStore = Pick<PublicStore, 'order' | 'transactions' | 'arbitration' | 'expiryClock' | 'calls'>;
+type TransactionStore = Pick<
+  PublicStore,
+  'order' | 'transactions' | 'arbitration' | 'expiryClock' | 'calls'
+>;
 
 interface TransactionCall<K, V, T> {
   readonly db: Database<K, V>;

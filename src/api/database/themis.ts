@@ -156,7 +156,10 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
       const put = async () => {
         const store = this[openedStore]();
         const set = ttlMs !== undefined && store.expiryClock?.whenSet();
-        return streamedWrite(store, store.putStream(own, chunks, set ? set.then(expiry) : expiry()));
+        return streamedWrite(
+          store,
+          store.putStream(own, chunks, set ? set.then(expiry) : expiry()),
+        );
       };
       await abortable<unknown>(options.signal, (sending) => {
         chunks.onEnd = sending;

@@ -9,8 +9,8 @@ const pairs = [
 type PairedOptions = { readonly [Name in (typeof pairs)[number][number]]?: unknown };
 
 /**
- * Where an operation sets one option of a pair, hides the batch's default for the other. Where it
- * gives `undefined`, the default holds.
+ * An operation that sets one option of a pair overrides the batch's default for both. An explicit
+ * `undefined` keeps the default.
  */
 export function overDefaults<T extends object>(
   operations: readonly T[],

@@ -30,8 +30,9 @@ const Batch: new (
   options: { add: true },
 ) => AbstractChainedBatch<BatchLevel, unknown, unknown> = AbstractChainedBatch;
 
+/** Invariant: `#areTimed` has an entry for each of the caller's operations, at the same index. */
 class ChainedBatch extends Batch {
-  /** Those of the caller, then those of hooks. */
+  /** The caller's operations, followed by those that hooks have added. */
   #operations: EncodedOperation[] = [];
   /** For each operation of the caller: whether it was given a lifetime. */
   #areTimed: boolean[] = [];

@@ -1,4 +1,4 @@
-/** The one validation of writes: of every method, in and outside of transactions, and of gRPC. */
+/** Validates all writes: those of every method, of transactions, and of gRPC. */
 
 import { checkFence, type Fence, ownFence } from '../../protocols/leases/index.js';
 import type { TransactionOperation, VersionRead } from '../../protocols/transaction/index.js';
@@ -18,9 +18,9 @@ export type EncodedOperation = WriteConditions &
   );
 
 export interface CheckedWrite {
-  /** With the time when each value expires. They share the caller's bytes. */
+  /** The operations with their expiry times. They share the caller's bytes. */
   readonly operations: readonly TransactionOperation[];
-  /** With bytes of their own. */
+  /** The conditions, with copies of their keys. */
   readonly conditions: readonly VersionRead[];
   /** Leases of the call and of its operations. */
   readonly fences: readonly Fence[];
@@ -40,7 +40,7 @@ export function checkedWrite(
   const now = encoded.length > 1 ? stoppedClock(clock) : clock;
   const operations = encoded.map((operation): TransactionOperation => {
     const { key } = operation;
-    // Each level removes a sublevel that lies below it.
+    // A sublevel that is still set here belongs to another database.
     if (operation.sublevel !== undefined && operation.sublevel !== null) throw foreignSublevel();
     checkUserKey(key);
     checkKey(key);

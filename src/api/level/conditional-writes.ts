@@ -58,7 +58,7 @@ export function refuseConditions(method: string, options: WriteConditions): void
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-/** More would keep a leader's event loop from its heartbeats. */
+/** Conditions that are read at once. More would delay the leader's heartbeats. */
 const conditionsAtOnce = 2_048;
 
 /**

@@ -22,7 +22,7 @@ export function takesStrings(decoder: Decoder): boolean {
   return takes;
 }
 
-/** An application's encoding of the format `view` may have one of these names, too. */
+/** Tests the decoder, because a custom encoding may have the name of a built-in one. */
 function decodesZero(decoder: Decoder): boolean {
   try {
     return String(decoder.decode('0' as never)) === '0';

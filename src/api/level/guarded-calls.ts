@@ -16,7 +16,7 @@ interface GivenOptions extends WriteConditions {
   readonly limit?: unknown;
 }
 
-/** abstract-level takes anything but an object for no options. */
+/** abstract-level treats any value that is no object as absent options. */
 type Given = GivenOptions | undefined;
 type LevelMethod<R> = (this: AnyLevel, ...args: unknown[]) => R;
 type ReadName = 'get' | 'getMany' | 'has' | 'hasMany';
@@ -33,8 +33,8 @@ const base: Record<ReadName | 'put' | 'del' | 'batch' | 'clear', LevelMethod<Pro
 );
 
 /**
- * Counts the calls that abstract-level has passed to a store. Only the others can fail with its
- * TypeErrors, so the hot path needs no promise for catching them.
+ * Counts the calls that have reached a store. Only a call that has not can fail with a TypeError of
+ * abstract-level, so the hot path needs no promise to catch one.
  */
 export const passedCalls = { count: 0 };
 
@@ -101,7 +101,7 @@ function nextv(this: Scan, size: number, options?: object): Promise<unknown> {
   return Number.isInteger(size) ? page : page.catch(throwCoded);
 }
 
-/** abstract-level takes any other value for no limit. */
+/** abstract-level treats any other value as no limit. */
 function isLimit(limit: unknown): boolean {
   return Number.isInteger(limit ?? 0) || limit === Number.POSITIVE_INFINITY;
 }

@@ -80,7 +80,7 @@ class LevelPass {
       // V8 adds properties to the result of a spread many times slower.
       const operation = this.#checked(Object.assign({}, options, one));
       if (hook.noop) return this.#encoded(operation);
-      // A hook may change anything else.
+      // A hook may change every field but these two.
       const { type, sublevel } = operation;
       try {
         hook.run(operation, batch);
@@ -120,7 +120,7 @@ class LevelPass {
     const value = isPut
       ? bytesOf((operation.valueEncoding as AnyEncoding).encode(operation.value))
       : undefined;
-    // The key of a sublevel elsewhere gets its prefix from an ancestor that both have.
+    // The key of a sublevel outside this level gets its prefix at a common ancestor.
     if (isWithin(named, level)) {
       for (let below = named; below !== level; below = parentOf(below) ?? level) {
         key = prefixed(below, key, true);

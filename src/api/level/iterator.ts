@@ -33,6 +33,10 @@ type IteratedStore = Pick<PublicStore, 'leases' | 'whole' | 'calls'>;
 /** `nextv` may return fewer entries than asked for; the addon and the wire take 32 bits. */
 const pageEntriesMax = 2 ** 30;
 
+/**
+ * Invariants: entries are returned in the cursor's order, each once; the cursor closes after its
+ * last read.
+ */
 export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, Uint8Array> {
   readonly #cursor: LeasedCursor;
   readonly #keys: boolean;
@@ -49,13 +53,13 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
   readonly #targetOf: (target: Uint8Array) => Uint8Array;
   #cache: StoredEntry[] = [];
   #at = 0;
-  /** Entries that `for await` took past abstract-level, which did not count them. */
+  /** Entries that `for await` took directly, which abstract-level has not counted. */
   #taken = 0;
   #first = true;
   #hasFetched = false;
-  /** The last page ended because of its bytes. `nextv` continues, since its caller set the size. */
+  /** The last page hit its byte limit. `nextv` reads on, since its caller asked for a count. */
   #isPageFull = false;
-  /** A read that the signal has left behind; the cursor closes after it. */
+  /** A read that is still running after an abort; the cursor closes after it. */
   #abandoned: Promise<unknown> | null = null;
 
   constructor(db: Level, options: IteratorOptions, cursor: StoreCursor, store: IteratedStore) {
@@ -128,7 +132,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     if (this.#abandoned === null) return this.#cursor.close();
     const db = this.db as AbstractLevel<Uint8Array>;
     const closing = this.#abandoned.then(() => this.#cursor.close());
-    const closed = closing.catch(() => undefined); // Its caller has the error of the signal.
+    const closed = closing.catch(() => undefined); // The caller got the abort.
     const resource = { close: () => closed, [Symbol.asyncDispose]: () => closed };
     db.attachResource(resource);
     void closed.then(() => db.detachResource(resource));

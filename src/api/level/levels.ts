@@ -1,4 +1,4 @@
-/** A database and its sublevels: which one a call means, and its keys as the store has them. */
+/** A database and its sublevels: finds the level that a call names, and encodes its keys. */
 import { AbstractLevel, type Transcoder } from 'abstract-level';
 import { bufferOf, ThemisError, utf8Bytes } from '../../runtime/base/index.js';
 import { foreignSublevel } from './checked-write.js';
@@ -99,14 +99,14 @@ export function bytesOf(encoded: unknown): Uint8Array {
   return encoded instanceof Uint8Array ? encoded : Buffer.from(String(encoded));
 }
 
-/** As abstract-level does, takes anything but an object for no options. */
+/** Like abstract-level, treats any value that is no object as absent options. */
 export function optionsOf<T extends object>(options: T | undefined): Partial<T> {
   return typeof options === 'object' && options !== null ? options : {};
 }
 
 /**
- * The options of a batch as the parent of its level gets them. These ones are in the caller's
- * operations already, and must not reach those that hooks have added.
+ * The options of a batch for the parent of its level. The omitted options are already in the
+ * caller's operations, and must not apply to the operations that hooks have added.
  */
 export function forParent(options: object): object {
   if (!ofOwnOperations.some((name) => name in options)) return options;

@@ -1,6 +1,6 @@
 /**
- * Warns of options that were probably meant as others. Unknown options cannot be refused:
- * abstract-level hands them to hooks and listeners.
+ * Warns of options that are probably misspelled. Unknown options cannot be refused: abstract-level
+ * hands them to hooks and listeners.
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { nearestWord } from '../../runtime/config/index.js';
@@ -31,7 +31,7 @@ const synonyms: ReadonlyMap<string, readonly string[]> = new Map(
   }),
 );
 
-/** Unknown names that one kind of call remembers; further ones are not examined. */
+/** Bounds the cache of unknown names of one kind of call; further names are not examined. */
 const examinedMax = 256;
 /** Shorter options lie within one edit of too many other words. */
 const misspelledLengthMin = 4;
@@ -59,7 +59,9 @@ export class OptionNames {
     }
   }
 
-  /** For calls that would destroy data without the option. Throws THEMIS_CONFIG_INVALID. */
+  /**
+   * Throws THEMIS_CONFIG_INVALID for a near miss, in calls where ignoring it would destroy data.
+   */
   refuse(options: object): void {
     for (const name in options) {
       const advice = this.#names.includes(name) ? null : this.#adviceOn(name);

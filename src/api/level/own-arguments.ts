@@ -2,7 +2,7 @@
 import { ownFence } from '../../protocols/leases/index.js';
 import { type AnyLevel, bytesOf, levelIn, optionsOf } from './levels.js';
 
-/** Anything but an object stays as it is, for the call to judge. */
+/** Copies options. A value that is no object is returned as it is, for the call to reject. */
 export function ownOptions<T>(options: T): T {
   if (typeof options !== 'object' || options === null) return options;
   const own: T & { lease?: unknown } = { ...options };
@@ -11,8 +11,8 @@ export function ownOptions<T>(options: T): T {
 }
 
 /**
- * The returned function gives the key of this moment. Hooks expect the caller's own object, so that
- * is decoded from a copy only if it has changed.
+ * Returns a function that gives the key as it was at this call. Hooks expect the caller's own
+ * object, so a copy is decoded only if that object has changed.
  */
 export function keptKey<K>(
   level: object,

@@ -8,7 +8,7 @@ import {
 } from '../../protocols/transaction/index.js';
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 
-/** Only the store can make the reads late, so their deadline gives THEMIS_UNAVAILABLE. */
+/** No callback can delay the reads, so a timeout while reading becomes THEMIS_UNAVAILABLE. */
 export async function runOwnTransaction<T>(
   transactions: Transactions,
   work: TransactionWork<T>,

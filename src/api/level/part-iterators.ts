@@ -1,6 +1,6 @@
 /**
- * Iterators of keys and of values, over one of entries that is open already. abstract-level's own
- * attach themselves to the database before they open it: if that throws, every `close` fails.
+ * Key and value iterators that wrap an open entry iterator. abstract-level's versions attach
+ * themselves to the database before they open theirs; if that throws, every `close` fails.
  */
 import { AbstractKeyIterator, AbstractValueIterator } from 'abstract-level';
 

@@ -1,4 +1,6 @@
-/** `for await` over an iterator that has entries in memory: those cost no step of a generator. */
+/**
+ * Speeds up `for await`: an entry that is already in memory is returned without a generator step.
+ */
 
 export class ReadyEntries<T> implements AsyncIterableIterator<T> {
   readonly #generator: AsyncGenerator<T, void, unknown>;

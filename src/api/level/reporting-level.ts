@@ -32,7 +32,7 @@ const names = {
 
 export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
   readonly #registry: ThemisOptions['registry'];
-  /** Until the methods are wrapped, which lasts over a close and the next open. */
+  /** True until the methods are wrapped for tracing; the wrappers outlast a close. */
   #wantsSpans: boolean;
   #unregister: (() => void) | null = null;
 
@@ -89,7 +89,7 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
 
   override async _open(flags: OpenFlags): Promise<void> {
     if (this.#wantsSpans) {
-      // Loaded only now: without the option, no call passes through any of it.
+      // Loaded on demand, so that a database without tracing pays nothing for it.
       (await import('./traced-calls.js')).traceCalls(this, this.location);
       this.#wantsSpans = false;
     }

@@ -6,6 +6,7 @@ import { ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { holdProcess, type Timers } from '../../runtime/io/index.js';
 
+/** Invariant: while a close is waiting, no new transaction begins, and later closes join it. */
 export class RunningCalls {
   readonly #timers: Timers;
   readonly #onNone = new Waiters();
@@ -16,7 +17,7 @@ export class RunningCalls {
     this.#timers = timers;
   }
 
-  /** The `close` that has waited for calls, until it has ended. */
+  /** A `close` that had to wait for calls and has not ended; otherwise null. */
   get closing(): Promise<void> | null {
     return this.#closing;
   }

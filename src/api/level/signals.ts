@@ -23,7 +23,7 @@ declare module 'abstract-level' {
   interface AbstractChainedBatchWriteOptions extends SignalOptions {}
 }
 
-/** Called before the step of a write that cannot be recalled. Throws THEMIS_ABORTED. */
+/** Called before the irrevocable step of a write. Throws THEMIS_ABORTED. */
 export interface BeforeSend {
   (): void;
   /** Called when the store has refused that step; absent without a signal. */
@@ -43,10 +43,10 @@ export function sendCommit(sending: BeforeSend, commit: () => Promise<void>): Pr
   });
 }
 
-/** One listener a signal: Node.js warns of a leak when more than ten calls share one. */
+/** Calls share one listener for each signal: Node.js warns of a leak above ten listeners. */
 const waitingCalls = new WeakMap<AbortSignal, Set<() => void>>();
 
-/** Throws THEMIS_ABORTED if the signal has fired, and THEMIS_CONFIG_INVALID if it is none. */
+/** Throws THEMIS_ABORTED if the signal has fired, and THEMIS_CONFIG_INVALID if it is no signal. */
 export function checkSignal(signal: unknown): void {
   if (signal === undefined || signal === null) return;
   if (!(signal instanceof AbortSignal)) throw notASignal();
@@ -96,7 +96,7 @@ export function abortableStream(
   return stream;
 }
 
-/** A stream is destroyed only when its source has ended, so that must not wait for the store. */
+/** Ends at an abort without waiting for the store: a stream is destroyed only after its source. */
 async function* chunksUntilAborted(
   chunks: AsyncGenerator<Buffer, void, undefined>,
   signal: AbortSignal,

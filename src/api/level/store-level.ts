@@ -25,9 +25,9 @@ import {
   type WriteHooks,
 } from '../../store/contract/index.js';
 import { chainedBatch } from './chained-batch.js';
-import { writeUnder } from './conditional-writes.js';
 import { type CheckedWrite, checkedWrite, type EncodedOperation } from './checked-write.js';
 import { coded } from './coded-errors.js';
+import { writeUnder } from './conditional-writes.js';
 import { entryFormOf, takesStrings } from './entry-form.js';
 import { directPut, guardCalls, passedCalls, stringGets } from './guarded-calls.js';
 import { ThemisIterator } from './iterator.js';
@@ -38,7 +38,13 @@ import { optionNames } from './near-misses.js';
 import { refuseOtherOptions } from './open-options.js';
 import { KeyIterator, ValueIterator } from './part-iterators.js';
 import { RunningCalls } from './running-calls.js';
-import { abortable, type BeforeSend, checkIteratorSignal, checkSignal, type SignalOptions } from './signals.js';
+import {
+  abortable,
+  type BeforeSend,
+  checkIteratorSignal,
+  checkSignal,
+  type SignalOptions,
+} from './signals.js';
 import { ThemisSnapshot } from './snapshot.js';
 import { StringGets } from './string-gets.js';
 
@@ -77,20 +83,24 @@ type ValidatingLevel = AnyLevel &
 
 type SingleOptions = Omit<EncodedOperation, 'type' | 'key'>;
 
+/**
+ * Invariant: `#level` is set from the end of `_open` to the start of `_close`; calls outside of
+ * that time throw THEMIS_CLOSED.
+ */
 export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   static {
     guardCalls(StoreLevel.prototype);
   }
 
   protected readonly [runningCalls] = new RunningCalls(timers);
-  /** Its wall time is that by which the store expires values. */
+  /** The clock by which the store expires values. */
   protected readonly [expiryClock]: Clock = {
     monotonicMs: () => this.#deps.clock.monotonicMs(),
     wallMs: () => (this.#remoteClock ?? this.#deps.clock).wallMs(),
   };
   readonly #deps: StoreLevelDeps;
   readonly #options: ThemisOptions;
-  /** Outlasts the close, during which sagas still write. */
+  /** Kept after the close begins, because sagas still write then. */
   #remoteClock: RemoteClock | undefined;
   #level: OpenedLevel | null = null;
 
@@ -123,7 +133,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   override open(options?: AbstractOpenOptions): Promise<void> {
     const open = () => super.open(options as AbstractOpenOptions);
     const { closing } = this[runningCalls];
-    // The transactions that a close waits for may need a passive open, of a new sublevel.
+    // A passive open must not wait: a transaction that the close waits for may open a sublevel.
     return closing === null || options?.passive === true ? open() : closing.then(open, open);
   }
 
@@ -151,7 +161,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     };
   }
 
-  /** `lastUse` still has the store, while calls of users are already refused. */
+  /** `lastUse` may still use the store, while calls of users are already refused. */
   async _close(lastUse?: (store: PublicStore) => Promise<void>): Promise<void> {
     const level = this.#level;
     this.#level = null;
@@ -163,7 +173,10 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     await level?.store.close();
   }
 
-  /** Saves the promise and the generic encoding of abstract-level's `put`, where nobody can tell. */
+  /**
+   * A put that bypasses abstract-level's promise and encoding; null if a hook, a listener or a
+   * subclass could notice.
+   */
   [directPut](key: unknown, value: unknown): Promise<void> | null {
     const level = this as AnyLevel as ValidatingLevel;
     const isOverridden = this._put !== StoreLevel.prototype._put;
@@ -207,7 +220,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     return options.signal === undefined ? this.#get(key, options) : this.#getUntil(key, options);
   }
 
-  /** Apart from `_get`, whose hot path must not allocate a closure. */
+  /** Separate from `_get`, whose hot path must not allocate a closure. */
   #getUntil(key: Uint8Array, options: ReadOptions): Promise<Buffer | undefined> {
     return abortable(options.signal, () => this.#get(key, options));
   }
@@ -394,7 +407,7 @@ function sendBatch(
   return store.write(operations, hooks);
 }
 
-/** The metrics count it as a put or a delete, and a connection sends a long value in chunks. */
+/** Uses `put` or `delete`: the metrics count those, and a connection sends a long put in chunks. */
 function sendSingle(
   store: PublicStore,
   operations: readonly TransactionOperation[],

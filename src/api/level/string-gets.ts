@@ -27,7 +27,7 @@ export class StringGets {
     const calls = this.#calls;
     try {
       const beganMs = calls.begin(kinds.read);
-      // UTF-8 has no byte FF, so the key is not reserved.
+      // UTF-8 never has the byte FF, which begins reserved keys, so the key needs no check.
       const found: EncodedValue | Promise<EncodedValue> =
         store.getString === undefined ? store.get(Buffer.from(key)) : store.getString(utf8Of(key));
       if (found instanceof Promise) return calls.end(kinds.read, beganMs, found).then(this.#decode);

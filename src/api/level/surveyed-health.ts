@@ -1,4 +1,4 @@
-/** A new leader of a shard needs about a second to count the missing fragments. */
+/** Waits for the first survey of large values, which takes a new leader about a second. */
 import { limits } from '../../runtime/config/index.js';
 import { heldPause, holdProcess, nodeTimers } from '../../runtime/io/index.js';
 import { type Health, neverSurveyed, type PublicStore } from '../../store/contract/index.js';

@@ -14,7 +14,7 @@ const calls = [
   ...[...reads, ...scans, 'getEntry', 'put', 'putStream', 'del', 'batch', 'clear'],
   ...['transaction', 'update', 'saga', 'backup', 'repair', 'scrub', 'compactRange'],
 ];
-/** Besides the same method of another level, a call may pass its work on to this one. */
+/** Methods that a call may delegate to, besides its namesake at another level; they get no span. */
 const passedOnTo: Record<string, string> = { put: 'batch', del: 'batch', update: 'transaction' };
 
 type TracedMethod = (...args: unknown[]) => unknown;
@@ -67,7 +67,7 @@ class CallTracer {
       'db.operation.name': operation,
     };
     const options = { kind: SpanKind.CLIENT, attributes };
-    // A kept tracer would miss a provider that another copy of the API registers later.
+    // A cached tracer would miss a provider that another copy of the API registers later.
     const tracer = trace.getTracer('themis-engine', this.#version);
     return tracer.startActiveSpan(`themis.${operation}`, options, (span) => {
       try {

@@ -1,18 +1,18 @@
 /**
- * Writes that have left their session, so that it can go on: those whose keys a transaction has
- * locked, and later ones of the same keys. The former wait at the leader as commits of their own;
- * the latter return to the session after them.
+ * Writes that are set aside, so that the rest of their session can proceed. A write whose key a
+ * transaction has locked waits at the leader, as a commit of its own. Later writes of the same keys
+ * wait here, and return to the session after it.
  */
 
 import { nameOf } from '../../protocols/transaction/index.js';
-import { isThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, isThemisError, Waiters } from '../../runtime/base/index.js';
 import type { WriteOperation } from '../../store/contract/index.js';
 
 export interface AsideWrite {
   /** Rises with the calls. */
   readonly number: number;
   readonly operations: readonly WriteOperation[];
-  /** Memory that it takes. */
+  /** Counts towards the session's memory limit. */
   readonly bytes: number;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -31,6 +31,10 @@ interface AsideEntry {
   state: 'alone' | 'following';
 }
 
+/**
+ * Invariants: the entries are in call order; an entry is sent only when no earlier entry shares a
+ * key with it.
+ */
 export class AsideWrites {
   readonly #deps: AsideWritesDeps;
   /** In the order of their calls. */
@@ -50,7 +54,7 @@ export class AsideWrites {
     return this.#entries.length === 0;
   }
 
-  /** Whether a write before this number is here: of one of these keys, or of any. */
+  /** Whether a write with a lower number is set aside. With `keys`, only writes of those count. */
   hasBefore(number: number, keys?: readonly Uint8Array[]): boolean {
     if (keys === undefined) return (this.#entries[0]?.write.number ?? number) < number;
     return keys.some((key) => (this.#first.get(nameOf(key)) ?? number) < number);
@@ -64,6 +68,7 @@ export class AsideWrites {
   add(write: AsideWrite, isLocked: boolean): void {
     const names = write.operations.map(({ key }) => nameOf(key));
     const at = this.#entries.findLastIndex((one) => one.write.number < write.number) + 1;
+    assert(this.#entries[at]?.write.number !== write.number, 'a write is set aside once');
     const entry: AsideEntry = { write, names, state: 'following' };
     const isFirst = names.every((name) => (this.#first.get(name) ?? write.number) >= write.number);
     this.#entries.splice(at, 0, entry);
@@ -72,7 +77,7 @@ export class AsideWrites {
     if (isLocked && isFirst) this.#writeAlone(entry);
   }
 
-  /** Rejects those that were not sent. */
+  /** Rejects the writes that were not sent. */
   close(error: unknown): void {
     for (const { write, state } of this.#entries) if (state !== 'alone') write.reject(error);
     this.#keep(this.#entries.filter(({ state }) => state === 'alone'));
@@ -112,7 +117,7 @@ export class AsideWrites {
     );
   }
 
-  /** Lets every write go on that follows no other one here. */
+  /** Returns each write to the session that no longer has an earlier write of its keys here. */
   #advance(ended: AsideEntry | null): void {
     const blocked = new Set<string>();
     const kept: AsideEntry[] = [];

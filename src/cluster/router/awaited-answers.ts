@@ -1,4 +1,5 @@
-/** Repeatable calls that wait for remote leaders. They are given up when another node leads. */
+/** Repeatable calls that wait for remote leaders. They are rejected when another node leads. */
+import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import { notLeader, type ShardService } from '../../store/contract/index.js';
@@ -6,9 +7,9 @@ import { notLeader, type ShardService } from '../../store/contract/index.js';
 export interface AwaitedAnswer<T> {
   readonly service: ShardService;
   readonly answer: Promise<T>;
-  /** Releases the resources of an answer that comes after the call was given up. */
+  /** Releases the resources of an answer that arrives after the call was rejected. */
   readonly discard?: ((late: T) => void) | undefined;
-  /** A healthy leader may hold it back for any time. */
+  /** A long poll: a healthy leader may delay its answer for any time. */
   readonly isPoll: boolean;
 }
 
@@ -16,8 +17,9 @@ interface Waiting extends Pick<AwaitedAnswer<unknown>, 'service' | 'isPoll'> {
   readonly reject: (error: unknown) => void;
 }
 
+/** Invariants: each call is settled once; `open` counts the waiting calls that are no polls. */
 export class AwaitedAnswers {
-  /** Calls without an answer, and those with one; polls do not count. See SilenceWatch. */
+  /** Counts of the waiting and the answered calls, without polls, for the SilenceWatch. */
   open = 0;
   answers = 0;
   readonly usualMs = 0;
@@ -62,12 +64,13 @@ export class AwaitedAnswers {
   #end(waiting: Waiting): boolean {
     if (!this.#waiting.delete(waiting)) return false;
     if (waiting.isPoll) return true;
+    assert(this.open > 0, 'a call that ends was counted');
     this.open--;
     this.answers++;
     return true;
   }
 
-  /** A node answers the ping from memory, so its silence counts where that of a poll cannot. */
+  /** Silence on a poll means nothing, so this sends a call that a node answers from memory. */
   #ping(): void {
     if (this.open > 0) return;
     const [poll] = this.#waiting;

@@ -28,7 +28,7 @@ type RouteTo = (shard: number) => Route;
 
 const unchecked: WriteCheck = { check: () => undefined };
 
-/** See NodeCoordinator.commit; it throws what that rejects with. */
+/** Throws THEMIS_NOT_LEADER synchronously unless this node leads the first shard. */
 export function coordinate(
   transaction: TransactionCommit,
   routeTo: RouteTo,
@@ -37,7 +37,7 @@ export function coordinate(
   if (first === undefined) return Promise.resolve(null);
   const home = routeTo(first.shard).leader.services.find(({ isRemote }) => !isRemote);
   if (home === undefined) throw notLeader(null);
-  // Throws unless it leads.
+  // Throws unless this replica leads.
   home.transactionShard();
   return commitAtHome(transaction, home, routeTo).then(
     () => null,
@@ -48,7 +48,7 @@ export function coordinate(
   );
 }
 
-/** A commit resolves with its refusal, which may be a fault of the store. */
+/** Times the commit. A refusal is a result, not a rejection, so it is inspected too. */
 export function timedCommit(
   calls: CallMeter | undefined,
   { parts }: Pick<TransactionCommit, 'parts'>,
@@ -61,8 +61,8 @@ export function timedCommit(
 }
 
 /**
- * `home` is the shard of the first part at this node. Its writes have numbers, by which the next
- * leader tells whether they were made.
+ * `home` is this node's replica of the first shard. Its writes are numbered, so that the next
+ * leader can report whether they are in the log.
  */
 async function commitAtHome(
   transaction: TransactionCommit,
@@ -106,7 +106,10 @@ async function commitAtHome(
   return commitProtocols[protocol].commit({ name, home: own, others });
 }
 
-/** A long part goes into the record first, whose bound is the same at every shard. */
+/**
+ * Whether the writes fit into the entry of the decision. Longer writes go into the transaction's
+ * record first, whose size limit is the same at every shard.
+ */
 function isShort(operations: NumberedPart['operations']): boolean {
   let bytes = 0;
   for (const operation of operations) bytes += commandOperationBytes(operation);
@@ -135,7 +138,7 @@ export function partAt(
   };
 }
 
-/** When a call has no answer, asks the shard whether it was done. */
+/** If the outcome of a call is unknown, asks the shard whether the call took effect. */
 async function confirmed(call: Promise<void>, areDone: AreDone): Promise<void> {
   try {
     await call;

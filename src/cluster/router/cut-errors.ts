@@ -1,4 +1,4 @@
-/** Why a scan or snapshot has no moment. Users are told to take another one, not who leads. */
+/** The errors of scans and snapshots. They advise a retry, and do not name leaders. */
 import { messageOf, ThemisError } from '../../runtime/base/index.js';
 
 export function cutUnavailable(cause?: unknown): ThemisError {

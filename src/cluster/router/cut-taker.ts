@@ -16,7 +16,7 @@ import { isLeaderLost, type ShardLeader } from './shard-leader.js';
 import { ShardsCut } from './shards-cut.js';
 import { UnchangedRange, type UnchangedRangeDeps } from './unchanged-range.js';
 
-/** Where a router runs: with all nodes of its cluster, in one of them, or in none. */
+/** Where a router runs: in one process with all nodes, inside one node, or in a client. */
 export type RouterForm = 'embedded' | 'node' | 'client';
 
 export interface CutTakerDeps {
@@ -34,12 +34,13 @@ export interface CutTakerDeps {
 
 /** Pause between two attempts after the first one, in milliseconds. */
 const pauseMs = 20;
-/** The first attempt without a pause may have old versions, or none. */
+/** Two, because the first attempt may have outdated versions of the shards, or none. */
 const unpausedAttempts = 2;
 
-/** For a cut of which one cursor reads the range. */
+/** Given for a cut that a single cursor reads. */
 export type ScanOfCut = Pick<UnchangedRangeDeps, 'scans' | 'wanted'>;
 
+/** Invariant: the attempts only fall back, from no pause to a pause and from one shard to all. */
 export class CutTaker {
   readonly #deps: CutTakerDeps;
   readonly #range: KeyRange | null;
@@ -48,7 +49,7 @@ export class CutTaker {
   #places: KeyPlaces;
   /** The leaders that the newest attempt needs. */
   #leaders: readonly ShardLeader[] = [];
-  /** The range lies in one shard, but others decide writes in it. */
+  /** The range lies in one shard, but a transaction over several shards is committing in it. */
   #needsAll = false;
   #limitMs: number = limits.shardPauseMs;
   #attempts = 0;
@@ -112,7 +113,7 @@ export class CutTaker {
     if (this.#scan !== null && !isLeaderLost(error)) return this.#recoverScan(this.#scan, error);
     if (needsEarlierCut(error) && this.#form === 'client') this.#form = 'node';
     else if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.#needsAll = true;
-    else if (isLeaderLost(error)) return this.#whenLed(error);
+    else if (isLeaderLost(error)) return this.#awaitLeaders(error);
     else throw error;
     return Promise.resolve();
   }
@@ -127,15 +128,15 @@ export class CutTaker {
     this.#scan = null;
   }
 
-  async #whenLed(error: unknown): Promise<void> {
+  async #awaitLeaders(error: unknown): Promise<void> {
     const nowMs = this.#deps.clock.monotonicMs();
     if (nowMs - this.#startMs > this.#deps.waitMs && this.#attempts > 1)
       throw cutUnavailable(error);
-    // The nodes may be further apart than a pause lasted.
+    // The round trip between the nodes may be longer than the last pause.
     const tookMs = Math.ceil(nowMs - this.#attemptMs);
     this.#limitMs = Math.min(limits.shardPauseMs + tookMs, limits.shardPauseMsMax);
     if (this.#attempts > 1) await this.#leaders[0]?.pause(pauseMs);
-    // Only a leader answers, so each is known then.
+    // Only a leader answers, so all leaders are known afterwards.
     await Promise.all(this.#leaders.map((leader) => leader.whenFound()));
   }
 }
@@ -164,7 +165,10 @@ function pausedUnlessDeposed(
     });
 }
 
-/** Within one tick. A scan also lets the leaders confirm that they still lead. */
+/**
+ * Holds the versions of all shards within one tick. For a scan, the leaders also confirm their
+ * leadership.
+ */
 function holdShards(services: readonly ShardService[], isScan: boolean): HeldShards {
   const shards: HeldShard[] = [];
   try {

@@ -3,6 +3,7 @@ import { readSlots, type SlotMap } from '../../protocols/metadata/index.js';
 import type { SlotSource } from './followed-slots.js';
 import type { ShardLeader } from './shard-leader.js';
 
+/** Invariants: the version of the map never falls; concurrent refreshes share one read. */
 export class DirectorySlots implements SlotSource {
   readonly isPolled = true;
   readonly #metadata: ShardLeader;

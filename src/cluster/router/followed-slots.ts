@@ -26,7 +26,7 @@ export interface FollowedSlotsDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly source: SlotSource;
   /** See ShardLeaderDeps. */
   readonly policy?: CallPolicy | undefined;
-  /** Resolves when the shard's leader is found; some calls do not wait for that. */
+  /** Resolves when the shard's leader is found. Synchronous calls need it to be known. */
   readonly found: (shard: number) => Promise<void>;
   /** Undefined for a shard that was never written to. */
   readonly writerOf: (shard: number) => SessionWriter | undefined;
@@ -37,6 +37,7 @@ export interface FollowedSlotsDeps extends Pick<Runtime, 'timers' | 'hold'> {
 /** Interval between two reads of the map without a policy, in milliseconds. */
 const pollMs = 5;
 
+/** Invariants: the version of the map only rises; one switch runs at a time. */
 export class FollowedSlots {
   readonly #deps: FollowedSlotsDeps;
   #current: SlotMap | null = null;
@@ -69,7 +70,7 @@ export class FollowedSlots {
     }
   }
 
-  /** The same for synchronous calls, which cannot wait. */
+  /** For synchronous calls: starts the switch to the next map, and throws THEMIS_UNAVAILABLE. */
   callNow<T>(work: () => T): T {
     const slots = this.current;
     try {
@@ -90,7 +91,10 @@ export class FollowedSlots {
     return this.#following;
   }
 
-  /** For work on all shards: it names no key, so no shard would refuse it for a former map. */
+  /**
+   * Switches to the newest map first. Work on all shards names no key, so no shard would report
+   * that the map is outdated.
+   */
   async withNewest<T>(work: () => Promise<T>): Promise<T> {
     const { source } = this.#deps;
     if (source.isPolled) await source.refresh();
@@ -98,16 +102,16 @@ export class FollowedSlots {
     return work();
   }
 
-  /** The shards of the newest map that can be had soon, whether or not they have leaders. */
+  /** The shards of the newest map that can be read quickly, whether or not they have leaders. */
   async newestShards(): Promise<readonly number[]> {
     const { source, timers } = this.#deps;
-    // The caller looks into an outage, which may be that of the metadata shard.
+    // The caller is investigating an outage, which may include the metadata shard.
     const refreshed = source.isPolled && source.refresh().catch(() => undefined);
     if (refreshed) await within(timers, limits.leaderChangeMs, refreshed);
     return source.slots.shards;
   }
 
-  /** The same as `follow`, for a caller that this shard has refused. */
+  /** Switches to a map without this shard number, and repeats the shard's unwritten writes. */
   async moved(shard: number): Promise<void> {
     // A switch that is under way may be to a map that still has the shard.
     while (this.current.shards.includes(shard)) await this.follow(this.current);
@@ -120,7 +124,7 @@ export class FollowedSlots {
   /** Callers that wait for a later map get THEMIS_CLOSED. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#following?.catch(() => undefined); // Its callers get it.
+    await this.#following?.catch(() => undefined); // The callers of `follow` get the error.
   }
 
   async #follow(former: SlotMap): Promise<void> {
@@ -133,6 +137,7 @@ export class FollowedSlots {
       const gone = writersOf(former.shards.filter((shard) => !next.shards.includes(shard)));
       await Promise.all(gone.map((writer) => writer.settled()));
       assert(this.#current === former, 'one switch of the slot map runs at a time');
+      assert(next.version > former.version, 'the slot map only advances');
       this.#current = next;
       this.#rewrite(gone.flatMap((writer) => writer.leave()));
     } catch (error) {

@@ -11,9 +11,9 @@ import type { LaterWrites } from './later-writes.js';
 
 export interface HeldShard {
   readonly group: number;
-  /** The version, or when it is known. */
+  /** The version, or a promise of it. */
   readonly held: number | Promise<number>;
-  /** Known when the cut is taken. */
+  /** Committed writes that the version lacks. Set when the cut is taken. */
   readonly later: LaterWrites | null;
   getSync(key: Uint8Array): Buffer | undefined;
   getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
@@ -35,7 +35,7 @@ export class HeldVersion implements HeldShard {
       (version) => {
         this.#held = version;
       },
-      () => undefined, // Readers get it.
+      () => undefined, // Readers get the error.
     );
   }
 

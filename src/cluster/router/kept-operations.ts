@@ -7,7 +7,7 @@ import { readCommand, writeCommand } from '../../protocols/transaction/index.js'
 import { assert } from '../../runtime/base/index.js';
 import type { WriteOperation } from '../../store/contract/index.js';
 
-/** A piece is freed with the last write in it. */
+/** Size of a shared buffer. It is collected when its last write is answered. */
 const pieceBytes = 64 * 1024;
 
 export interface KeptCommand {
@@ -15,6 +15,7 @@ export interface KeptCommand {
   readonly offset: number;
 }
 
+/** Invariant: the bytes of a stored command are never overwritten. */
 export class KeptOperations {
   #piece = new Uint8Array(0);
   #used = 0;
@@ -33,7 +34,7 @@ export class KeptOperations {
   }
 }
 
-/** Keys and values are views. */
+/** The keys and values are views of the shared buffer. */
 export function operationsOf({ piece, offset }: KeptCommand): WriteOperation[] {
   return readCommand(piece, offset);
 }

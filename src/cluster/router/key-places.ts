@@ -28,8 +28,9 @@ export class KeyPlaces {
 }
 
 /**
- * The one slot of all keys of a range, where its bounds show it. Keys with the same part in braces
- * have one slot, and all keys between two bounds share the common prefix of the bounds.
+ * The slot of all keys of a range, or null if its bounds do not prove that there is only one. Keys
+ * with the same part in braces have one slot, and all keys between two bounds share the common
+ * prefix of the bounds.
  */
 export function slotOfRange({ gte, gt, lte, lt }: KeyRange, kernel: Kernel): number | null {
   const low = gte ?? gt;

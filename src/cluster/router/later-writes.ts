@@ -1,4 +1,7 @@
-/** Writes that belong to a version, although the shard's log has them after it. */
+/**
+ * Writes of committed transactions that a cut must show, although the shard logs them after the
+ * cut's version.
+ */
 
 import {
   type CommandOperation,

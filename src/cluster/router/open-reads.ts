@@ -1,5 +1,7 @@
 /** Reads without an answer. A linked list: a Set would hash an object for every get. */
+
 import type { LoadLimit } from '../../network/resilience/index.js';
+import { assert } from '../../runtime/base/index.js';
 import type { ShardService } from '../../store/contract/index.js';
 
 export interface OpenRead {
@@ -11,6 +13,7 @@ export interface OpenRead {
   newer: OpenRead | null;
 }
 
+/** Invariant: a read is in the list, and counted by the load limit, exactly while it is open. */
 export class OpenReads {
   readonly limit: LoadLimit;
   #newest: OpenRead | null = null;
@@ -32,6 +35,7 @@ export class OpenReads {
   end(read: OpenRead): boolean {
     if (!read.isOpen) return false;
     const { older, newer } = read;
+    assert(newer !== null || this.#newest === read, 'an open read is in the list');
     if (older !== null) older.newer = newer;
     if (newer !== null) newer.older = older;
     else this.#newest = older;

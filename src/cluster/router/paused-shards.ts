@@ -33,15 +33,15 @@ import { LaterWrites } from './later-writes.js';
 const recordsAtOnce = 1_000;
 
 export interface HeldShards {
-  /** Their reads count only once `taken` has resolved. */
+  /** Results of their reads are valid only once `taken` has resolved. */
   readonly shards: readonly HeldShard[];
   /** See Cut. */
   readonly taken: Promise<void> | null;
 }
 
 /**
- * Pauses all shards, or the only one of a range. With `isAlone`, `taken` rejects with
- * THEMIS_TRANSACTION_CONFLICT if others decide a write in the range.
+ * Pauses all shards, or the only shard of a range (`isAlone`). In the latter case, `taken` rejects
+ * with THEMIS_TRANSACTION_CONFLICT if a transaction over several shards is committing in the range.
  */
 export function pauseShards(
   services: readonly ShardService[],
@@ -52,7 +52,7 @@ export function pauseShards(
   const paused = Promise.all(pauses);
   const resume = () => Promise.all(pauses.map(async (pause) => (await pause).resume()));
   const resumed = paused.then(resume, (error: unknown) => {
-    // The others need not wait.
+    // Resumes the shards that did pause.
     resume().catch(() => undefined);
     throw error;
   });
@@ -115,7 +115,7 @@ class PausedVersion implements HeldShard {
     return new WaitingCursor(opened);
   }
 
-  /** Of the transactions that were committing. */
+  /** The records of the transactions that were committing during the pause. */
   async records(): Promise<StoreEntry[]> {
     const { hasTransactions, version } = await this.#paused;
     if (!hasTransactions) return [];

@@ -1,4 +1,4 @@
-/** Divides a read of many keys, so that no node is busy with it for long. */
+/** Splits a read of many keys, so that it blocks no node's event loop for long. */
 import { limits } from '../../runtime/config/index.js';
 
 /** Reads one part after the other. */

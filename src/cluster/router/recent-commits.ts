@@ -1,5 +1,7 @@
-/** The newest commits that a node has coordinated, for clients whose connection has ended. */
-import { ThemisError } from '../../runtime/base/index.js';
+/**
+ * The outcomes of a node's latest commits, for clients that lost the answer with their connection.
+ */
+import { assert, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { CommitOutcome } from '../../store/contract/index.js';
 
@@ -13,6 +15,7 @@ interface CommitGeneration {
   readonly results: Map<string, CommitResult>;
 }
 
+/** Invariant: every commit since the start of the older generation is stored, and runs once. */
 export class RecentCommits {
   readonly #clock: Clock;
   #older: CommitGeneration;
@@ -24,7 +27,7 @@ export class RecentCommits {
     this.#newer = this.#generation();
   }
 
-  /** Calls `commit`, unless the name is known. If that throws, nothing is remembered. */
+  /** Calls `commit`, unless the name is known. Nothing is stored if `commit` throws. */
   once(name: string, commit: () => CommitResult): CommitResult {
     const known = this.#find(name);
     if (known !== undefined) return known;
@@ -33,6 +36,7 @@ export class RecentCommits {
       this.#older = this.#newer;
       this.#newer = this.#generation();
     }
+    assert(this.#newer.results.size < generationMax, 'a generation is bounded');
     this.#newer.results.set(name, result);
     return result;
   }

@@ -14,11 +14,11 @@ import { type RemoteShards, VersionedAttempt } from './versioned-attempt.js';
 export interface RemoteAttemptsDeps extends Pick<RemoteShards, 'shardOf' | 'shardsOf'> {
   readonly clock: Clock;
   readonly routeTo: (shard: number) => Route;
-  /** Coordinates where this process leads home; null in a client. */
+  /** This node's coordinator, for transactions whose first shard it leads; null in a client. */
   readonly own: NodeCoordinator | null;
 }
 
-/** How long a client asks a node for the outcome of a commit: until a relay was tried, too. */
+/** How long a client asks for the outcome of a commit: long enough to try a relay, too. */
 const askMs = 2 * limits.relayAfterMs;
 const askPauseMs = 50;
 
@@ -42,12 +42,12 @@ export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAtte
     takeTurn: (shard, keys) => {
       return routeTo(shard).leader.call(async ({ commits }) => {
         const ticket = await commits.takeTurn(keys).catch((error: unknown) => {
-          // A client that may only read holds up no writer.
+          // A read-only client must not block writers, so it gets no turn.
           if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return null;
           throw error;
         });
         if (ticket === null) return null;
-        // A turn that is not left expires.
+        // If the release fails, the turn expires.
         return { ticket, leave: () => void commits.leaveTurn(ticket).catch(() => undefined) };
       });
     },
@@ -93,7 +93,9 @@ interface LostAnswer {
   readonly error: ThemisError;
 }
 
-/** Asks over a new connection. Throws the error again if the node is gone, or has restarted. */
+/**
+ * Asks the coordinator for the outcome. Rethrows the error if the node is gone or has restarted.
+ */
 async function askedOutcome(
   { coordinator, name, sentMs, error }: LostAnswer,
   { leader }: Route,

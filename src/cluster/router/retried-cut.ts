@@ -15,9 +15,11 @@ export interface CutAttempts {
   readonly after: Promise<unknown> | null;
   /** Throws what `taken` would reject with. */
   take(): Cut;
-  /** Resolves when another attempt may succeed. Throws or rejects to give up. */
+  /** Resolves when another attempt may succeed. Throws or rejects to end the attempts. */
   recover(error: unknown): Promise<void>;
-  /** Called when the first attempt is not taken at once; the result, when the attempts end. */
+  /**
+   * Called unless the first attempt succeeds at once. Its result is called when the attempts end.
+   */
   pending(): (isTaken: boolean) => void;
 }
 
@@ -26,13 +28,17 @@ type CutState =
   | { readonly kind: 'trying' | 'taken'; readonly cut: Cut }
   | { readonly kind: 'failed'; readonly error: unknown };
 
+/**
+ * Invariants: at most one attempt is held; `taken` and `failed` are final; the cut is released
+ * once, by its last user.
+ */
 export class RetriedCut implements Cut {
   readonly taken: Promise<void> | null = null;
   #state: CutState = { kind: 'waiting' };
   readonly #changed = new Waiters();
   #users = 1;
 
-  /** Throws an error of the first attempt that `recover` throws. */
+  /** Throws if the first attempt fails synchronously and `recover` throws. */
   constructor(attempts: CutAttempts) {
     let ready = attempts.after;
     try {
@@ -43,7 +49,7 @@ export class RetriedCut implements Cut {
     }
     if (this.#state.kind === 'taken') return;
     this.taken = this.#use(() => this.#take(attempts, ready));
-    this.taken.catch(() => undefined); // Readers get it.
+    this.taken.catch(() => undefined); // Readers get the error.
   }
 
   /** Adds a user, who calls `release` once. */
@@ -85,7 +91,7 @@ export class RetriedCut implements Cut {
       close: async () => {
         if (isClosed) return;
         isClosed = true;
-        // A cursor may throw its error again; one of a failed cut may wait for a lost write.
+        // A cursor may rethrow its error. The cursor of a failed cut may never close: do not wait.
         const closed = open?.cursor.close().catch(() => undefined);
         if (this.#state.kind === 'taken') await closed;
         this.release();
@@ -147,6 +153,7 @@ export class RetriedCut implements Cut {
   }
 
   #enter(state: CutState): void {
+    assert(this.#state.kind !== 'taken' && this.#state.kind !== 'failed', 'an outcome is final');
     this.#state = state;
     this.#changed.wake();
   }
@@ -159,7 +166,7 @@ export class RetriedCut implements Cut {
       if (state.kind === 'taken') return early?.cut === state.cut ? early.result : work(state.cut);
       if (state.kind === 'trying') {
         early = { cut: state.cut, result: work(state.cut) };
-        early.result.catch(() => undefined); // It counts only if this attempt succeeds.
+        early.result.catch(() => undefined); // Used only if this attempt succeeds.
       }
       await this.#changed.wait();
     }

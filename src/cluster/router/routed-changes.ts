@@ -73,8 +73,8 @@ export class RoutedChanges implements WatchedLogs {
   }
 
   /**
-   * A split gives the upper slots to a group with a higher number than all others. So the slots
-   * between a shard and its parent belong to younger groups.
+   * A split gives the upper slots to a new group, which has the highest number. So the parent is
+   * the first group with a lower number below the shard's slots.
    */
   parentOf(shard: number): number | null {
     if (generationOf(shard) === 0) return null;
@@ -100,7 +100,7 @@ export class RoutedChanges implements WatchedLogs {
   async writeRecord(shard: number, key: Uint8Array, value: Uint8Array): Promise<void> {
     const number = this.#numberOf(shard);
     await this.#deps.writerOf(number).write([{ type: 'put', key, value }]);
-    // A shard that was split meanwhile has handed the write to the owner of the key.
+    // After a split, the write may have gone to the other shard: repeat it.
     if (this.#numberOf(shard) !== number) await this.writeRecord(shard, key, value);
   }
 
@@ -193,7 +193,7 @@ export class RoutedChanges implements WatchedLogs {
     }
   }
 
-  /** Null unless the leader is in this process, and no transaction has yet to be written there. */
+  /** The shard's version, if its leader is in this process and holds no locks; otherwise null. */
   #localVersion(shard: number): number | null {
     const service = this.#deps.isRemote ? null : this.#deps.leaderOf(shard).current;
     if (service === null || service.version === null) return null;
@@ -201,8 +201,8 @@ export class RoutedChanges implements WatchedLogs {
   }
 
   /**
-   * A transaction is acknowledged before all its shards have written it, so this waits for their
-   * locks; but not for long, since writes wait for the answer.
+   * A transaction is acknowledged before all its shards have written it, so this waits for the
+   * shard's locks. That wait is short, because later writes wait for the answer.
    */
   #newestAt(shard: number): Promise<number> {
     return this.#deps.leaderOf(shard).call(async (service) => {
@@ -232,7 +232,10 @@ export class RoutedChanges implements WatchedLogs {
     return this.#following(() => this.#deps.leaderOf(this.#numberOf(shard)).call(work));
   }
 
-  /** Prepares the next attempt of a call that fails for a split or a lost connection. */
+  /**
+   * Rethrows the error of `work`, so that a retry can succeed: after a split it first switches to
+   * the next map, and a closed connection becomes THEMIS_UNAVAILABLE.
+   */
   async #following<T>(work: () => Promise<T>, map = this.#deps.followed.current): Promise<T> {
     const { followed } = this.#deps;
     try {

@@ -46,7 +46,7 @@ export async function clearScanned(
   try {
     for (let left = limit; left > 0; hasBegun = true) {
       const keys = (await cursor.nextv(Math.min(left, keysMax))).map(([key]) => key);
-      // The first page has fixed the moment of the scan.
+      // The first page has fixed the versions that the scan reads.
       if (!hasBegun) shards.marked();
       if (keys.length === 0) return;
       left -= keys.length;
@@ -62,7 +62,7 @@ export async function clearScanned(
   }
 }
 
-/** These codes say that nothing was done. */
+/** These codes promise that nothing was done, which is false once a clear has begun to delete. */
 const refusals: readonly string[] = [
   'THEMIS_UNAVAILABLE',
   'THEMIS_SLOT_MOVED',
@@ -80,7 +80,7 @@ function throwUnfinished(error: unknown): never {
 async function markAll(shards: ClearedShards): Promise<Marks> {
   const marked = shards.all().map(async ({ leader, writer }) => {
     await writer.whenEnded();
-    // A released node marks without waiting for commits that others have decided; `confirm` waits.
+    // Nodes of earlier releases mark without waiting for decided commits; `confirm` waits.
     const mark = (service: ShardService) => service.confirm().then(() => service.mark());
     return [leader.group, await repeated(leader, mark)] as const;
   });

@@ -20,7 +20,7 @@ export function unfinishedAt(
   }, timers);
 }
 
-/** Users see the numbers of groups only. */
+/** Replaces shard numbers by group numbers: users do not see the generations of a split. */
 function shownParts(leader: ShardLeader): Pick<ShardCommits, 'parts' | 'resolve'> {
   const { parts, resolve } = routedCommits(leader);
   return {

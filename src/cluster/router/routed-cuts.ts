@@ -13,12 +13,16 @@ export interface RoutedCutsDeps extends CutTakerDeps {
   readonly order: ReadOrder;
 }
 
+/**
+ * Invariants: the number of a snapshot is never reused; a node takes one cut of all shards at a
+ * time.
+ */
 export class RoutedCuts {
   readonly #deps: RoutedCutsDeps;
   readonly #snapshots = new Map<number, Cut>();
   readonly #scans = new ScanPoints();
   #lastSnapshot = 0;
-  /** At a node: the cut of all shards that is being taken, and the one that waits for it. */
+  /** At a node: the cut of all shards that is being taken, and the next cut, which waits for it. */
   #running: Promise<unknown> | null = null;
   #next: RetriedCut | null = null;
 
@@ -51,12 +55,12 @@ export class RoutedCuts {
     return cut;
   }
 
-  /** A snapshot that was closed has no entries: the iterator itself refuses it. */
+  /** Returns no entries for a closed snapshot; the iterator reports that error. */
   iterate(range: KeyRange, snapshot: number): StoreCursor {
     return this.#snapshots.get(snapshot)?.iterate(range) ?? noEntries;
   }
 
-  /** While it has returned nothing, a scan starts over once when its nodes are lost. */
+  /** A scan that loses a node starts over once, unless it has already returned entries. */
   scan(range: KeyRange): StoreCursor {
     const isOvertaken = this.#deps.order.trackWrites();
     let target: Uint8Array | null = null;
@@ -131,7 +135,7 @@ export class RoutedCuts {
   }
 }
 
-/** The cursor keeps the cut. */
+/** Hands the caller's reference to the cut over to a cursor. */
 function cursorOf(cut: Cut, range: KeyRange): StoreCursor {
   const cursor = cut.iterate(range);
   cut.release();

@@ -61,7 +61,7 @@ export class RoutedLeases implements LeaseArbitration {
     return this.#atLeader(name, (arbiter) => arbiter.statusOf(name));
   }
 
-  /** Throws unless this node leads the shard, and the shard has kept its slots. */
+  /** Throws unless this node leads the shard, and the shard number is still current. */
   arbiterOf(shard: number): LeaseArbitration {
     this.#led(shard);
     return must(this.#own, 'a node has an arbiter');

@@ -1,4 +1,4 @@
-/** Reads of keys over shards, all at one moment unless the caller has asked for near replicas. */
+/** Reads keys of any shards at one point in time, unless the caller has asked for near replicas. */
 
 import type { Transactions } from '../../protocols/transaction/index.js';
 import { isThemisError } from '../../runtime/base/index.js';
@@ -61,7 +61,9 @@ export class RoutedReads {
     return keys.length < 2 || keys.every((key) => this.#deps.places().shardOf(key) === first);
   }
 
-  /** At a cut when the keys keep changing, or their values are too long for one answer. */
+  /**
+   * Reads at the leaders; falls back to a snapshot after repeated conflicts or an oversized reply.
+   */
   async #readNewest(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
     try {
       return await this.#deps.followed.call(() => this.#readAtLeaders(keys));

@@ -21,14 +21,17 @@ type RepairedShard = Pick<ShardLeader, 'group' | 'call'>;
 
 export interface RoutedRepairDeps {
   readonly clock: Clock;
-  /** Of all shards. */
+  /** The leaders of all shards. */
   readonly leaders: () => readonly RepairedShard[];
   readonly leaderOf: (key: Uint8Array) => RepairedShard;
 }
 
 type StepListener = (step: RepairStepReport) => void;
 
-/** Errors by shard. The job fails with the first, after it has done the other shards. */
+/**
+ * The errors of shards without a leader. The job does the other shards, and then fails with the
+ * first error.
+ */
 type Leaderless = Map<number, unknown>;
 
 export class RoutedRepair {

@@ -26,21 +26,21 @@ import {
 import {
   type BlobSource,
   type ChangeFeed,
+  copyOf,
+  keysOf,
   type NodeCoordinator,
   noDevices,
   notFound,
-  keysOf,
   type OrderedWrites,
-  type StreamExpiry,
-  type WriteHooks,
-  copyOf,
   type PublicStore,
   SnapshotLeases,
   type StoreSpace,
+  type StreamExpiry,
   type StreamSource,
   type ValueStat,
   ValueWriter,
   Watches,
+  type WriteHooks,
   type WriteOperation,
 } from '../../store/contract/index.js';
 import { coordinate, timedCommit } from './coordinated-commit.js';
@@ -90,6 +90,10 @@ type Routed = Omit<
   'status' | 'health' | 'events' | 'metrics' | 'observe' | 'takeSnapshot'
 >;
 
+/**
+ * Invariants: a shard number has one route, and so one session, until the store closes; all calls
+ * of one tick use the same slot map; every write of a caller passes through `order`.
+ */
 export class RoutedStore implements Routed {
   readonly order: OrderedWrites;
   readonly #deps: RoutedStoreDeps;
@@ -99,13 +103,13 @@ export class RoutedStore implements Routed {
   readonly #writer: ValueWriter;
   readonly #batches = new WaitingBatches();
   readonly #cuts: RoutedCuts;
-  readonly #commits: RecentCommits;
+  readonly #recentCommits: RecentCommits;
   readonly #reads: RoutedReads;
   readonly #readOrder: ReadOrder;
   readonly #followed: FollowedSlots;
   readonly #changes: RoutedChanges;
   readonly watches: Watches;
-  /** Without a new slot map, and without the order of reads. */
+  /** Unlike `transactions`, it neither follows a split nor waits for earlier reads. */
   readonly #runner: Transactions;
   #knownPlaces: KeyPlaces | null = null;
   readonly transactions: Transactions;
@@ -116,9 +120,9 @@ export class RoutedStore implements Routed {
     commit: async (transaction) => {
       const commit = () => coordinate(transaction, (shard) => this.routeTo(shard));
       const timed = () => timedCommit(this.#deps.commitCalls, transaction, commit);
-      return this.#commits.once(transaction.name, timed);
+      return this.#recentCommits.once(transaction.name, timed);
     },
-    outcomeOf: (name) => this.#commits.outcomeOf(name),
+    outcomeOf: (name) => this.#recentCommits.outcomeOf(name),
     arbiterOf: (shard) => this.arbitration.arbiterOf(shard),
   };
   readonly unfinished: UnfinishedTransactions;
@@ -133,7 +137,7 @@ export class RoutedStore implements Routed {
     this.unfinished = unfinishedAt(async () => {
       return (await this.#followed.newestShards()).map((shard) => this.routeTo(shard).leader);
     }, timers);
-    this.#commits = new RecentCommits(clock);
+    this.#recentCommits = new RecentCommits(clock);
     const shards = {
       places: () => this.#places,
       leaderOf: (shard: number) => this.routeTo(shard).leader,
@@ -217,7 +221,9 @@ export class RoutedStore implements Routed {
     return this.#writer.putStream(key, source, expiresMs, this);
   }
 
-  /** Must not delete later writes of others, so a move of slots after its marks fails it. */
+  /**
+   * Fails if slots move after its marks: a repetition would delete later writes of other clients.
+   */
   clear(range: KeyRange, limit: number, snapshot?: number, beforeSend?: () => void): Promise<void> {
     return this.order.clear({ range, limit, snapshot, beforeSend }, (release) => {
       let isMarked = false;
@@ -226,7 +232,7 @@ export class RoutedStore implements Routed {
         release();
       };
       const shards: ClearedShards = {
-        all: () => this.#all(),
+        all: () => this.#allRoutes(),
         routeTo: (shard) => this.routeTo(shard),
         shardOf: (key) => this.shardOf(key),
         iterate: (scanned) => this.iterate(scanned, snapshot),
@@ -290,13 +296,13 @@ export class RoutedStore implements Routed {
     });
   }
 
-  /** Sums over the shards, as their leaders keep them. */
+  /** Sums of the shards' figures, from their leaders. */
   get space(): StoreSpace {
     return spaceOf(() => this.#followed.withNewest(async () => this.leaders));
   }
 
   get leaders(): ShardLeader[] {
-    return this.#all().map(({ leader }) => leader);
+    return this.#allRoutes().map(({ leader }) => leader);
   }
 
   get blobs(): BlobSource {
@@ -321,7 +327,7 @@ export class RoutedStore implements Routed {
     return snapshot === undefined ? this.#cuts.scan(range) : this.#cuts.iterate(range, snapshot);
   }
 
-  /** A number that stands for one version of each shard. */
+  /** Returns a number that stands for one version of each shard. */
   acquireSnapshot(): number {
     return this.#cuts.acquire();
   }
@@ -336,11 +342,11 @@ export class RoutedStore implements Routed {
     await Promise.all(
       slots.shards.map(writeAt ?? ((at) => this.routeTo(at).writer.write(operations))),
     );
-    // A shard that was split meanwhile has handed its write to the owner of the key.
+    // After a split, a shard's write may have gone to the other shard: repeat them all.
     if (this.#slots !== slots) await this.writeFloor(value, writeAt);
   }
 
-  /** Those of the large values that no shard names. */
+  /** Returns the large values that no shard references. */
   unnamed(values: readonly number[]): Promise<readonly number[]> {
     return this.#followed.call(() => unnamedAt(this.leaders, values));
   }
@@ -354,7 +360,7 @@ export class RoutedStore implements Routed {
     return this.routeTo(shard).calls;
   }
 
-  /** Unlike `close`, waits for leaders: as long as each write does. */
+  /** Waits for the outcome of all writes. Unlike `close`, it lets each write wait for a leader. */
   async drain(): Promise<void> {
     const slots = this.#slots;
     await this.#writer.close();
@@ -362,7 +368,7 @@ export class RoutedStore implements Routed {
     if (this.#slots !== slots) await this.drain();
   }
 
-  /** Waits for the answers to pending writes, as far as there are leaders. */
+  /** Waits for the answers to pending writes at shards that have a leader; rejects the others. */
   async close(): Promise<void> {
     this.watches.close();
     this.#changes.starts.close();
@@ -388,7 +394,8 @@ export class RoutedStore implements Routed {
         openWriters: 0,
         allProposed: async () => undefined,
       },
-      writeIfSplit: (all) => (this.#fitsSession(all) ? null : this.#writeAcross(all, this.#batches.called())),
+      writeIfSplit: (all) =>
+        this.#fitsSession(all) ? null : this.#writeAcross(all, this.#batches.called()),
       blobs: this.#values,
       timers: this.#deps.timers,
       inlineBytesMax: this.#deps.inlineBytesMax ?? limits.clusterInlineBytesMax,
@@ -503,7 +510,7 @@ export class RoutedStore implements Routed {
   }
 
   /** Routes to all shards that own keys. */
-  #all(): Route[] {
+  #allRoutes(): Route[] {
     return this.#slots.shards.map((shard) => this.routeTo(shard));
   }
 

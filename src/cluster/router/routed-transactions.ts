@@ -73,7 +73,7 @@ export function writeBlind(
   return transactions.run({ run: async () => undefined, commit }, defaultBudget);
 }
 
-/** Attempts of a read of several shards; after them a snapshot is cheaper. */
+/** Attempts of a read of several shards; after them a snapshot is cheaper than a retry. */
 const readAttemptsMax = 2;
 
 /** Reads keys of several shards at one moment, without pausing any of them. */
@@ -82,7 +82,7 @@ export function readTogether(
   keys: readonly Uint8Array[],
 ): Promise<(Buffer | undefined)[]> {
   const work = readingWork((attempt) => attempt.getMany(keys));
-  // Long enough that a missing leader is reported as that.
+  // Longer than the wait for a leader, so that its error is reported instead of a timeout.
   const timeoutMs = 2 * limits.leaderWaitMs;
   return transactions.run(work, { timeoutMs, attemptsMax: readAttemptsMax });
 }

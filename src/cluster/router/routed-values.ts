@@ -1,6 +1,6 @@
 /**
- * Large values as routers write and read them: their bytes go to a node, which spreads them, and
- * only their manifest is written to the shard.
+ * Writes and reads large values for a router. Their bytes go to a node, which distributes the
+ * fragments; only the manifest is written to the shard.
  */
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -22,7 +22,7 @@ const attemptsMax = 10;
 
 export class RoutedValues implements BlobSink {
   readonly #leaderOf: (key: Uint8Array) => ShardLeader;
-  /** Nodes that have staged values which no write has named yet. */
+  /** By value: the node that has staged it, until its write is settled. */
   readonly #staged = new Map<number, ShardService>();
 
   constructor(leaderOf: (key: Uint8Array) => ShardLeader) {
@@ -100,7 +100,7 @@ function isLost(error: unknown): boolean {
   return isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_CLOSED');
 }
 
-/** A node of this process that is closed; the next leader takes the value. */
+/** Makes the error of a closed local node retryable: the next leader takes the value. */
 function stopped(cause: ThemisError): ThemisError {
   return new ThemisError('THEMIS_UNAVAILABLE', cause.message, cause);
 }

@@ -4,11 +4,12 @@
  */
 import { ThemisError, Waiters } from '../../runtime/base/index.js';
 
+/** Invariants: chunks are only appended; only the newest reader advances. */
 export class SentChunks implements AsyncIterable<Uint8Array> {
   readonly #chunks: Uint8Array[] = [];
   #bytes = 0;
   #end: 'open' | 'whole' | 'cut' | 'aborted' = 'open';
-  /** The newest reader; an earlier one has lost its node. */
+  /** The number of the newest reader. Earlier readers belong to lost nodes, and fail. */
   #reader = 0;
   /** Chunks that the newest reader has taken. */
   #taken = 0;
@@ -28,7 +29,7 @@ export class SentChunks implements AsyncIterable<Uint8Array> {
     return start === this.#bytes ? Buffer.alloc(0) : Buffer.concat(this.#chunks).subarray(start);
   }
 
-  /** Resolves when the chunks before this one were taken. Its bytes may be changed then. */
+  /** Copies the bytes. Resolves when the reader has taken the chunks before them. */
   async add(bytes: Uint8Array): Promise<void> {
     if (bytes.length === 0) return;
     this.#chunks.push(Uint8Array.from(bytes));

@@ -1,22 +1,24 @@
 /**
- * A stream of a large value on its way to a node, in parts. A part is kept here until nodes have
- * its fragments. So the next leader can repeat the part that a lost one had begun.
+ * Sends the stream of a large value to a node, in parts. A part is kept here until its fragments
+ * are durable, so that it can be repeated at the next leader.
  */
 
+import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type BlobDraft, lengthOf } from '../../storage/blob/index.js';
 import { orInline, type ValueStream, type WrittenValue } from '../../store/contract/index.js';
 import { SentChunks } from './sent-chunks.js';
 
 export interface SentStreamDeps {
-  /** Writes a part at the node that leads, or at the next one. `begun`: the parts before. */
+  /** Writes a part at the leader, with retries. `begun`: the manifest of the earlier parts. */
   readonly stage: (chunks: SentChunks, begun: Uint8Array | undefined) => Promise<BlobDraft>;
   readonly abandon: (draft: BlobDraft) => void;
 }
 
+/** Invariant: one part is in flight, of `limits.valueBytesMax` at most. */
 export class SentStream implements ValueStream {
   readonly #deps: SentStreamDeps;
-  /** All parts but the one on its way. */
+  /** The staged parts, without the part in flight. */
   #begun: BlobDraft | null = null;
   #chunks = new SentChunks();
   #staged: Promise<BlobDraft>;
@@ -28,6 +30,7 @@ export class SentStream implements ValueStream {
 
   async write(chunk: Uint8Array): Promise<void> {
     for (let at = 0; at < chunk.length; ) {
+      assert(this.#chunks.bytes <= limits.valueBytesMax, 'a part is bounded');
       if (this.#chunks.bytes === limits.valueBytesMax) await this.#cut();
       const end = at + limits.valueBytesMax - this.#chunks.bytes;
       await this.#send(chunk.subarray(at, end));
@@ -47,7 +50,7 @@ export class SentStream implements ValueStream {
     this.#begun = null;
   }
 
-  /** Nodes have the whole stripes of the part when it resolves; the next part begins after them. */
+  /** Ends the part. Nodes store only its whole stripes; the rest begins the next part. */
   async #cut(): Promise<void> {
     const part = this.#chunks;
     const before = this.#begun === null ? 0 : lengthOf(this.#begun.manifest);
@@ -61,7 +64,7 @@ export class SentStream implements ValueStream {
 
   #stage(): Promise<BlobDraft> {
     const staged = this.#deps.stage(this.#chunks, this.#begun?.manifest);
-    staged.catch(() => undefined); // The stream's writer gets it.
+    staged.catch(() => undefined); // `write` and `finish` get the error.
     return staged;
   }
 

@@ -37,18 +37,18 @@ interface UnansweredWrite {
   /** Rises with the calls. */
   readonly number: number;
   readonly command: KeptCommand;
-  /** Memory that it takes. */
+  /** Counts towards `bytesMax`. */
   readonly bytes: number;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
-  /** In the session; 0 before it is sent. */
+  /** Its number in the session; 0 before it is sent. */
   sequence: number;
   /** The attachment whose leader may have logged it. */
   sentTo: SessionAttachment | null;
   isAnswered: boolean;
   /** The leader has refused it, because a key is locked. */
   isLocked: boolean;
-  /** It names large values. */
+  /** It has manifests of large values. */
   readonly hasValues: boolean;
 }
 
@@ -64,23 +64,32 @@ export interface LeftWrite extends Pick<UnansweredWrite, 'resolve' | 'reject'> {
 }
 
 export interface SessionWriterDeps {
-  /** Without it, a write of a locked key stays in the session. */
+  /**
+   * Commits a write outside the session. If absent, a write of a locked key stays in the session.
+   */
   readonly writeAlone?: AsideWritesDeps['writeAlone'];
   /** Called when the shard has given slots away; the owner must then call `leave`. */
   readonly moved: () => void;
   /** Counts the writes, and refuses them past saturation. */
   readonly load?: LoadLimit | null;
-  /** It copies another shard: its writes are no calls. For large values see ValueService.keep. */
+  /**
+   * The writer copies slots in a split: its writes do not count as calls of users, and its large
+   * values count as moved (ValueService.keep).
+   */
   readonly isMover?: boolean;
-  /** Memory of writes without an answer. */
+  /** Limit on the memory of unanswered writes. */
   readonly bytesMax?: number;
-  /** Writes of one session. */
+  /** Limit on the writes of one session. */
   readonly sequenceMax?: number;
 }
 
 /** Minimum number of answered writes that are removed at once. */
 const trimmedMin = 16;
 
+/**
+ * Invariants: sequence numbers rise in the order of sending, and a retry keeps its number; each
+ * write is answered once; `#sent` <= `#open`.
+ */
 export class SessionWriter {
   readonly #leader: ShardLeader;
   readonly #moved: SessionWriterDeps['moved'];
@@ -92,12 +101,12 @@ export class SessionWriter {
   readonly #mayLeave: boolean;
   readonly #isMover: boolean;
   #calls = 0;
-  /** In the order of their calls, answered ones included; all before `#from` are answered. */
+  /** In the order of their calls, answered ones included; all before `#firstOpen` are answered. */
   readonly #writes: UnansweredWrite[] = [];
-  #from = 0;
+  #firstOpen = 0;
   /** Answered writes that were removed from `#writes`. */
   #trimmed = 0;
-  /** Each waits for the first `count` writes; ascending. */
+  /** Callers that wait for the first `count` writes, by ascending count. */
   readonly #onEnded: { readonly count: number; readonly resolve: () => void }[] = [];
   /** Writes without an answer, and their memory. */
   #open = 0;
@@ -110,10 +119,10 @@ export class SessionWriter {
   /** Attachments that were lost since a write was answered, and the reason for the last. */
   #losses = 0;
   #loss: unknown = null;
-  /** Of the newest write that has a number. */
+  /** The highest sequence number that was assigned. */
   #sequence = 0;
-  /** Of the newest write that was sent and not refused. */
-  #after = 0;
+  /** The sequence number of the newest write that was sent and not refused. */
+  #lastSent = 0;
   readonly #onAnswered = new Waiters();
   #closed: ThemisError | null = null;
   /** The shard no longer accepts writes. */
@@ -151,7 +160,7 @@ export class SessionWriter {
     const bytes = commandBytes + limits.writerWaitingBytes;
     const waiting = this.#bytes + this.#aside.bytes;
     if (waiting > 0 && waiting + bytes > this.#bytesMax) throw this.#overloaded();
-    // Manifests of values that are stored already add no load worth refusing.
+    // The values of manifests are already stored, so refusing them would save no load.
     const refusal = namesValues(operations) ? null : (this.#load?.refusal() ?? null);
     if (refusal !== null) return refusal;
     const number = ++this.#calls;
@@ -187,7 +196,7 @@ export class SessionWriter {
     else this.#send(this.#attached, write, operations);
   }
 
-  /** Its writes wait for `leave`. */
+  /** Whether the shard was split. Its writes then wait for `leave`. */
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -260,14 +269,14 @@ export class SessionWriter {
     assert(attached === this.#attached, 'a write goes to the current attachment');
     assert(!write.isAnswered, 'an answered write is not sent again');
     if (write.sequence === 0) {
-      // The session has no number left: another one is opened when all of this one are answered.
+      // The sequence numbers are used up; a new session opens when all writes are answered.
       if (this.#sequence === this.#sequenceMax) return;
       write.sequence = ++this.#sequence;
       this.#sent++;
     } else this.#leader.countRetries('write');
     const { sequence } = write;
-    const after = this.#after;
-    this.#after = sequence;
+    const after = this.#lastSent;
+    this.#lastSent = sequence;
     write.sentTo = attached;
     const sent = this.#isMover ? operations.map(asInternal) : operations;
     attached.service.write({ client: attached.client, sequence, after, operations: sent }).then(
@@ -300,7 +309,7 @@ export class SessionWriter {
       this.#detach();
     } else {
       // Otherwise the next write would find a gap, and the session would attach again.
-      if (this.#after === write.sequence) this.#after = after;
+      if (this.#lastSent === write.sequence) this.#lastSent = after;
       if (this.#end(write)) write.reject(error);
     }
   }
@@ -311,7 +320,7 @@ export class SessionWriter {
     this.#detach();
   }
 
-  /** False for one that was answered before. */
+  /** Marks a write as answered; false if it already was. */
   #end(write: UnansweredWrite): boolean {
     if (write.isAnswered) return false;
     write.isAnswered = true;
@@ -331,18 +340,18 @@ export class SessionWriter {
 
   /** Removes the answered prefix; answers mostly come in order. */
   #trimAnswered(): void {
-    while (this.#writes[this.#from]?.isAnswered === true) this.#from++;
-    const ended = this.#trimmed + this.#from;
+    while (this.#writes[this.#firstOpen]?.isAnswered === true) this.#firstOpen++;
+    const ended = this.#trimmed + this.#firstOpen;
     while ((this.#onEnded[0]?.count ?? Number.POSITIVE_INFINITY) <= ended) {
       this.#onEnded.shift()?.resolve();
     }
-    if (this.#from < trimmedMin || this.#from * 2 < this.#writes.length) return;
-    this.#writes.splice(0, this.#from);
+    if (this.#firstOpen < trimmedMin || this.#firstOpen * 2 < this.#writes.length) return;
+    this.#writes.splice(0, this.#firstOpen);
     this.#trimmed = ended;
-    this.#from = 0;
+    this.#firstOpen = 0;
   }
 
-  /** Everything of the session is answered: the next writes belong to a new one. */
+  /** Starts a new session, after the last write of the old one was answered. */
   #renew(): void {
     this.#client = null;
     this.#sequence = 0;
@@ -391,7 +400,7 @@ export class SessionWriter {
     }
   }
 
-  /** The leader takes only writes whose large values it keeps. */
+  /** A leader accepts a manifest only while it protects the fragments, so this asks it to. */
   async #keepValues(service: ShardService, { newest }: SessionPlace): Promise<void> {
     for (const write of this.#unanswered()) {
       const isWritten = write.sequence !== 0 && write.sequence <= newest;
@@ -406,7 +415,10 @@ export class SessionWriter {
     }
   }
 
-  /** Writes that no leader may have logged continue in a new session. */
+  /**
+   * After the session expired: fails the writes that may be logged, and moves the rest to a new
+   * one.
+   */
   #expire(error: unknown): void {
     this.#client = null;
     this.#sequence = 0;
@@ -422,7 +434,7 @@ export class SessionWriter {
     const attached = { service, client };
     this.#client = client;
     this.#attached = attached;
-    this.#after = newest;
+    this.#lastSent = newest;
     for (const write of this.#unanswered()) {
       if (this.#attached !== attached) return;
       if (write.sequence !== 0 && write.sequence <= newest) this.#written(write);

@@ -53,10 +53,14 @@ interface LeaderLoad {
 
 /** The pause between two rounds of probes doubles up to this, in milliseconds. */
 const probePauseMs = 32;
-/** Rounds that outlast an election. After them a policy probes less often. */
+/** Enough rounds of probes to outlast an election. With a policy, later rounds are slower. */
 const electionRounds = 64;
 const outagePauseMs = 128;
 
+/**
+ * Invariants: one search runs at a time, and only while calls wait; the process is kept alive while
+ * a call is open.
+ */
 export class ShardLeader {
   readonly #deps: ShardLeaderDeps;
   readonly #hold: EventLoopHold;
@@ -86,7 +90,7 @@ export class ShardLeader {
     return this.#load?.writes ?? null;
   }
 
-  /** The time of an answer when no other read waits, in milliseconds; 0 if it is not known. */
+  /** The latency of a read without load, in milliseconds; 0 if it is not known. */
   get usualMs(): number {
     return this.#load?.reads.limit.usualMs ?? 0;
   }
@@ -148,7 +152,7 @@ export class ShardLeader {
   async seek(waitMs: number): Promise<boolean> {
     this.asked();
     try {
-      // Calls report why there is none.
+      // The next call reports why no leader was found.
       return (this.#leader ?? (await this.#found(waitMs).catch(() => null))) !== null;
     } finally {
       this.answered();
@@ -220,7 +224,7 @@ export class ShardLeader {
   }
 
   /**
-   * Whether another node may answer the failed call; if so, this node is no longer the leader here.
+   * Whether another node may answer the failed call. If so, drops `service` as the known leader.
    */
   isLost(service: ShardService, error: unknown): boolean {
     if (!isLeaderLost(error)) return false;
@@ -238,7 +242,7 @@ export class ShardLeader {
     return heldPause(this.#deps, this.#deps.policy?.jittered(pauseMs) ?? pauseMs);
   }
 
-  /** Waits as the policy asks after `failures` in a row of one call, the last with `error`. */
+  /** Waits before the next retry of a call that has failed `failures` times, last with `error`. */
   async backOff(failures: number, error: unknown): Promise<void> {
     const { policy } = this.#deps;
     if (policy === undefined || failures < 2) return;
@@ -267,7 +271,7 @@ export class ShardLeader {
     return answer;
   }
 
-  /** The steps of `call`, which would add two promises to every get. The first answer settles the read. */
+  /** Does the work of `call` without its two promises. The first answer settles the read. */
   async #send(reads: OpenReads, read: OpenRead): Promise<void> {
     const known = this.#leader;
     this.asked();
@@ -345,7 +349,7 @@ export class ShardLeader {
   async #probe(service: ShardService, asked: Set<ShardService>): Promise<boolean> {
     if (asked.has(service)) return false;
     const breakers = this.#deps.policy?.breakers;
-    // Any node may be the only one that can answer.
+    // The call counts as a last resort, because this node may be the only leader.
     const admission = breakers?.admit(peerName(service), true) ?? 'call';
     if (admission === 'refused') return false;
     let failure: ThemisError | null = null;
@@ -410,7 +414,7 @@ export class ShardLeader {
     return { reads: new OpenReads(reads), writes, awaited, silence };
   }
 
-  /** During an election probes are free: the budget of a quiet client would not outlast it. */
+  /** Probes the other nodes. During an election this costs no retry budget, which would run out. */
   async #hedge(policy: CallPolicy, silentMs: number): Promise<void> {
     const others = this.services.filter((service) => service !== this.#leader);
     if (this.#isSearching || others.length === 0) return;

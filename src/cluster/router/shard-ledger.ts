@@ -8,6 +8,10 @@ import type {
 } from '../../protocols/transaction/index.js';
 import { UntrackedReads } from './legacy.js';
 
+/**
+ * Invariant: all reads are of one ballot and valid at one version; `add` reports a read that is
+ * not.
+ */
 export class ShardLedger implements Reads {
   readonly number: number;
   readonly keys: string[] = [];
@@ -32,7 +36,7 @@ export class ShardLedger implements Reads {
     return !(this.#point instanceof UntrackedReads);
   }
 
-  /** False when the values are not of the moment of the earlier ones. */
+  /** False if the values cannot be of the same point in time as the earlier reads. */
   add(keys: readonly Uint8Array[], names: readonly string[], read: TrackedRead): boolean {
     const { point, since, values } = read;
     for (const name of names) this.keys.push(name);

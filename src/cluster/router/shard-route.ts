@@ -14,12 +14,12 @@ export interface Route {
   readonly leader: ShardLeader;
   readonly writer: SessionWriter;
   readonly commits: TransactionWrites;
-  /** Its part in transactions, at whichever node leads it. */
+  /** The shard's steps in transactions, at whichever node leads it. */
   readonly calls: ShardCommits;
 }
 
 export interface RouteDeps extends Pick<Runtime, 'timers' | 'hold'> {
-  /** A shard at each node that can be called. */
+  /** The shard's replicas at the nodes that can be called. */
   readonly services: (shard: number) => readonly ShardService[];
   /** See ShardLeaderDeps. */
   readonly leaderMissing?: () => void;

@@ -1,4 +1,6 @@
-/** A cut that this process reads at the shards' leaders, by the slot map of its moment. */
+/**
+ * A cut that this process reads at the shards' leaders, with the slot map under which it was taken.
+ */
 
 import { MergedCursor } from '../../protocols/transaction/index.js';
 import { groupBy, must } from '../../runtime/base/index.js';

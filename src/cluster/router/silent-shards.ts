@@ -1,4 +1,4 @@
-/** Tells a read that waits for a lost shard from one that is slow at all of them. */
+/** Distinguishes a read that waits for a lost shard from a read that is slow at all shards. */
 import { limits } from '../../runtime/config/index.js';
 import { runTimers, type Timers, within } from '../../runtime/io/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
@@ -10,13 +10,15 @@ export interface SilentShardsDeps {
   readonly leaderOf: (shard: number) => ShardLeader;
 }
 
-/** A distant shard gets the time of so many of its usual answers, beyond that of an election. */
+/**
+ * A shard counts as silent after the time of an election, plus this many times its usual latency.
+ */
 const usualAnswers = 2;
 
 export class SilentShards {
   readonly #deps: SilentShardsDeps;
   readonly #timers: Pick<Timers, 'after'>;
-  /** The round of probes that is under way; all who ask meanwhile share it. */
+  /** The running round of probes, which concurrent callers share. */
   #round: Promise<readonly number[]> | null = null;
 
   constructor(deps: SilentShardsDeps, timers: Timers) {
@@ -24,7 +26,7 @@ export class SilentShards {
     this.#timers = runTimers(timers);
   }
 
-  /** Whether a shard is silent while one that has some of these keys answers. */
+  /** Whether some shard is silent, while a shard that has one of these keys answers. */
   async areElsewhere(keys: KeyRange | readonly Uint8Array[]): Promise<boolean> {
     const places = this.#deps.places();
     const { shards } = places.slots;
@@ -43,7 +45,7 @@ export class SilentShards {
       const leader = this.#deps.leaderOf(shard);
       const waitMs = limits.leaderElectionMs + Math.ceil(usualAnswers * leader.usualMs);
       const probe = leader.read((service) => service.getMany([], { kind: 'newest' }));
-      // A refusal is no silence.
+      // An error is an answer, too.
       const answered = Promise.allSettled([probe]).then(() => []);
       return within(this.#timers, waitMs, answered, () => [shard]);
     });

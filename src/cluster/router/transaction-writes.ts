@@ -9,7 +9,10 @@ import { assert, errorCodes, isThemisError, ThemisError } from '../../runtime/ba
 import { limits } from '../../runtime/config/index.js';
 import type { ShardLeader } from './shard-leader.js';
 
-/** Commits that were proposed under one ballot: a session each, so that its numbers end with it. */
+/**
+ * The commits of one ballot. Each ballot has its own session, so the highest number that the next
+ * leader has is final.
+ */
 interface CommitSession {
   readonly ballot: number;
   readonly opened: Promise<number>;
@@ -17,12 +20,13 @@ interface CommitSession {
   client: number | null;
   /** Number of the newest commit that was proposed. */
   newest: number;
-  /** Number of the newest one that was written, once the ballot is over. */
+  /** Number of the newest commit that is in the log, once the ballot is over. */
   written: Promise<number> | null;
-  /** Transactions that got a name of the session. */
+  /** The number of transaction names that were derived from the session. */
   names: number;
 }
 
+/** Invariant: a commit is proposed once, with the next number of its ballot's session. */
 export class TransactionWrites {
   readonly #leader: ShardLeader;
   #session: CommitSession | null = null;

@@ -28,7 +28,7 @@ export class ScanPoints {
   #skips = 0;
   #skipsNext = 0;
 
-  /** False for the scans that follow some whose ranges were written: they pause at once. */
+  /** False for a growing number of scans after a failure: those pause the shards at once. */
   mayTry(): boolean {
     if (this.#skips === 0) return true;
     this.#skips--;
@@ -49,7 +49,7 @@ export interface UnchangedRangeDeps {
   readonly range: KeyRange;
   readonly leaders: readonly ShardLeader[];
   readonly scans: ScanPoints;
-  /** Entries that the reader waits for. */
+  /** The number of entries that the reader has asked for. */
   readonly wanted: () => number;
 }
 
@@ -150,7 +150,7 @@ export class UnchangedRange implements Cut {
   }
 }
 
-/** Replicas at called nodes that are a majority with the leader; null if there are too few. */
+/** Followers at nodes that are called anyway, enough for a majority with the leader; else null. */
 function witnessesOf(
   { services }: ShardLeader,
   leader: ShardService,
@@ -166,7 +166,7 @@ function confirm({ commits }: ShardService, point: OpenedRange['point']): Promis
 }
 
 function closeAll(cursors: readonly (StoreCursor | undefined)[]): void {
-  for (const cursor of cursors) cursor?.close().catch(() => undefined); // Nobody reads it.
+  for (const cursor of cursors) cursor?.close().catch(() => undefined); // It has no reader.
 }
 
 function onlyIterated(): never {

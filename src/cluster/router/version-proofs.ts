@@ -14,15 +14,20 @@ interface Proof {
   readonly version: number;
 }
 
-/** A new proof is asked for after this share of the time: replicas apply it in the rest. */
+/**
+ * A proof is renewed after this share of the staleness bound, so replicas have time to apply it.
+ */
 const renewalShare = 0.5;
-/** A read shares a request up to this age: an older one would give up on a leader too early. */
+/** A read joins a request up to this age; an older request would time out too early for it. */
 const sharedMs = 50;
 
+/** Invariant: the proofs are in the order of their requests. */
 export class VersionProofs {
   readonly #leader: ShardLeader;
   readonly #clock: Clock;
-  /** The last two. The older one is used as long as it may be: more replicas have applied it. */
+  /**
+   * The last two proofs. The older is preferred while it is fresh: more replicas have applied it.
+   */
   #proofs: readonly Proof[] = [];
   /** The newest request that has not ended. */
   #asking: { readonly askedMs: number; readonly version: Promise<number> } | null = null;
@@ -44,7 +49,7 @@ export class VersionProofs {
     }
     const newestMs = (this.#proofs.at(-1) ?? fresh).askedMs;
     if (nowMs - newestMs >= maxStalenessMs * renewalShare && this.#asking === null) {
-      this.#ask(nowMs).catch(() => undefined); // Reads that need it get it.
+      this.#ask(nowMs).catch(() => undefined); // Reads that wait for it get the error.
     }
     return { kind: 'applied', from: fresh.version };
   }

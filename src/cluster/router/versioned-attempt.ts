@@ -39,7 +39,7 @@ import type { HeldShard } from './held-shard.js';
 import { isLeaderLost } from './shard-leader.js';
 import { ShardLedger } from './shard-ledger.js';
 
-/** The shards of a cluster, for transactions over several of them. */
+/** The shards of a cluster, as an attempt calls them. */
 export interface RemoteShards {
   shardOf(key: Uint8Array): number;
   /** The shards that may have keys of the range. */
@@ -47,22 +47,25 @@ export interface RemoteShards {
   commitsOf(shard: number): ShardCommits;
   /** The newest version at the shard's leader. */
   hold(shard: number): Promise<HeldShard>;
-  /** Calls `sent` when later reads of a commit within one shard would see it. */
+  /** Calls `sent` when later reads would see the commit; only for a commit within one shard. */
   commit(transaction: Omit<TransactionCommit, 'name'>, sent: () => void): Promise<void>;
 }
 
-/** One call to each of some shards. */
+/** A read, with one call to each shard in `keys`. */
 interface Wanted {
   readonly keys: ReadonlyMap<number, readonly Uint8Array[]>;
   readonly span?: KeySpan;
   readonly withVersions?: boolean;
 }
 
-/** Keys of one call for versions. Its answer has their values, too. */
+/** Keys in one request for versions. Few, because the answer has their values, too. */
 const versionsAtOnce = 128;
 const nothingRead = { keys: [], ranges: [], tracked: null } as const;
 const noKeys: Reads = { keys: [], spans: [] };
 
+/**
+ * Invariants: a key is fetched once for its value; an ended attempt holds no version of a shard.
+ */
 export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   readonly unlocked = null;
   readonly #shards: RemoteShards;
@@ -139,7 +142,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       }
       const spans = unchecked;
       unchecked = [];
-      // The page leaves out what has expired, so nothing that was read elsewhere may have.
+      // The page omits expired entries, so no value that was read elsewhere may have expired.
       const beforeMs = this.#expiryBeside(cursor);
       if (spans.length > 0) await this.#confirm(ledgers(), { keys: [], spans }, beforeMs);
       return entries;
@@ -157,12 +160,14 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     if (operations.length === 0) return this.#commitReads();
     const written = writesByShard(operations, this.#shards);
     const shards = [...written.keys()].sort((a, b) => a - b);
-    if (!this.#isSerializable) await this.#joinMoment(shards);
+    if (!this.#isSerializable) await this.#trackWrittenShards(shards);
     const { tickets, protocol, proposed } = this.#deps;
     for (const { number, isEmpty } of this.#isSerializable ? this.#ledgers.values() : []) {
       if (!isEmpty && !written.has(number)) shards.push(number);
     }
-    const expiresMs = this.commitBeforeMs(this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)]);
+    const expiresMs = this.commitBeforeMs(
+      this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)],
+    );
     const parts = shards.map((shard) => {
       const own = written.get(shard) ?? [];
       const guarded = this.#isSerializable ? undefined : writtenKeys(own);
@@ -178,15 +183,15 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     }
   }
 
-  /** Reads that are of one moment already need only their leaders' word that they still lead. */
+  /** Validates a read-only attempt. The reads of one shard need only a confirmed leadership. */
   async #commitReads(): Promise<void> {
     const ledgers = [...this.#ledgers.values()];
     if (ledgers.length === 1) await this.#confirm(ledgers, noKeys);
     else if (this.#isSerializable) await this.#confirm(ledgers);
   }
 
-  /** Written keys must be unchanged since the moment of the reads, so their shards need a point. */
-  async #joinMoment(shards: readonly number[]): Promise<void> {
+  /** Written keys must be unchanged since the reads, so their shards must track writes, too. */
+  async #trackWrittenShards(shards: readonly number[]): Promise<void> {
     if (this.#ledgers.size === 0) return;
     const missing = shards.filter((shard) => !this.#ledgers.has(shard));
     if (missing.length > 0) await this.#fetch({ keys: withoutKeys(missing) });
@@ -239,7 +244,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     if (this.#isSerializable) return this.#track(wanted);
     return this.#fetches.take(async () => {
       const count = this.#ledgers.size;
-      // Otherwise a shard that is named late finds the earlier reads changed in every attempt.
+      // Begins at the shards of the last attempt: joining them later could conflict every time.
       const early = withoutKeys(count === 0 ? this.#deps.shardsBefore : []);
       await this.#track({ ...wanted, keys: new Map([...early, ...wanted.keys]) });
       const ledgers = [...this.#ledgers.values()];
@@ -318,7 +323,10 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     this.noteExpiry(name, expiresMs);
   }
 
-  /** Its own entries do not count, or no scan of many short-lived values would end. */
+  /**
+   * The first expiry that was read outside this cursor. Counting its own entries would keep a scan
+   * of many short-lived values from ever ending.
+   */
   #expiryBeside(cursor: StoreCursor): number | undefined {
     let first: number | undefined;
     for (const [by, ms] of this.#expiresMsBy) if (by !== cursor) first = Math.min(first ?? ms, ms);

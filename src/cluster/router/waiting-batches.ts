@@ -1,7 +1,7 @@
 /**
- * Batches over several shards, which take turns where they have common keys. One that finds no
- * leader for long is refused, and with it those of the same shards that waited meanwhile: each
- * would wait as long again.
+ * Fails queued cross-shard batches together. When a batch finds no leader in time, the batches of
+ * the same shards that were queued behind it all that time get its error: otherwise each would wait
+ * as long again.
  */
 import { isThemisError, type ThemisError } from '../../runtime/base/index.js';
 
@@ -13,7 +13,7 @@ interface CrossShardBatch {
 
 interface Refusal {
   readonly error: ThemisError;
-  /** The last batch that was called before the refused one had its turn. */
+  /** The last batch that was called before the refused batch began to run. */
   readonly upTo: number;
   readonly shards: ReadonlySet<number>;
 }
@@ -22,12 +22,12 @@ export class WaitingBatches {
   #called = 0;
   #refusal: Refusal | null = null;
 
-  /** The number of a batch that begins to wait. */
+  /** Numbers a batch at its call. */
   called(): number {
     return ++this.#called;
   }
 
-  /** Calls `write` when it is the turn of the batch. */
+  /** Calls `write`, unless an earlier refusal covers the batch. */
   async run({ number, shards }: CrossShardBatch, write: () => Promise<void>): Promise<void> {
     const refusal = this.#refusal;
     const isRefused = refusal !== null && number <= refusal.upTo;

@@ -21,7 +21,7 @@ export interface WatchStartsDeps {
   readonly timers: Timers;
   readonly kernel: Kernel;
   readonly latches: Latches;
-  /** Longest wait of a write, in milliseconds. */
+  /** Writes that have waited this many milliseconds for an answer are rejected. */
   readonly leaderWaitMs: number;
   readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
   /** Rejects with THEMIS_SLOT_MOVED for a number that the shard no longer has. */
@@ -33,11 +33,14 @@ interface StartQuestion {
   readonly versions: Promise<Versions>;
 }
 
+/** Invariant: each unanswered question holds one latch, from the call of its first watch on. */
 export class WatchStarts {
   readonly #deps: WatchStartsDeps;
   /** The latches of the unanswered questions. */
   readonly #open = new Set<Latch>();
-  /** Questions of this tick by shard: no write can be acknowledged between their askers. */
+  /**
+   * The questions of this tick, by shard. Watches share them: no write is acknowledged in between.
+   */
   readonly #fresh = new Map<number, StartQuestion>();
 
   constructor(deps: WatchStartsDeps) {

@@ -1,13 +1,15 @@
 /** The meaning of errors for a write of a session. */
 import { errorCodes, isThemisError, ThemisError } from '../../runtime/base/index.js';
 
-/** A leader refuses a write of an evicted session before it proposes it. */
+/**
+ * Whether the write is certainly not in the log. An expired session is refused before a proposal.
+ */
 export function isRefusal(error: unknown): boolean {
   if (!isThemisError(error) || error.code === 'THEMIS_SESSION_EXPIRED') return true;
   return errorCodes[error.code].outcome !== 'unknown';
 }
 
-/** Another leader, or the same one when the session is attached again, may take the write. */
+/** Whether the write may succeed after the session is attached again. */
 export function mayBeRepeated(error: unknown): boolean {
   if (!isThemisError(error)) return false;
   const { code } = error;

@@ -17,8 +17,6 @@ import {
   logsOfOne,
   noDevices,
   OrderedWrites,
-  type StreamExpiry,
-  type WriteHooks,
   type PublicStore,
   type ReadPoint,
   type RepairRequest,
@@ -26,11 +24,13 @@ import {
   type StoreSpace,
   type StoreStatus,
   type StoreWatches,
+  type StreamExpiry,
   StreamSource,
   type ValueStat,
   WaitingCursor,
   Watches,
   type WatchSince,
+  type WriteHooks,
   type WriteOperation,
 } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';

@@ -27,6 +27,7 @@
  * May import: base, config, io, telemetry, codec, state.
  */
 
+export { AttemptShell, endedError } from './attempt-shell.js';
 export {
   type AttemptDeps,
   type Attempts,
@@ -108,7 +109,6 @@ export type {
 } from './participant/shard-commits.js';
 export { namesOf, trackedRead, whileUnchanged } from './remote-reads.js';
 export { ResultGroups } from './result-groups.js';
-export { AttemptShell, endedError } from './attempt-shell.js';
 export { TransactionAttempt } from './transaction-attempt.js';
 export { TransactionCursor } from './transaction-cursor.js';
 export { TransactionRunner } from './transaction-runner.js';

@@ -10,6 +10,7 @@ import { assert, groupBy, isThemisError, must, ThemisError } from '../../runtime
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import { far, type KeyRange, type StoreCursor } from '../../storage/state/index.js';
+import { AttemptShell } from './attempt-shell.js';
 import {
   type AttemptDeps,
   type RunningAttempt,
@@ -19,7 +20,6 @@ import {
 } from './attempts.js';
 import { isRefused } from './common/cross-shard-commit.js';
 import { nameOf } from './common/key-span.js';
-import { AttemptShell } from './attempt-shell.js';
 import type { Reads } from './common/recent-writes.js';
 import { LocalPart } from './local-part.js';
 import { MergedCursor } from './merged-cursor.js';
@@ -27,7 +27,7 @@ import { ShardReads } from './shard-reads.js';
 import type { TransactionShard, TransactionShards } from './transaction-shard.js';
 import type { TransactionOperation } from './write-set.js';
 
-/** Memory of a key or a range that was read, beside its bytes. */
+/** Overhead of tracking a key or range that was read, in bytes. */
 const trackedReadBytes = 96;
 
 /** The shard number in a store with one shard. */
@@ -51,7 +51,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     super();
     this.#shards = shards;
     this.#deps = options;
-    // Otherwise a shard that is named late finds the earlier reads changed in every attempt.
+    // Begins at the shards of the last attempt: joining them later could conflict every time.
     if (!this.#isSerializable) for (const shard of options.shardsBefore) this.#beginEarly(shard);
   }
 
@@ -71,7 +71,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     if (own !== undefined) return own ?? undefined;
     const begun = this.#begin(this.#shards.shardOf(key));
     if (begun instanceof Promise) return far;
-    // `getMany` reports the conflict, so that the next turn has all keys of that read.
+    // Leaves the conflict to `getMany`, so that the retry locks all keys of that read.
     if (!begun.isKeyUnchanged(name)) return far;
     const value = begun.getNear(name, key, this.#hasExpired);
     if (value !== far) this.#track(begun, name);
@@ -224,7 +224,9 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     }
   }
 
-  /** Waiters propose at once, so they are released only after this commit is proposed. */
+  /**
+   * Transactions that wait for this one propose at once, so they are released after its proposal.
+   */
   #released(): void {
     if (this.#deps.hasTurn) queueMicrotask(this.#deps.proposed);
   }
@@ -323,7 +325,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
 
   #beginEarly(number: number): void {
     const begun = this.#begin(number);
-    if (begun instanceof Promise) begun.catch(() => undefined); // A use of the shard gets it.
+    if (begun instanceof Promise) begun.catch(() => undefined); // Its first use gets the error.
   }
 
   #beginAt(number: number, shard: TransactionShard): ShardReads {

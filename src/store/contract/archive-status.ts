@@ -11,9 +11,11 @@ export interface ArchiveStatus {
    * failed. `fenced`: the archive was restored into another store, or has another copy's history.
    */
   readonly state: 'starting' | 'shipping' | 'standby' | 'failing' | 'fenced';
-  /** Writes of this many past milliseconds may be missing in a restore. */
+  /** A restore may lack the writes of the last `lagMs` milliseconds. */
   readonly lagMs: number;
-  /** The oldest and the newest moment that can be restored, and the newest base. */
+  /**
+   * The oldest and the newest point in time that can be restored, and the time of the newest base.
+   */
   readonly earliestMs: number | null;
   readonly archivedMs: number | null;
   readonly baseMs: number | null;
@@ -25,7 +27,7 @@ export interface RunningArchive {
   status(): ArchiveStatus;
   /** In Prometheus' text format. */
   metricsText(): Promise<string>;
-  /** The same, sampled now. */
+  /** The metrics, sampled now. */
   metrics(): MetricsArena;
   /** Ships the newest writes first, within a bounded time. */
   close(): Promise<void>;

@@ -5,9 +5,9 @@ import type { BlobReference } from '../../storage/state/index.js';
 import type { DeviceStatus, RepairRequest, ValueStat } from './status.js';
 
 export interface BlobSource {
-  /** False as long as there certainly are none. */
+  /** False while the store certainly has no large values. */
   readonly inUse: boolean;
-  /** It neither surveys nor repairs them. */
+  /** True if large values are neither surveyed nor repaired. */
   readonly isReadOnly?: boolean;
   read(reference: BlobReference): Promise<Buffer>;
   readSync(reference: BlobReference): Buffer;
@@ -22,7 +22,7 @@ export interface BlobSource {
   addDevice(path: string, isSpare: boolean): Promise<DeviceStatus>;
   replaceDevice(device: number, path: string): Promise<DeviceStatus>;
   removeDevice(device: number): Promise<void>;
-  /** No readable value names these any more. */
+  /** Called with the large values that no readable version references any more. */
   unreferenced(blobs: readonly BlobReference[]): void;
   /** Rejects waiting writes, acknowledges durable ones, and writes nothing afterwards. */
   close(): Promise<void>;

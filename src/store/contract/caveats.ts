@@ -2,7 +2,7 @@
 
 /** `kernel`: the name of the kernel in use; `subject`: "This store", or "Node 2". */
 export function caveatsOf(kernel: string, subject: string): string[] {
-  // A node that has not opened its folder names no kernel.
+  // A node that has not opened its folder reports no kernel.
   if (kernel === '' || kernel.startsWith('addon/')) return [];
   return [
     `${subject} runs without the addon, so LevelDB's blocks are verified at open but not at each ` +

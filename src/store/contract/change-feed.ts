@@ -16,8 +16,8 @@ export interface ChangeFeed {
   /** Commands of the range, in the order of the log. Throws THEMIS_REVISION_COMPACTED. */
   read(place: ChangePlace, range: KeyRange): Promise<ChangePage>;
   /**
-   * `read` for the archive, which reads everything once and always asks for the same range. The
-   * page may begin earlier. The memory of `spent`, the caller's previous page, is used again.
+   * `read` for the archive, which reads each command once and always asks for the same range. The
+   * page may begin before `place`. It reuses the memory of `spent`, the caller's previous page.
    */
   consume?(place: ChangePlace, range: KeyRange, spent: ChangePage): Promise<ChangePage>;
   /** Which of the keys have no value now. */
@@ -25,7 +25,7 @@ export interface ChangeFeed {
   follow(): ChangeFollower;
 }
 
-/** Follows the end of a log, for a set of spans. Writes of other keys do not wake it. */
+/** Follows the end of a log for a set of key spans. Writes of other keys do not wake it. */
 export interface ChangeFollower {
   /**
    * Changes the spans, and waits for a command that writes in one. An empty page reports the
@@ -37,7 +37,7 @@ export interface ChangeFollower {
   close(): void;
 }
 
-/** The caller numbers its spans. */
+/** A change of a follower's spans, which the caller identifies by numbers. */
 export interface SpanEdit {
   readonly removed: number[];
   readonly added: { readonly number: number; readonly span: KeySpan }[];

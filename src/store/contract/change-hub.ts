@@ -9,7 +9,7 @@
  */
 
 import { joined, nameOf, rangeOf } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { assert, ThemisError } from '../../runtime/base/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
 import { throughOutages } from '../../runtime/io/index.js';
 import type { ChangeFeed, ChangeFollower, FollowedPage, SpanEdit } from './change-feed.js';
@@ -36,6 +36,10 @@ export interface ChangeHubDeps {
 /** A subscription is dropped after one to two such intervals without a wait, in milliseconds. */
 const idleMs = 1_000;
 
+/**
+ * Invariants: a member is either live or behind; the index has exactly the members' spans; a closed
+ * hub has no members.
+ */
 export class ChangeHub {
   readonly #logs: WatchedLogs;
   readonly #shard: number;
@@ -43,12 +47,12 @@ export class ChangeHub {
   readonly #ended: () => void;
   readonly #members = new Map<Subscription, HubMember>();
   readonly #index = new SpanIndex<Subscription>();
-  /** Members whose span the follower lacks, and spans that it still has. */
+  /** Changes of spans that were not yet sent to the follower: new members, and removed numbers. */
   #unsent = new Set<Subscription>();
   #removed: number[] = [];
-  /** Members that are not live, in the order of their turns. */
+  /** Members that are not live, in the order in which they are served. */
   readonly #behind = new Set<Subscription>();
-  /** Members that do not wait, with the count of idle checks when they stopped. */
+  /** Members whose watch is not waiting, each with the value of `#checks` when it stopped. */
   readonly #idle = new Map<Subscription, number>();
   /** Members that every page wakes. */
   readonly #eager = new Set<Subscription>();
@@ -75,8 +79,8 @@ export class ChangeHub {
   }
 
   /**
-   * Reads for the subscription until `rest`. With a `target`, a version that is committed, progress
-   * without a change wakes it, too.
+   * Reads for the subscription until `rest` is called. With a `target`, a committed version,
+   * progress of the log wakes the subscription even without a change in its span.
    */
   wait(subscription: Subscription, target: number | null): void {
     if (subscription.era < this.#era) {
@@ -103,7 +107,7 @@ export class ChangeHub {
     if (this.#members.has(subscription)) this.#idle.set(subscription, this.#checks);
   }
 
-  /** For a watch that has ended. */
+  /** Drops the subscription of a watch that has ended. */
   remove(subscription: Subscription): void {
     this.#drop(subscription);
     if (this.#members.size === 0) this.close();
@@ -120,6 +124,7 @@ export class ChangeHub {
       this.#drop(subscription);
       subscription.wake();
     }
+    assert(this.#members.size + this.#behind.size === 0, 'a closed hub has no members');
   }
 
   #drop(subscription: Subscription): void {
@@ -153,7 +158,9 @@ export class ChangeHub {
     return throughOutages(this.#logs.timers, () => this.#isOpen, work);
   }
 
-  /** After an outage the leader may have a log that was recovered without its end. */
+  /**
+   * Opens the feed, and ends the watches of earlier eras: a recovery may have cut the log's end.
+   */
   async #feed(): Promise<ChangeFeed> {
     const feed = await this.#logs.feedOf(this.#shard);
     const era = await this.#readEra();
@@ -272,8 +279,8 @@ export class ChangeHub {
   }
 
   /**
-   * Release 0.1.0b did not log whether an expiry took effect. Such a one counts if the key has no
-   * value now.
+   * Decodes a page. Release 0.1.0b did not log whether an expiry took effect; such an expiry is
+   * reported if the key has no value now.
    */
   async #commitsOf(page: ChangePage): Promise<PageCommits> {
     const commits = [...commitsOf(page)];

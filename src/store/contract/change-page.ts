@@ -1,6 +1,6 @@
 /**
- * A part of a log as a watch gets it: the commands that wrote in a range, with their versions, in
- * one piece of memory. It comes from another thread, where a command is one of a million objects.
+ * A page of a log for watches: the commands that wrote in a range, with their versions. It is one
+ * buffer, because it may cross threads, where an object for each command would be costly.
  */
 
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
@@ -32,7 +32,7 @@ export interface ChangePage {
   readonly position: number | null;
 }
 
-/** Kind of change. Keys and values are views of the page. */
+/** One change of a key. Keys and values are views of the page. */
 export type LoggedChange =
   | { readonly kind: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   /** A put whose value lies on devices. */
@@ -47,6 +47,7 @@ export type KeyFilter = KeyRange | ((name: string) => boolean);
 /** A page is full at this many bytes. */
 const pageBytes = 1 << 20;
 
+/** Invariant: the page has every command of the filter up to `upTo`, in order and without a gap. */
 export class ChangePageBuilder {
   readonly #filter: KeyFilter;
   #memory = new Uint8Array(0);
@@ -96,7 +97,7 @@ export class ChangePageBuilder {
   }
 
   build(position: number | null): ChangePage {
-    // Buffers count a page by its length, and another thread would get the unused rest, too.
+    // Trims the memory: limits count a page by its length, and a transfer would include the rest.
     const isExact = this.#memory.length === this.#bytes;
     const memory = isExact ? this.#memory : this.#memory.slice(0, this.#bytes);
     const commands = new PageCommands(new Float64Array(this.#commands));

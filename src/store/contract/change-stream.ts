@@ -1,14 +1,15 @@
 /**
- * A watch in bytes: the commits of a range from all its shards, each once. It has a subscription at
- * each shard, and waits through outages.
+ * A watch before decoding: the commits of a range from all its shards, each once. It has a
+ * subscription at each shard (a leg), and waits through outages.
  *
  * After a split it reads the former owner's log up to its end, and only then the new shard's log
- * from its origin. So the changes of a key keep their order, and the move's copies stay hidden.
+ * from its origin. So the changes of a key keep their order, and the copies of the move stay
+ * hidden.
  */
 
 import { generationOf, groupOf, shownVersion } from '../../protocols/metadata/index.js';
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { throughOutages } from '../../runtime/io/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
 import type { ChangeHub } from './change-hub.js';
@@ -40,11 +41,10 @@ export interface ChangeStreamDeps {
   /** Reads the version floor at a shard. */
   readonly floorOf: (shard: number) => Promise<number>;
   readonly eraOf: (shard: number) => Promise<number>;
-  /** Null where it has to be read. */
+  /** The era of the log (version-floor.ts); null if it has to be read with `eraOf`. */
   readonly era: number | null;
-  /** Stands for the era in positions, if the log is a copy that ends with the store. */
+  /** Replaces the era in positions, if the log is a temporary copy that is deleted at the close. */
   readonly scratchEra: number | null;
-  /** Whether the store is open. */
   readonly isOpen: () => boolean;
   readonly range: KeyRange;
 }
@@ -76,19 +76,23 @@ type StreamState =
   | { readonly kind: 'draining'; readonly succession: Succession }
   | { readonly kind: 'failed'; readonly error: unknown };
 
+/**
+ * Invariants: a group has at most one leg; `position` covers exactly the commits that `next` has
+ * returned.
+ */
 export class ChangeStream {
   readonly #deps: ChangeStreamDeps;
-  /** Set while the legs are not chosen yet. */
+  /** The caller's position, until the legs are chosen. */
   #given: GivenPosition | null = null;
-  /** Read before the first commit: a watch may begin before its cluster is restored. */
+  /** The version floor. It is read late, because a restore may set it after the watch began. */
   #floor: number | null = null;
   /** Known before the first leg. */
   #era: number;
   #legs: StreamLeg[] = [];
-  #turn = 0;
-  /** Marks of keys whose next change is left out, because the snapshot of the start has it. */
+  #lastLeg = 0;
+  /** Hashes of the keys whose next change is skipped, because the starting snapshot shows it. */
   readonly #shown = new Set<number>();
-  /** Null while it has to be written again. */
+  /** `#shown` as a part of a position; null after a change. */
   #shownText: string | null = null;
   #state: StreamState = { kind: 'reading', mapVersion: null };
   #isClosed = false;
@@ -191,6 +195,7 @@ export class ChangeStream {
   }
 
   #addLeg(shard: number, after: number): void {
+    assert(this.#legOf(shard) === undefined, 'a group has one leg');
     const subscription = new Subscription(this.#deps.range, { after, era: this.#era }, this.#wake);
     this.#legs.push({ shard, subscription, hub: null });
   }
@@ -236,11 +241,14 @@ export class ChangeStream {
     this.#era = await this.#retried(() => eraOf(logs.shardsOf(range)[0] ?? 0));
   }
 
-  /** Asking the leaders also brings the slot map up to date: the position may be of a later one. */
+  /**
+   * Validates a caller's position. Asking the leaders also updates the slot map, which may be older
+   * than the position.
+   */
   async #check(given: GivenPosition): Promise<StreamState> {
     const { logs, range, scratchEra } = this.#deps;
     const [first = 0] = logs.shardsOf(range);
-    // Before the floor: a recovery between the two reads then ends the watch.
+    // Reads the era before the floor, so that a recovery between the two reads ends the watch.
     await this.#readEra();
     const versions = indexesOf(given, given.kind === 'own' ? 0 : await this.#readFloor(first));
     checkEra(given, [this.#era, scratchEra ?? this.#era]);
@@ -273,7 +281,7 @@ export class ChangeStream {
     }
     const kept = owners.flatMap((shard) => {
       const leg = this.#legOf(shard);
-      // The position may be of a later map than the router's.
+      // Only raises the generation: the position may be of a later map than the router's.
       if (leg !== undefined && generationOf(shard) > generationOf(leg.shard)) leg.shard = shard;
       return leg ?? [];
     });
@@ -295,12 +303,12 @@ export class ChangeStream {
     return { kind: 'draining', succession: { shard, origin, parent: leg.subscription, parentEnd } };
   }
 
-  /** The shards take turns, so that a busy one starves no other. */
+  /** Takes from the shards in rotation, so that a busy shard starves no other. */
   #take(): RawCommit | null {
     const legs = this.#legs;
     for (let left = legs.length; left > 0; left--) {
-      this.#turn = (this.#turn + 1) % legs.length;
-      const { shard, subscription } = legs[this.#turn] as StreamLeg;
+      this.#lastLeg = (this.#lastLeg + 1) % legs.length;
+      const { shard, subscription } = legs[this.#lastLeg] as StreamLeg;
       const commit = this.#takeFrom(subscription);
       if (commit === undefined) continue;
       const version = (this.#floor ?? 0) + shownVersion(shard, commit.version);

@@ -1,4 +1,4 @@
-/** The refusal of a scan of one shard, while other shards decide a write in its range. */
+/** Refuses a scan of one shard while a transaction over several shards commits in its range. */
 import { ThemisError } from '../../runtime/base/index.js';
 
 export function committing(): ThemisError {

@@ -1,6 +1,6 @@
 /**
- * The steps over several shards that a node runs for its clients. So no other client waits for one
- * that is slow, far away or dead.
+ * The steps over several shards that a node runs for its clients, so that a slow, distant or dead
+ * client delays no other client.
  */
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
@@ -8,21 +8,21 @@ import type { ProtocolName, ShardPart } from '../../protocols/transaction/index.
 import type { ThemisError } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
 
-/** The moment of one shard in a cut. */
+/** The version of one shard in a cut. */
 export interface CutPlace {
   readonly shard: number;
   readonly version: number;
   /** Keys that the cut shows as written, although the shard logs that write after the version. */
   readonly laterKeys: readonly Uint8Array[];
-  /** The entry for each of them, null for a deletion. Only the node that took the cut has them. */
+  /** The entry of each later key, null for a deletion. Only the node that took the cut has them. */
   readonly laterEntries?: readonly (StoreEntry | null)[];
 }
 
-/** One version of each shard, all of one moment. Reads may be called at once. */
+/** One version of each shard, all of one point in time. Reads may be called before it is taken. */
 export interface Cut {
   /**
-   * Resolves when it is certain to be of one moment, between its call and now; null if that was
-   * certain at once. When it rejects, so do all reads.
+   * Resolves when the versions are proved to be of one point in time after the call; null if they
+   * were from the start. If it rejects, all reads reject.
    */
   readonly taken: Promise<void> | null;
   getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
@@ -39,14 +39,16 @@ export interface TransactionCommit {
   /** Unique among all transactions. */
   readonly name: string;
   readonly protocol: ProtocolName;
-  /** The first one is home. */
+  /** The first part is at the home shard, which logs the decision. */
   readonly parts: readonly (ShardPart & { readonly shard: number })[];
 }
 
 export interface CommitOutcome {
   /** The result of `commit`; a conflict for one that the node does not know. */
   readonly failure: ThemisError | null;
-  /** For the latter: of how many past milliseconds the node knows all commits. Otherwise null. */
+  /**
+   * For an unknown commit: how many milliseconds the node's record reaches back. Otherwise null.
+   */
   readonly knownMs: number | null;
 }
 
@@ -58,7 +60,7 @@ export interface NodeCoordinator {
    * THEMIS_NOT_LEADER unless this node leads home.
    */
   commit(transaction: TransactionCommit): Promise<ThemisError | null>;
-  /** For a caller that has lost the answer. A commit that has yet to come is refused then. */
+  /** For a caller that has lost the answer. If the commit arrives later, it is refused. */
   outcomeOf(name: string): Promise<CommitOutcome>;
   /** For the leases of a shard. Calls reject with THEMIS_NOT_LEADER unless this node leads it. */
   arbiterOf(shard: number): LeaseArbitration;

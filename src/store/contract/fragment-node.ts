@@ -12,7 +12,7 @@ export interface SealedBytes {
   readonly bytes: number;
 }
 
-/** Room for one, in memory that compute threads share. */
+/** Room for a sealed fragment, in memory that compute threads share. */
 export interface SealedRoom {
   readonly slab: SharedSlab;
   readonly offset: number;
@@ -30,7 +30,9 @@ export interface RepairFence {
 
 export interface FragmentNode {
   readonly node: number;
-  /** Changes when it may have lost fragments: with a start, a failed device, or damage. */
+  /**
+   * Changes whenever the node may have lost fragments: by a restart, a failed device, or damage.
+   */
   readonly lossMark: string;
   /** False while its heartbeats do not arrive. */
   readonly isReachable: boolean;
@@ -40,16 +42,16 @@ export interface FragmentNode {
   append(name: FragmentName, sealed: SealedBytes): Promise<void>;
   /** Copies a fragment to the room; false when the node has none that is sound. */
   read(expected: ExpectedFragment, room: SealedRoom): Promise<boolean>;
-  /** For each manifest a byte for each of its fragments: 1 for one that lies here. */
+  /** Returns a presence map per manifest: byte i is 1 if this node stores fragment i. */
   find(manifests: readonly Uint8Array[], fence?: RepairFence): Promise<Uint8Array[]>;
   /**
-   * Reads the fragments here of the stripes [first, end) of a value, and deletes damaged ones;
-   * resolves with the bytes that were read.
+   * Reads this node's fragments of the stripes [first, end) of a value, and deletes damaged ones.
+   * Resolves with the number of bytes read.
    */
   verify(first: number, end: number, manifest: Uint8Array): Promise<number>;
   /** Deletes all fragments of these values. */
   remove(blobs: readonly BlobExtent[]): Promise<void>;
-  /** Whether its replica of a shard has a snapshot that is in use, from when it led the shard. */
+  /** Whether the node's replica of a shard still holds a snapshot from its time as the leader. */
   hasSnapshot(group: number): Promise<boolean>;
   /** Deletes a fragment of which there is another copy. */
   drop(name: FragmentName, fence: RepairFence): Promise<void>;

@@ -7,10 +7,10 @@ import type { AuditProgress, DeviceStatus, ReplicaStatus } from './status.js';
 
 export type HealthReport = SingleReport | ClusterReport;
 
-/** Of a store without replicas. */
+/** The report of a store without replicas. */
 export interface SingleReport {
   readonly kind: 'single';
-  /** Its log or its state has ended. */
+  /** Its log or its state has failed. */
   readonly isFailed: boolean;
   readonly findings: readonly string[];
   readonly caveats: readonly string[];
@@ -94,7 +94,7 @@ export interface GroupHealth {
   readonly committed: number;
   readonly isReadable: boolean;
   readonly isWritable: boolean;
-  /** Replicas that count, beyond a majority of the voters; negative if they are fewer. */
+  /** The replicas that count, minus a majority of the voters; negative without a quorum. */
   readonly mayFail: number;
   /** Lag of the slowest replica that answers, in entries. */
   readonly behind: number;
@@ -104,7 +104,7 @@ export interface GroupHealth {
 export interface ReplicaHealth extends Pick<ReplicaStatus, 'node' | 'role' | 'applied' | 'lag'> {
   /** Its vote belongs to the quorum, whether it answers or not. */
   readonly isVoter: boolean;
-  /** It votes, stores and has caught up. */
+  /** Whether the replica counts towards `mayFail`: it votes, can write, and has caught up. */
   readonly counts: boolean;
   /** Why it does not count. */
   readonly problem: 'silent' | 'copying' | 'cut off' | 'behind' | 'not storing' | 'expired' | null;
@@ -119,7 +119,7 @@ export interface Activity {
   /** Null while it is unknown. */
   readonly total: number | null;
   readonly unit: 'entries' | 'shards' | 'keys' | 'values';
-  /** Null unless something holds it up. */
+  /** The reason why the work is blocked, or null. */
   readonly waitsFor: string | null;
   readonly sentence: string;
 }

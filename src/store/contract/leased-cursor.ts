@@ -10,6 +10,9 @@ import type { LeaseHolder, SnapshotLease, SnapshotLeases } from './snapshot-leas
 
 const done = Promise.resolve();
 
+/**
+ * Invariant: the inner cursor is closed once, by `close` or after the read in flight at the expiry.
+ */
 export class LeasedCursor implements StoreCursor {
   readonly #cursor: StoreCursor;
   readonly #lease: SnapshotLease;
@@ -18,7 +21,7 @@ export class LeasedCursor implements StoreCursor {
   constructor(cursor: StoreCursor, leases: SnapshotLeases, holder: LeaseHolder) {
     this.#cursor = cursor;
     this.#lease = leases.grant(holder, async () => {
-      await this.#reading.catch(() => undefined); // Its caller gets it.
+      await this.#reading.catch(() => undefined); // The reader gets the error.
       await cursor.close();
     });
     if (cursor.onClose !== undefined) cursor.onClose = () => this.#lease.close();
@@ -49,7 +52,7 @@ export class LeasedCursor implements StoreCursor {
   }
 
   async close(): Promise<void> {
-    // The collector would otherwise move the last page to its old generation.
+    // Drops the last page, which the garbage collector would otherwise promote.
     this.#reading = done;
     if (this.#lease.close()) await this.#cursor.close();
   }

@@ -12,21 +12,21 @@ export interface NodeReport {
   readonly findings: readonly string[];
   readonly groups: readonly ReplicaReport[];
   /**
-   * Replicas that the directory has taken from this node. They vote until their leader removes
-   * them, of which they are not told.
+   * Replicas that the directory no longer places on this node. They vote until their leader removes
+   * them, and get no notice of that.
    */
   readonly outgoing?: readonly ReplicaReport[];
   /** Large values of the shards that it leads. */
   readonly shards?: readonly ShardHealthReport[];
   /** The oldest lease of the node's callers. */
   readonly oldestSnapshot?: OldestSnapshot | null;
-  /** Its versions count from the floor that a restore sets. Earlier releases leave it out. */
+  /** The node adds the version floor of a restore to its versions. Absent in earlier releases. */
   readonly hasVersionFloors?: boolean;
   readonly version?: string;
   readonly phase?: 'starting' | 'ready' | 'draining' | 'stopped';
   /** Wall time of its first report in the phase `draining`. */
   readonly drainingSinceMs?: number | undefined;
-  /** Present while it starts. */
+  /** During the start: the step that the node is waiting for. */
   readonly waitsFor?: string | undefined;
   /** Present while its log accepts no records: the reason, as a phrase. */
   readonly notStoring?: string | undefined;
@@ -38,7 +38,9 @@ export interface NodeReport {
   readonly fragments?: number;
   /** None of its fragments can be read. */
   readonly isDeviceFailed?: boolean;
-  /** Most fragments that a stripe has in the shards that it leads, as of their last surveys. */
+  /**
+   * The widest stripe, in fragments, in the shards that the node leads, as of their last surveys.
+   */
   readonly stripeWidthMax?: number;
   /** Fragments that every whole value of those shards can lose; absent without large values. */
   readonly parityMin?: number;
@@ -65,11 +67,11 @@ export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
   readonly group: number;
   readonly leader: number | null;
   readonly voters?: readonly number[];
-  /** Whether it has all that its leader had committed some seconds ago. */
+  /** Whether the replica has every entry that its leader had committed some seconds ago. */
   readonly isCaughtUp?: boolean | undefined;
-  /** It has stopped following a leader, or leading, within `leaderChangeMs`. */
+  /** The replica has lost its leader, or its leadership, within the last `leaderChangeMs`. */
   readonly hasLeftLeader?: boolean;
-  /** It leads and takes calls, and so reports the large values of its shard, if there are any. */
+  /** The replica leads and serves calls; only then does it report its shard's large values. */
   readonly isServing?: boolean;
 }
 

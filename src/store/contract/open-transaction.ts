@@ -6,9 +6,10 @@ import {
   type TransactionBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { Deferred, isThemisError, type ThemisError } from '../../runtime/base/index.js';
+import { assert, Deferred, isThemisError, type ThemisError } from '../../runtime/base/index.js';
 import type { LeaderTransaction, ShardTransactions } from './shard-transactions.js';
 
+/** Invariants: the transaction begins at the leader once; its first failure is final. */
 export class OpenTransaction {
   /** Rejects when the transaction is over without success, such as by its timeout. */
   readonly failed: Promise<never>;
@@ -75,6 +76,7 @@ export class OpenTransaction {
   }
 
   #open(): LeaderTransaction {
+    assert(this.#opened === null, 'a transaction begins once');
     this.#opened = this.#transactions.begin(this.#budget, this.#protocol);
     this.#opened.outcome.catch((error: ThemisError) => this.fail(error));
     return this.#opened;

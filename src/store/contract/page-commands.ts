@@ -1,4 +1,4 @@
-/** The list of a page's commands, in one array: it costs no object for each of them. */
+/** The commands of a page, packed into one array to save an object for each. */
 import { lowerBound } from '../../runtime/base/index.js';
 
 export interface PageCommand {

@@ -61,12 +61,14 @@ export interface PublicStore extends Observable {
   /** Reads a large value that a cursor returned as a reference. */
   whole(reference: BlobReference): Promise<Buffer>;
   acquireSnapshot(): number;
-  /** A snapshot that does not expire; absent where `acquireSnapshot` gives such a one. */
+  /**
+   * Takes a snapshot that does not expire; absent where no snapshot expires in the store itself.
+   */
   acquireForBackup?(): number;
   releaseSnapshot(snapshot: number): void;
-  /** The shard that has a key; absent where there is one. */
+  /** The shard of a key; absent in a store without shards. */
   shardOf?(key: Uint8Array): number;
-  /** Gives every shard this record of its version floor, or calls `writeAt`; absent with one shard. */
+  /** Writes the version floor to every shard, through `writeAt` if given; absent without shards. */
   writeFloor?(record: Uint8Array, writeAt?: (shard: number) => Promise<void>): Promise<void>;
   /** Takes a checkpoint of the state, which shortens the log. */
   takeSnapshot(): Promise<void>;
@@ -75,16 +77,16 @@ export interface PublicStore extends Observable {
   readonly watches: StoreWatches;
   readonly blobs: BlobSource;
   readonly space: StoreSpace;
-  /** Of the snapshots, iterators and streams that callers have open. */
+  /** The age limits of the snapshots, iterators and streams that callers have open. */
   readonly leases: SnapshotLeases;
   readonly transactions: Transactions;
-  /** Of the leases that users take by name. */
+  /** Grants the leases that users take by name. */
   readonly arbitration: LeaseArbitration;
   /** The clock by which values expire; absent where it is that of this machine. */
   readonly expiryClock?: RemoteClock;
-  /** Transactions over several shards; absent where there is one. */
+  /** The unfinished transactions over several shards; absent in a store without shards. */
   readonly unfinished?: UnfinishedTransactions;
-  /** Sagas run where their functions are; the metrics of the store count them. */
+  /** Counts sagas, which run in the caller's process, in the metrics of the store. */
   readonly sagaMeter: SagaMeter;
   status(): StoreStatus | Promise<StoreStatus>;
   health(): Health | Promise<Health>;
@@ -92,11 +94,11 @@ export interface PublicStore extends Observable {
   events(query: EventQuery): Promise<ThemisEvent[]>;
   /** In Prometheus' text format. */
   metrics(): Promise<string>;
-  /** The same for a registry; absent where another process has the store. */
+  /** The metrics for a Prometheus registry; absent where another process has the store. */
   scrape?(): Promise<Scrape>;
   /** The database counts its calls here; absent where another process has the store. */
   readonly calls?: CallTimer | undefined;
-  /** Ends the wait for a call after the `timeoutMs` of a client; absent in other forms. */
+  /** Applies a client's `timeoutMs` to a call; absent in other forms. */
   bounded?<T>(call: Promise<T>, kind: 'read' | 'write'): Promise<T>;
   /** Resolves when the earlier writes have an outcome; absent where `close` waits for all. */
   drain?(): Promise<void>;
@@ -106,7 +108,7 @@ export function writeVersionFloor(store: PublicStore, value: Uint8Array): Promis
   return store.writeFloor?.(value) ?? store.write([{ type: 'put', key: versionFloorKey, value }]);
 }
 
-/** After the end of a log was given up: its versions must not be handed out again. */
+/** Raises the version floor after the tail of a log was lost, so that no version is reused. */
 export async function skipLostVersions(store: PublicStore, wallMs: number): Promise<void> {
   const record = await store.get(versionFloorKey);
   const target = { record, splits: false, logIndex: (await store.status()).committedIndex };

@@ -5,9 +5,9 @@ import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
 
 export interface RangeRequest {
   readonly range: KeyRange;
-  /** Entries that come with the answer, where that crosses a connection. */
+  /** How many entries a remote leader sends with its answer. */
   readonly count: number;
-  /** No other shard has keys of the range, so it may have been written at any time. */
+  /** The range lies in this shard alone, so writes after `since` do not matter. */
   readonly isAlone: boolean;
   /** The `point` of an earlier answer of this shard. */
   readonly since: TrackedPoint | null;
@@ -18,7 +18,7 @@ export interface RangeRequest {
 export interface OpenedRange {
   /** The ballot of the leader, and a version that it has committed. */
   readonly point: TrackedPoint;
-  /** The leadership is confirmed by a majority of these that has promised no higher ballot. */
+  /** The leadership is confirmed if a majority of these voters has promised no higher ballot. */
   readonly voters: readonly MemberName[];
   /** Null if a key of the range is locked, or may have been written after `since`. */
   readonly cursor: StoreCursor | null;

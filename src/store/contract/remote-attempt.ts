@@ -1,6 +1,11 @@
 /** One run of a callback whose reads are made and tracked at the other end of a connection. */
 
-import { AttemptShell, nameOf, type TransactionOperation, writeConflict } from '../../protocols/transaction/index.js';
+import {
+  AttemptShell,
+  nameOf,
+  type TransactionOperation,
+  writeConflict,
+} from '../../protocols/transaction/index.js';
 import { isThemisError } from '../../runtime/base/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../../storage/state/index.js';
 import type { OpenTransaction } from './open-transaction.js';
@@ -9,7 +14,7 @@ import type { LeaderTransaction } from './shard-transactions.js';
 export class RemoteAttempt extends AttemptShell {
   readonly #transaction: OpenTransaction;
   readonly #number: number;
-  /** The end of the attempt was sent to the leader. */
+  /** Whether the commit was sent to the leader. */
   isSettled = false;
 
   constructor(transaction: OpenTransaction, number: number) {

@@ -6,7 +6,7 @@
 export interface RepairPlace {
   /** All values up to this one are done. */
   readonly after: number;
-  /** A later value, and how many of its stripes are verified. */
+  /** The value that is being scrubbed, and how many of its stripes are verified. */
   readonly value: number;
   readonly stripes: number;
 }
@@ -24,7 +24,7 @@ export interface RepairStepReport {
   /** Null after the last value. */
   readonly next: RepairPlace | null;
   readonly values: number;
-  /** Bytes of fragments: that there should be, or that were read. */
+  /** For `count`, the size of all fragments; for `scrub`, the bytes that were read. */
   readonly bytes: number;
   /** Values that lacked fragments and are whole now. */
   readonly repaired: number;
@@ -33,7 +33,7 @@ export interface RepairStepReport {
   readonly why: string | null;
 }
 
-/** Of a shard that has no large values, or none after the place. */
+/** The report of a shard without large values after the given position. */
 export const nothingRepaired: RepairStepReport = {
   next: null,
   values: 0,

@@ -17,7 +17,11 @@ import type { WriteOperation } from './write-operation.js';
 
 export type FencedStore = Pick<PublicStore, 'get' | 'transactions' | 'shardOf' | 'writeFloor'>;
 
-/** Writes throw THEMIS_RESTORE_RUNNING after a takeover. */
+/**
+ * Writes throw THEMIS_RESTORE_RUNNING after another restore has taken over.
+ *
+ * Invariant: a fence is stored and listed in one commit, before any write relies on it.
+ */
 export class RestoreFences {
   readonly #store: FencedStore;
   readonly #owner: string;

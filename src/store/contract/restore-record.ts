@@ -1,4 +1,4 @@
-/** The record that a store has from the first write of a restore into it until the last one. */
+/** The record of a running restore. It is in the store from the first write until the last. */
 import { ThemisError } from '../../runtime/base/index.js';
 import { localKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from './public-store.js';
@@ -9,7 +9,7 @@ export interface UnfinishedRestore {
   /** The backup or archive, as the restoring process named it. */
   readonly source: string;
   readonly startedMs: number;
-  /** Entries of the source that it has read. */
+  /** The number of entries that it has read from the source. */
   readonly entries: number;
   /** It replaces a range of a store that is in use; otherwise it fills the whole store. */
   readonly isRange: boolean;
@@ -19,7 +19,7 @@ export interface UnfinishedRestore {
 export interface RestoreRecord extends UnfinishedRestore {
   /** The process that restores; null after it has stopped in an orderly way. */
   readonly owner: string | null;
-  /** Rises while the owner runs. */
+  /** A heartbeat: it rises while the owner runs. */
   readonly beat: number;
   /** Numbers of the keys that fence the owner's writes; absent in records of earlier versions. */
   readonly fences?: readonly number[];

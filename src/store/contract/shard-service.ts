@@ -23,7 +23,7 @@ import type { WriteOperation } from './write-operation.js';
 export type ReadPoint =
   /** The newest one, after the node has confirmed its leadership: reads are linearizable. */
   | { readonly kind: 'newest' }
-  /** That of `hold`, at the node that holds it. */
+  /** The version that `hold` returned, at the node that holds it. */
   | { readonly kind: 'held'; readonly version: number }
   /**
    * The node's applied state, whether or not it leads. Rejects with THEMIS_NOT_LEADER unless that
@@ -35,14 +35,14 @@ export type ReadPoint =
 export type ScanPoint =
   | ReadPoint
   /**
-   * The newest, for a caller in another process than some writers. A transaction may be committed
-   * at another shard and not here: then it rejects with THEMIS_TRANSACTION_CONFLICT.
+   * The newest version, for a remote caller. Rejects with THEMIS_TRANSACTION_CONFLICT if a
+   * transaction in the range may be committed at another shard and not yet written here.
    */
   | { readonly kind: 'settled' };
 
 /** A write with the numbers that make its retries harmless. */
 export interface SessionWrite {
-  /** Of `attachSession`. */
+  /** The number of the session, from `attachSession`. */
   readonly client: number;
   /** Rises with each write of the session, from 1. */
   readonly sequence: number;
@@ -55,7 +55,7 @@ export interface SessionWrite {
   readonly operations: readonly WriteOperation[];
 }
 
-/** Where a session of writes stands in the log. */
+/** The progress of a session of writes in the log. */
 export interface SessionPlace {
   readonly client: number;
   /** Every write up to this sequence is committed, and no later one is in the log. */
@@ -76,7 +76,7 @@ export interface PausedShard {
   close(): void;
 }
 
-/** Entries of some slots, as they are when they are read. */
+/** A page of the current entries of some slots; pages are not of one version. */
 export interface SlotPage {
   readonly entries: readonly StoreEntry[];
   /** Everything up to this key was read; null at the end. */
@@ -129,7 +129,7 @@ export interface ShardService {
   getSync(key: Uint8Array, held: number | null): Buffer | undefined;
   iterate(range: KeyRange, at: ScanPoint): StoreCursor;
   openRange(request: RangeRequest): Promise<OpenedRange>;
-  /** Whether or not this replica leads. */
+  /** The replica's highest promise, whether or not it leads. */
   promised(): Promise<ReplicaPromise>;
   /**
    * Keeps the newest version readable at this node; returns it, or resolves with it. Versions of
@@ -138,11 +138,11 @@ export interface ShardService {
   hold(): number | PendingVersion;
   release(version: number): void;
   /**
-   * Holds the newest version, and pauses for `limitMs` at most. Versions of shards that paused at
-   * the same time are those of one moment. With `range`, transactions elsewhere need not count.
+   * Holds the newest version, and pauses for `limitMs` at most. Overlapping pauses give versions of
+   * one point in time. With `range`, transactions outside of it may be ignored.
    */
   pause(limitMs: number, range?: KeyRange): Promise<PausedShard>;
-  /** A version that includes all earlier calls and no later ones. */
+  /** Logs a mark: its version includes all earlier calls and no later ones. */
   mark(): Promise<number>;
   /**
    * Deletes those keys, of a range or of a list, that were not written after the version `upTo`;
@@ -152,7 +152,7 @@ export interface ShardService {
   stat(key: Uint8Array): Promise<ValueStat | undefined>;
   /** Large values at the node. A write names them by their manifests. */
   readonly values: ValueService;
-  /** Those of the large values that the shard does not name, and no write will. */
+  /** Returns the large values that the shard does not reference, and that no later write will. */
   unnamedValues(values: readonly number[]): Promise<number[]>;
   /** The next step of a repair of its large values. */
   repairValues(step: RepairStep, at: RepairPlace): Promise<RepairStepReport>;
@@ -162,9 +162,9 @@ export interface ShardService {
   history(after: number, range: KeyRange): Promise<ChangePage>;
   /** The version at which the shard took over its keys; null unless it came from a split. */
   origin(): Promise<number | null>;
-  /** Its part in transactions over several shards. */
+  /** The shard's steps in transactions over several shards. */
   readonly commits: ShardCommits;
-  /** For calls of any generation. */
+  /** Unlike the other calls, these work with any generation of the shard number. */
   readonly moves: SlotMoves;
   /** The node as a coordinator; null within a process. */
   readonly coordinator: NodeCoordinator | null;

@@ -3,7 +3,7 @@
  * an iterator is open, so a lease expires at a maximum age: its version is released after the reads
  * in flight, and later reads fail.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { assert, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
 
@@ -16,7 +16,7 @@ export interface LeaseHolder {
   readonly kind: LeaseKind;
   /** The caller behind a connection; absent for this process. */
   readonly client?: string | undefined;
-  /** Of the snapshot that it reads. Default: now. */
+  /** When the snapshot that the holder reads was taken. Default: now. */
   readonly sinceMs?: number | undefined;
 }
 
@@ -36,6 +36,7 @@ export interface SnapshotLeasesDeps {
   readonly expired?: (error: ThemisError) => void;
 }
 
+/** Invariant: the set has exactly the leases that are neither closed nor expired. */
 export class SnapshotLeases {
   readonly #deps: SnapshotLeasesDeps;
   readonly #held = new Set<SnapshotLease>();
@@ -56,8 +57,8 @@ export class SnapshotLeases {
   }
 
   /**
-   * A hold ends only after its shards have confirmed it. A caller that closes snapshots unread in a
-   * circle would leave no turn of the event loop for that, and use them up.
+   * Resolves in the next turn of the event loop. A version is released only after its shards have
+   * confirmed it, so a loop that opens and closes snapshots must yield, or it hits their limit.
    */
   nextTurn(): Promise<void> {
     return new Promise((resolve) => this.#deps.timers.defer(resolve));
@@ -75,7 +76,7 @@ export class SnapshotLeases {
     return { kind, ...(client === undefined ? {} : { client }), ageMs };
   }
 
-  /** Milliseconds for which the oldest of each kind is held; 0 for none. */
+  /** The age of the oldest lease of each kind, in milliseconds; 0 for none. */
   get agesMs(): Readonly<Record<LeaseKind, number>> {
     const ages = { snapshot: 0, iterator: 0, stream: 0, transaction: 0, backup: 0 };
     const nowMs = this.#deps.clock.monotonicMs();
@@ -102,7 +103,7 @@ export class SnapshotLeases {
   }
 }
 
-/** For the callers of a store, or of a node. */
+/** The leases for the callers of a store or of a node. */
 export function createLeases(
   { clock, timers }: Pick<SnapshotLeasesDeps, 'clock' | 'timers'>,
   { snapshotSecondsMax: secondsMax }: Pick<ValidatedOptions, 'snapshotSecondsMax'>,
@@ -111,10 +112,14 @@ export function createLeases(
   return new SnapshotLeases({ clock, timers, secondsMax, expired });
 }
 
+/**
+ * Invariant: the version is released once, by the holder or after the last read of an expired
+ * lease.
+ */
 export class SnapshotLease {
   readonly holder: LeaseHolder;
   readonly sinceMs: number;
-  /** All that are held; this one until it ends. */
+  /** The set of open leases, which this lease leaves when it ends. */
   readonly #held: Set<SnapshotLease>;
   readonly #release: () => Promise<unknown>;
   #reads = 0;
@@ -155,6 +160,7 @@ export class SnapshotLease {
   }
 
   expire(error: ThemisError): void {
+    assert(this.#error === null, 'a lease expires once');
     this.#error = error;
     this.#held.delete(this);
     this.#releaseExpired();

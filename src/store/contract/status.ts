@@ -13,10 +13,10 @@ export interface StateRebuildReport {
 export interface AuditProgress {
   /** False between two passes, and where the open has read everything. */
   readonly isRunning: boolean;
-  /** Of the running pass, or of the last one. */
+  /** Progress of the running pass, or of the last pass. */
   readonly checkedBytes: number;
   readonly totalBytes: number;
-  /** Tables that their parity has repaired since the open, for a read or for the audit. */
+  /** Tables that were repaired from their parity since the open, by a read or by the audit. */
   readonly repairedTables: number;
 }
 
@@ -85,7 +85,7 @@ export interface StoreStatus {
   readonly snapshotIndex: number;
   /** Times that a plain store's state was rebuilt: at the open, and since. Otherwise 0. */
   readonly stateRebuilds: number;
-  /** The last time, or null; absent in a store with replicas. */
+  /** The last rebuild, or null; absent in a store with replicas. */
   readonly lastRebuild?: StateRebuildReport | null;
   readonly recovery: RecoveryReport;
   /** The groups of a cluster; absent in a store without replicas. */
@@ -116,7 +116,7 @@ export interface ReplicaStatus {
 
 /** A folder that holds fragments of large values. */
 export interface DeviceStatus {
-  /** In this store; never used for another device. */
+  /** Unique within the store, and never reused. */
   readonly number: number;
   /** 32 hexadecimal digits; empty before the first large value. */
   readonly id: string;

@@ -51,7 +51,7 @@ export class WaitingCursor implements StoreCursor {
   constructor(opened: Promise<StoreCursor>, failed: (error: unknown) => void = () => undefined) {
     this.#opened = opened;
     this.#failed = failed;
-    // A cursor that is closed unread must not leave a rejection behind; readers see it in nextv.
+    // Avoids an unhandled rejection if the cursor is never read; `nextv` reports the error.
     opened.catch(ignoreClosed);
   }
 
@@ -97,7 +97,7 @@ export class ListCursor implements StoreCursor {
   async nextv(count: number): Promise<StoreEntry[]> {
     const page = this.#entries.slice(this.#at, this.#at + count);
     this.#at += page.length;
-    // Iterators blank a part of each entry that they get, and their callers own its bytes.
+    // Copies, because iterators change the entries, and their callers own the bytes.
     return page.map(([key, value, ...expiry]): StoreEntry => {
       return [
         Buffer.from(key),
@@ -122,7 +122,7 @@ export class ListCursor implements StoreCursor {
   }
 }
 
-/** For waits that a failure or a close ends: the error reaches the callers that use the result. */
+/** Ignores a ThemisError, which the cursor's readers get. */
 function ignoreClosed(error: unknown): undefined {
   if (isThemisError(error)) return undefined;
   throw error;

@@ -4,9 +4,9 @@
 export interface KeyTotals {
   /** Keys that have a value, including expired ones until they are deleted. */
   readonly keys: number;
-  /** False when `keys` was computed from a part of them. */
+  /** False when `keys` is estimated from a sample. */
   readonly isExact: boolean;
-  /** Values on devices, and their fragments there. */
+  /** The number of large values, and the size of their fragments. */
   readonly largeValues: number;
   readonly largeBytes: number;
 }

@@ -22,9 +22,10 @@ export interface SourceOptions {
   readonly bytesMax?: number | undefined;
 }
 
-/** Iterators that were read: a generator is its own, and has nothing for a second reader. */
+/** Iterators that were already used. A generator is its own iterator, so a second use is empty. */
 const readBefore = new WeakSet<ChunkIterator>();
 
+/** Invariants: one read is pending at a time; no chunk beyond `bytesMax` is returned. */
 export class StreamSource {
   /** The value is written only while this restore has the store: see RestoreFences. */
   readonly restoreOwner: string | undefined;
@@ -58,7 +59,7 @@ export class StreamSource {
     readBefore.add(this.#iterator);
   }
 
-  /** The caller's; fires when the value is aborted. */
+  /** The caller's signal, which aborts the write. */
   get signal(): AbortSignal | undefined {
     return this.#signal;
   }
@@ -99,7 +100,7 @@ export class StreamSource {
       source.destroy();
       return;
     }
-    // A stalled stream answers late, or never.
+    // Does not wait: a stalled stream returns late, or never.
     const returned = new Promise((resolve) => resolve(this.#iterator.return?.()));
     const drop = (): unknown => isStream && source.resume();
     returned.then(drop, drop);

@@ -6,8 +6,9 @@
  */
 
 import { keyOf, nameOf } from '../../protocols/transaction/index.js';
-import { Waiters } from '../../runtime/base/index.js';
+import { assert, Waiters } from '../../runtime/base/index.js';
 
+/** Invariant: once replaced, a value stays replaced. */
 export class StreamedValue {
   /** Later writes of the key without an outcome. */
   #undecided = 0;
@@ -28,6 +29,7 @@ export class StreamedValue {
   laterWrite(written: Promise<unknown>): void {
     this.#undecided += 1;
     const end = (isReplaced: boolean): void => {
+      assert(this.#undecided > 0, 'a write that ends was counted');
       this.#undecided -= 1;
       this.#isReplaced ||= isReplaced;
       if (this.#undecided === 0 || isReplaced) this.#decisions.wake();
@@ -67,7 +69,7 @@ export class StreamedValues {
     else this.#values.set(name, left);
   }
 
-  /** A write of these keys was called: it comes after all streams, or after those before `until`. */
+  /** Registers a write of these keys as later than their streams, or than those before `until`. */
   written(keys: readonly Uint8Array[], written: Promise<unknown>, until?: StreamedValue): void {
     if (this.#values.size === 0) return;
     for (const key of keys) {

@@ -1,6 +1,7 @@
 /** One watch at one shard: how far its range was read, and the commits that it has yet to take. */
 
 import { type KeySpan, nameOf, spanOf } from '../../protocols/transaction/index.js';
+import { assert } from '../../runtime/base/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
 import type { ChangePlace } from './change-feed.js';
 
@@ -20,12 +21,15 @@ const bufferBytesMax = 1 << 20;
 /** Memory of a change beside its key and value. */
 const changeBytes = 128;
 
+/**
+ * Invariants: `after` never falls; the buffered commits are in log order, and each is taken once.
+ */
 export class Subscription {
-  /** Includes exclusive bounds. */
+  /** The watched range, with its exclusive bounds included; `add` filters those out. */
   readonly span: KeySpan;
   /** Called when a commit or a failure arrives while the watch waits. */
   readonly wake: () => void;
-  /** Of the log in which its place counts: see version-floor.ts. */
+  /** The era of the log that the versions refer to: see version-floor.ts. */
   readonly era: number;
   readonly #excluded: readonly string[];
   #place: ChangePlace;
@@ -73,8 +77,9 @@ export class Subscription {
     return next === undefined ? this.after : next.version - 1;
   }
 
-  /** Lets `after` rise with the head, so that a page costs nothing here unless it has a change. */
+  /** Makes the subscription live: `after` rises with the head, at no cost for each page. */
   join(head: { readonly version: number }): void {
+    assert(this.#head === null, 'a subscription is live at one hub');
     this.#head = head;
   }
 

@@ -11,7 +11,7 @@ import { expiresMsMax } from '../../storage/state/index.js';
 export interface Lifetime {
   /** Milliseconds until the value is gone: above 0, up to 100 years. Default: it stays. */
   readonly ttlMs?: number | undefined;
-  /** The same as a time: milliseconds since 1970, as `getEntry` gives it. */
+  /** The expiry as a time: milliseconds since 1970, as `getEntry` gives it. */
   readonly expiresMs?: number | undefined;
 }
 
@@ -52,7 +52,7 @@ export function expiryOf(
   if (expiresMs === undefined) {
     return ttlMs === undefined ? undefined : Math.ceil(clock.wallMs() + ttlMs);
   }
-  // The faked clock of a test may begin in 1970, and `update` passes on the times that it gave.
+  // A test's fake clock may begin in 1970, and `update` passes on the expiries of that clock.
   const isValid = isTime(expiresMs) || (isTime(expiresMs, 1) && clock.wallMs() < expiresMsMin);
   if (isValid && ttlMs === undefined) return expiresMs;
   const message = isValid
@@ -68,7 +68,7 @@ export function stoppedClock(clock: Pick<Clock, 'wallMs'>): Pick<Clock, 'wallMs'
   return { wallMs: () => (nowMs ??= clock.wallMs()) };
 }
 
-/** Whether `expiresMs` may be this. */
+/** Whether the value is valid as `expiresMs`. */
 export function isTime(value: unknown, min = expiresMsMin): value is number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value)) return false;
   return value >= min && value <= expiresMsMax;

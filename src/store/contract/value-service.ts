@@ -5,25 +5,26 @@ import type { ByteRange } from '../../storage/blob/index.js';
 /** The chunks of a value, or of a part of it. */
 export type ValueChunks = (AsyncIterable<Uint8Array> | Iterable<Uint8Array>) & {
   /**
-   * True when they have ended and more of the value follows: only its whole stripes are written
-   * then, and the rest has to come again with the next part.
+   * True if the chunks have ended and another part of the value follows. Only the whole stripes of
+   * this part are written; the next part must begin with the rest.
    */
   readonly isCut?: boolean;
 };
 
 export interface ValueService {
   /**
-   * Writes the fragments of a value; resolves with its manifest, which a write has to name soon.
-   * Nothing is kept of a value that fails. `begun`: the manifest of the parts before, which stay.
-   * `key` is for `redundancyByPrefix`, which only nodes of this process have.
+   * Writes the fragments of a value, and resolves with its manifest, which a write must reference
+   * soon. A failure leaves only the earlier parts, whose manifest is `begun`. `key` is for
+   * `redundancyByPrefix`, which only local nodes support.
    */
   stage(chunks: ValueChunks, begun?: Uint8Array, key?: Uint8Array): Promise<Uint8Array>;
   /**
-   * Lets writes at this node name values that were staged at another one; false for those whose
-   * fragments are gone. `areMoved`: another shard names them, so they count even while unreadable.
+   * Lets writes at this node reference values that another node has staged; false for a value whose
+   * fragments are gone. With `areMoved`, another shard references them, so they are accepted even
+   * while they are unreadable.
    */
   keep(manifests: readonly Uint8Array[], areMoved: boolean): Promise<boolean[]>;
-  /** No write will name it. */
+  /** Deletes a staged value that no write will reference. */
   abandon(manifest: Uint8Array): void;
   /** The value, or a part of it, in chunks. Throws THEMIS_BLOB_LOST. */
   read(manifest: Uint8Array, range: ByteRange): AsyncIterable<Buffer>;

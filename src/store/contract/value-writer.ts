@@ -7,11 +7,22 @@
  */
 
 import type { WriteCheck } from '../../protocols/transaction/index.js';
-import { Deferred, type ErrorCode, errorCodes, isThemisError, must } from '../../runtime/base/index.js';
+import {
+  Deferred,
+  type ErrorCode,
+  errorCodes,
+  isThemisError,
+  must,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BlobDraft, BlobWriteStream } from '../../storage/blob/index.js';
+import {
+  OrderedWrites,
+  type OrderedWritesDeps,
+  type QueuedWrite,
+  type WriteHooks,
+} from './ordered-writes.js';
 import { type FencedStore, RestoreFences } from './restore-fences.js';
-import { OrderedWrites, type OrderedWritesDeps, type QueuedWrite, type WriteHooks } from './ordered-writes.js';
 import type { StreamExpiry, StreamSource } from './stream-source.js';
 import { checkKey, checkPieceBytes, copyOf, type WriteOperation } from './write-operation.js';
 
@@ -70,7 +81,8 @@ export class ValueWriter {
 
   constructor(deps: ValueWriterDeps) {
     this.#deps = deps;
-    const flush: WriteSink['flush'] = (keys) => this.order.reporting(() => deps.committer.flush(keys));
+    const flush: WriteSink['flush'] = (keys) =>
+      this.order.reporting(() => deps.committer.flush(keys));
     this.order = new OrderedWrites({ ...deps, flush });
   }
 
@@ -169,7 +181,9 @@ export class ValueWriter {
     const call = { operations, hooks, isCommit: check !== undefined };
     return this.order.queue(call, 'write', async (queued) => {
       const staging = operations.map((one) => {
-        return one.type === 'put' && this.#isLarge(one) ? blobs.write(one.key, one.value, false) : null;
+        return one.type === 'put' && this.#isLarge(one)
+          ? blobs.write(one.key, one.value, false)
+          : null;
       });
       const own = operations.map((one, at) => {
         return copyOf(staging[at] === null ? one : { ...one, type: 'blob', value: noManifest });

@@ -16,7 +16,7 @@ import { ThemisError } from '../../runtime/base/index.js';
 /** By the number of the shard. */
 export type Versions = ReadonlyMap<number, number>;
 
-/** Stands for the only shard of a range, whichever number that has. */
+/** A placeholder for the only shard of a range, whatever its number. */
 export const soleShard = 0;
 
 const tagShard = 999_999_999;
@@ -34,12 +34,12 @@ export function positionOf(versions: Versions, storeId: string | null, era = 0):
   return parts.join(',');
 }
 
-/** 48 bits that stand for a key. */
+/** A 48-bit hash of a key. */
 export function markOf(key: Uint8Array): number {
   return createHash('sha256').update(key).digest().readUIntBE(0, 6);
 }
 
-/** The end of a position with these marks. */
+/** Formats marks as the suffix of a position. */
 export function marksText(marks: Iterable<number>): string {
   return Array.from(marks, (mark, at) => `,${firstMarkShard + at}:${mark}`).join('');
 }
@@ -94,7 +94,7 @@ export function indexesOf({ text, versions, kind }: GivenPosition, floor: number
 
 /** Throws THEMIS_REVISION_COMPACTED unless the position counts in a log of one of these eras. */
 export function checkEra({ text, kind, era }: GivenPosition, eras: readonly number[]): void {
-  // The floor decides for the others: only a store without one accepts an untagged position.
+  // Other kinds have no era; `indexesOf` has checked them against the version floor.
   if ((kind !== 'own' && era === 0) || eras.includes(era)) return;
   const message =
     `The position ${text} may name writes that the store does not have: it is from before a ` +
@@ -119,7 +119,7 @@ export function positionInvalid(since: unknown): ThemisError {
   return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-/** A version does not say in which of the logs of a split it counts. */
+/** A bare version does not identify which log of a split shard it refers to. */
 export function versionAmbiguous({ text }: GivenPosition): ThemisError {
   const message =
     `since is ${text}, and a version names no commit of a shard that was ever split. ${advice} ` +

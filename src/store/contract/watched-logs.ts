@@ -12,7 +12,7 @@ export interface WatchedLogs extends Pick<Runtime, 'timers' | 'hold'> {
   readonly mapVersion: number;
   /** The shards that own keys of the range. */
   shardsOf(range: KeyRange): readonly number[];
-  /** The shard that this one was split from, if it was; null where it certainly was not. */
+  /** The shard that this shard may have been split from; null if it certainly was not. */
   parentOf(shard: number): number | null;
   /** The version at which a shard took over its keys; null unless it came from a split. */
   originOf(shard: number): Promise<number | null>;
@@ -29,7 +29,7 @@ export interface WatchedLogs extends Pick<Runtime, 'timers' | 'hold'> {
 export interface WatchStart {
   readonly range: KeyRange;
   readonly snapshot: number | undefined;
-  /** It retries while this holds. */
+  /** The start is retried through outages while this returns true. */
   readonly isWanted: () => boolean;
   /** Called first for each key whose next change the snapshot shows already: see CutPlace. */
   readonly shown: (key: Uint8Array, entry?: StoreEntry) => void;

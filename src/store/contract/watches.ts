@@ -1,4 +1,4 @@
-/** The watches of one store, in bytes. They share one reader of each shard's log. */
+/** The watches of one store, before decoding. They share one reader of each shard's log. */
 import { generationOf, groupOf } from '../../protocols/metadata/index.js';
 import { eraOf, floorOf, type KeyRange, versionFloorKey } from '../../storage/state/index.js';
 import { ChangeHub } from './change-hub.js';
@@ -20,7 +20,7 @@ export interface WatchSince {
 }
 
 export interface StoreWatches {
-  /** Of the store or cluster that positions belong to; null where it is unknown. */
+  /** The id of the store or cluster that positions belong to; null where it is unknown. */
   readonly storeId: string | null;
   /** For the archive, which reads whole commands; absent in another process than the store's. */
   readonly logs?: WatchedLogs;
@@ -28,6 +28,7 @@ export interface StoreWatches {
   open(range: KeyRange, since?: WatchSince): ChangeStream;
 }
 
+/** Invariant: a group has at most one hub, which leaves the map when it closes. */
 export class Watches implements StoreWatches {
   readonly logs: WatchedLogs;
   /** By group, while it has subscriptions. */
@@ -123,7 +124,7 @@ export class Watches implements StoreWatches {
     const [[given = 0, version = 0] = []] = versions;
     const [only = 0] = shards;
     if (versions.size === 1 && (given === soleShard || only === soleShard)) {
-      // The stream refuses it.
+      // ChangeStream refuses a bare version of a split shard.
       if (shards.some(isSplit)) return versions;
       if (shards.length === 1) return new Map([[only, version]]);
     }

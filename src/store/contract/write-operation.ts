@@ -15,13 +15,13 @@ export type WriteOperation = CommandOperation;
 export interface WriteSize {
   readonly count: number;
   readonly bytes: number;
-  /** It frees space, or is a record of the shard itself, so a full disk takes it. */
+  /** A full disk accepts the write, because it frees space or is a record of the shard itself. */
   readonly isDelete: boolean;
-  /** See `sizeOf`. A log that refuses deletes takes it. */
+  /** See `sizeOf`. Even a log that refuses deletes accepts such a write. */
   readonly isPromised?: boolean;
 }
 
-/** `isPromised`: a step of a transaction that was accepted; others wait for its locks. */
+/** `isPromised`: the write finishes a prepared transaction, whose locks block other writers. */
 export function sizeOf(
   operations: readonly WriteOperation[],
   bytes: number,
@@ -38,7 +38,7 @@ export function checkedBytes(
   commandBytesMax: number,
 ): number {
   const surplus = operations.length - limits.batchOperationsMax;
-  // The end of a transaction's part has its record, too, and must never be refused.
+  // The last write of a transaction also changes its record, and must never be refused.
   if (surplus > 1 || (surplus === 1 && !operations.some(({ key }) => staysWithShard(key)))) {
     const message = `A batch of ${operations.length} operations exceeds the limit of ${limits.batchOperationsMax}; split it.`;
     throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
@@ -54,7 +54,7 @@ export function checkedBytes(
   throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
 }
 
-/** Writes items that need no common batch: in one, or in as many as a small log needs. */
+/** Writes items that need not be atomic, halving the batch while it is too large for the log. */
 export async function inFittingBatches<T>(
   items: readonly T[],
   write: (batch: readonly T[]) => Promise<unknown>,
@@ -87,7 +87,7 @@ function copied(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** The same with bytes of its own. */
+/** Copies an operation with its key and value. */
 export function copyOf(operation: TransactionOperation): TransactionOperation;
 export function copyOf(operation: WriteOperation): WriteOperation;
 export function copyOf(operation: WriteOperation): WriteOperation {
@@ -113,7 +113,7 @@ export function checkPieceBytes(bytes: number): void {
   throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
 }
 
-/** A value that the limits allow and this log's segments do not. */
+/** The error for a value within the limits that does not fit this log's segments. */
 export function tooLarge(bytes: number, limit: number): ThemisError {
   const message = `A value of ${bytes} bytes does not fit a log of commands up to ${limit} bytes.`;
   return new ThemisError('THEMIS_VALUE_TOO_LARGE', message);

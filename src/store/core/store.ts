@@ -53,16 +53,16 @@ import {
   neverSurveyed,
   notFound,
   type OrderedWrites,
-  type StreamExpiry,
-  type WriteHooks,
   type SnapshotLeases,
   type StoreSpace,
   type StoreStatus,
+  type StreamExpiry,
   type StreamSource,
   type ValueStat,
   type ValueWriter,
   WaitingCursor,
   Watches,
+  type WriteHooks,
   type WriteOperation,
 } from '../contract/index.js';
 import type { Backend } from './backend/backend.js';

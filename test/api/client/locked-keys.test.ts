@@ -34,7 +34,10 @@ test('a write of a locked key holds up later writes of its keys, and no others',
     await other.put(bytes('elsewhere'), bytes('1'));
     await client.order.writeIf({ operations: [put('free', '')] }, async () => undefined);
     assert.equal(answered, ['free', 'free again']);
-    const ordered = client.order.writeIf({ operations: [put('joined', '')] }, async () => void answered.push('after'));
+    const ordered = client.order.writeIf(
+      { operations: [put('joined', '')] },
+      async () => void answered.push('after'),
+    );
     await calls.finishAll([{ transaction: 't', isCommitted: false }]);
     await Promise.all([...waiting, ordered]);
     assert.equal(answered.slice(2), ['first', 'second', 'third', 'after']);

@@ -28,9 +28,12 @@ test('a conditional write without an answer delays the close by drainStalledMs',
   const operations = [{ type: 'del', key: Buffer.from('key') }] as const;
   void writes.writeIf({ operations }, () => new Promise(() => undefined));
   let isDrained = false;
-  void writes.drain().then(() => writes.whenSent()).then(() => {
-    isDrained = true;
-  });
+  void writes
+    .drain()
+    .then(() => writes.whenSent())
+    .then(() => {
+      isDrained = true;
+    });
   for (const ms of [drainStalledMs - 1, 1]) {
     clock.advance(ms);
     await new Promise(setImmediate);

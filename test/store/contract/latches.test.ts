@@ -28,7 +28,9 @@ test('a write is granted when no earlier read or write of its keys is left', asy
       } else {
         const [low, high] = [Math.min(...one.keys), Math.max(...one.keys)];
         const scope = one.isRange ? { gte: keyOf(low), lte: keyOf(high) } : one.keys.map(keyOf);
-        const covers = one.isRange ? [0, 1, 2, 3].filter((at) => at >= low && at <= high) : one.keys;
+        const covers = one.isRange
+          ? [0, 1, 2, 3].filter((at) => at >= low && at <= high)
+          : one.keys;
         list.push({ latch: latches.acquire(one.mode, scope), covers, isReleased: false });
       }
       await new Promise(setImmediate);
