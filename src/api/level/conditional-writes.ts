@@ -4,14 +4,15 @@
  */
 
 import { type Fence, type LeaseArbitration, readFence } from '../../protocols/leases/index.js';
-import type {
-  Attempt,
-  TransactionOperation,
-  Transactions,
-  VersionRead,
+import {
+  type Attempt,
+  defaultBudget,
+  type TransactionOperation,
+  type Transactions,
+  type TransactionWork,
+  type VersionRead,
 } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
-import { runOwnTransaction } from './own-transaction.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { type BeforeSend, noSignal, sendCommit } from './signals.js';
 
 export interface WriteConditions {
@@ -101,4 +102,33 @@ export function versionConflict({ key, version }: VersionRead, state: string): T
   const expected = version === 0 ? 'none' : `version ${version}`;
   const message = `The key ${name} ${state}, and the write expects ${expected}; read it again.`;
   return new ThemisError('THEMIS_VERSION_CONFLICT', message);
+}
+
+/**
+ * Transactions behind calls that have no callback: `getEntry` and conditional writes.
+ *
+ * No callback can delay the reads, so a timeout while reading becomes THEMIS_UNAVAILABLE.
+ */
+export async function runOwnTransaction<T>(
+  transactions: Transactions,
+  work: TransactionWork<T>,
+): Promise<T> {
+  let isReading = true;
+  const run = (attempt: Attempt): Promise<T> => {
+    isReading = true;
+    return work.run(attempt);
+  };
+  const commit = (attempt: Attempt): Promise<void> => {
+    isReading = false;
+    return work.commit(attempt);
+  };
+  try {
+    return await transactions.run({ ...work, run, commit }, defaultBudget);
+  } catch (error) {
+    if (!isReading || !isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) throw error;
+    const message =
+      `A read had no answer within ${defaultBudget.timeoutMs} ms; nothing was written. Retry, or ` +
+      'bring nodes back.';
+    throw new ThemisError('THEMIS_UNAVAILABLE', message);
+  }
 }

@@ -12,6 +12,7 @@ export {
   type Fencing,
   readFences,
   refuseConditions,
+  runOwnTransaction,
   versionConflict,
   type WriteConditions,
   writeUnder,
@@ -45,7 +46,6 @@ export {
 } from './levels.js';
 export { OptionNames, optionNames, warnOnce } from './near-misses.js';
 export { keptKey, ownOptions } from './own-arguments.js';
-export { runOwnTransaction } from './own-transaction.js';
 export { callStore, ReportingLevel } from './reporting-level.js';
 export type { RunningCalls } from './running-calls.js';
 export {

@@ -15,7 +15,6 @@ import {
 import { LeasedCursor, type PublicStore } from '../../store/contract/index.js';
 import { type Decoder, entryFormOf, keyDecoderIn, valueDecoderIn } from './entry-form.js';
 import type { IteratorOptions } from './level-options.js';
-import { ReadyEntries } from './ready-entries.js';
 import { onAbort } from './signals.js';
 
 type EncodedPart = Uint8Array | string | undefined;
@@ -259,4 +258,51 @@ function decoded(decoder: Decoder, part: EncodedPart): EncodedPart {
 
 function isWhole(entry: StoredEntry): entry is IteratorEntry {
   return !(entry[1] instanceof BlobReference);
+}
+
+/**
+ * Speeds up `for await`: an entry that is already in memory is returned without a generator step.
+ */
+class ReadyEntries<T> implements AsyncIterableIterator<T> {
+  readonly #generator: AsyncGenerator<T, void, unknown>;
+  readonly #take: () => T | undefined;
+  /** Steps of the generator that have not settled; later entries must not overtake them. */
+  #steps = 0;
+  /** A generator that has not started would not close its iterator on `return`. */
+  #hasStarted = false;
+
+  /** `take` returns the next entry, or undefined to leave it to abstract-level's generator. */
+  constructor(generator: AsyncGenerator<T, void, unknown>, take: () => T | undefined) {
+    this.#generator = generator;
+    this.#take = take;
+  }
+
+  next(): Promise<IteratorResult<T, void>> {
+    const value = this.#hasStarted && this.#steps === 0 ? this.#take() : undefined;
+    if (value === undefined) return this.#step(this.#generator.next());
+    return Promise.resolve({ value, done: false });
+  }
+
+  return(): Promise<IteratorResult<T, void>> {
+    return this.#step(this.#generator.return());
+  }
+
+  throw(error: unknown): Promise<IteratorResult<T, void>> {
+    return this.#step(this.#generator.throw(error));
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async #step(step: Promise<IteratorResult<T, void>>): Promise<IteratorResult<T, void>> {
+    this.#steps++;
+    try {
+      const result = await step;
+      this.#hasStarted = result.done !== true;
+      return result;
+    } finally {
+      this.#steps--;
+    }
+  }
 }

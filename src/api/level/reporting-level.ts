@@ -1,6 +1,8 @@
 /** The part of a database that reports on it: health, objectives, metrics and spans. */
-import type { ThemisOptions } from '../../runtime/config/index.js';
+
+import { limits, type ThemisOptions } from '../../runtime/config/index.js';
 import { checkEventQuery, type EventQuery, type ThemisEvent } from '../../runtime/events/index.js';
+import { heldPause, holdProcess, nodeTimers } from '../../runtime/io/index.js';
 import {
   type CapacityReport,
   capacityOf,
@@ -12,7 +14,12 @@ import {
   type UsageOptions,
   usageOf,
 } from '../../runtime/slo/index.js';
-import type { Health, PublicStore, StoreStatus } from '../../store/contract/index.js';
+import {
+  type Health,
+  neverSurveyed,
+  type PublicStore,
+  type StoreStatus,
+} from '../../store/contract/index.js';
 import { register } from '../../store/core/index.js';
 import { throwCoded } from './coded-errors.js';
 import type { levelManifest } from './level-manifest.js';
@@ -20,7 +27,6 @@ import { optionsOf } from './levels.js';
 import { OptionNames, optionNames } from './near-misses.js';
 import { abortable, checkSignal, type SignalOptions } from './signals.js';
 import { type OpenFlags, openedStore, StoreLevel, type StoreLevelDeps } from './store-level.js';
-import { surveyedHealth } from './surveyed-health.js';
 
 export const callStore = Symbol('callStore');
 
@@ -124,4 +130,30 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
       return work(this[openedStore]());
     }).catch(throwCoded);
   }
+}
+
+const askAgainMs = 100;
+
+/**
+ * Waits for the first survey of large values, which takes a new leader about a second.
+ *
+ * Waits for first surveys, for a bounded time; those that take longer become a caveat.
+ */
+async function surveyedHealth(store: Pick<PublicStore, 'health'>): Promise<Health> {
+  let health = await store.health();
+  for (let waitedMs = 0; isUnsurveyed(health); waitedMs += askAgainMs) {
+    if (waitedMs >= limits.firstSurveyWaitMs) {
+      const caveat =
+        'Large values are still being surveyed: more may lack fragments than is shown.';
+      return { ...health, caveats: [...health.caveats, caveat] };
+    }
+    await heldPause({ timers: nodeTimers(), hold: holdProcess }, askAgainMs);
+    health = await store.health();
+  }
+  return health;
+}
+
+function isUnsurveyed({ shards, caveats }: Health): boolean {
+  if (caveats.includes(neverSurveyed)) return false;
+  return shards.some((one) => (one.lastScan ?? one.lastError) === null);
 }

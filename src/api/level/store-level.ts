@@ -3,6 +3,7 @@
  * open and events are abstract-level's.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import {
   type AbstractKeyIteratorOptions,
   AbstractLevel,
@@ -13,7 +14,7 @@ import { outlastCallers } from '../../network/session/index.js';
 import { HeldLeases } from '../../protocols/leases/index.js';
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
-import type { ThemisOptions } from '../../runtime/config/index.js';
+import { optionTable, type ThemisOptions } from '../../runtime/config/index.js';
 import { type Clock, holdProcess, nodeTimers } from '../../runtime/io/index.js';
 import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
 import { checkUserKey, ownKey, ownRange } from '../../storage/state/index.js';
@@ -35,7 +36,6 @@ import type { levelManifest } from './level-manifest.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.js';
 import { type AnyLevel, isObserved, storedKey, storedValue } from './levels.js';
 import { optionNames } from './near-misses.js';
-import { refuseOtherOptions } from './open-options.js';
 import { KeyIterator, ValueIterator } from './part-iterators.js';
 import { RunningCalls } from './running-calls.js';
 import {
@@ -417,4 +417,27 @@ function sendSingle(
   if (only?.type === 'del') return store.delete(only.key, hooks);
   if (only === undefined || only.expiresMs !== undefined) return store.write(operations, hooks);
   return store.put(only.key, only.value, hooks);
+}
+
+const ofLevel: ReadonlySet<string> = new Set([
+  'createIfMissing',
+  'errorIfExists',
+  'keyEncoding',
+  'passive',
+  'valueEncoding',
+]);
+
+/**
+ * `db.open()` takes abstract-level's options. Those of the store belong to its constructor.
+ *
+ * `merged`: the constructor's options, with those of `open` over them.
+ */
+function refuseOtherOptions(constructed: ThemisOptions, merged: ThemisOptions): void {
+  const other = optionTable.find(({ name }) => {
+    if (name === 'location' || ofLevel.has(name) || merged[name] === undefined) return false;
+    return !isDeepStrictEqual(merged[name], constructed[name]);
+  });
+  if (other === undefined) return;
+  const message = `db.open() cannot change ${other.name}; give it when you create the database.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

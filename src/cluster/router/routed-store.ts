@@ -11,7 +11,7 @@ import type {
   Transactions,
   UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
-import { isThemisError, must } from '../../runtime/base/index.js';
+import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -56,14 +56,12 @@ import { RoutedCuts } from './routed-cuts.js';
 import { RoutedLeases } from './routed-leases.js';
 import { type ReadNear, RoutedReads } from './routed-reads.js';
 import { RoutedRepair } from './routed-repair.js';
-import { spaceOf } from './routed-space.js';
 import { routedTransactions, writeBlind } from './routed-transactions.js';
 import { RoutedValues, unnamedAt, wholeOf } from './routed-values.js';
 import type { ShardLeader } from './shard-leader.js';
 import { type Route, type RouteDeps, routeOf } from './shard-route.js';
 import { SilentShards } from './silent-shards.js';
 import { WaitingBatches } from './waiting-batches.js';
-import { movedApart } from './write-errors.js';
 
 export interface RoutedStoreDeps extends RouteDeps {
   readonly kernel: Kernel;
@@ -529,4 +527,38 @@ export class RoutedStore implements Routed {
   shardOf(key: Uint8Array): number {
     return this.#places.shardOf(key);
   }
+}
+
+/** Disk space of a cluster's shards, measured at their leaders. */
+function spaceOf(leaders: () => Promise<readonly ShardLeader[]>): StoreSpace {
+  const ofEach = async <T>(work: (space: StoreSpace) => Promise<T>): Promise<T[]> => {
+    const shards = await leaders();
+    return Promise.all(shards.map((shard) => shard.call(({ space }) => work(space))));
+  };
+  return {
+    approximateSize: async (start, end) => {
+      const sizes = await ofEach((space) => space.approximateSize(start, end));
+      return sizes.reduce((sum, size) => sum + size, 0);
+    },
+    /** On every node: each has a state of its own. */
+    compact: async (start, end) => {
+      const services = (await leaders()).flatMap((shard) => shard.services);
+      await Promise.all(services.map(({ space }) => space.compact(start, end)));
+    },
+    totals: async () => {
+      const totals = await ofEach((space) => space.totals());
+      return totals.reduce((sum, one) => ({
+        keys: sum.keys + one.keys,
+        isExact: sum.isExact && one.isExact,
+        largeValues: sum.largeValues + one.largeValues,
+        largeBytes: sum.largeBytes + one.largeBytes,
+      }));
+    },
+  };
+}
+
+function movedApart(): ThemisError {
+  const message =
+    'The keys of the batch came to several shards while it was written. Write it again.';
+  return new ThemisError('THEMIS_BATCH_ACROSS_SHARDS', message);
 }

@@ -10,8 +10,10 @@
  */
 
 import type { LoadLimit } from '../../network/resilience/index.js';
+import { readCommand, writeCommand } from '../../protocols/transaction/index.js';
 import {
   assert,
+  errorCodes,
   fellSilent,
   isThemisError,
   must,
@@ -29,9 +31,7 @@ import {
   type WriteOperation,
 } from '../../store/contract/index.js';
 import { type AsideWrite, AsideWrites, type AsideWritesDeps } from './aside-writes.js';
-import { type KeptCommand, KeptOperations, operationsOf } from './kept-operations.js';
 import type { ShardLeader } from './shard-leader.js';
-import { isRefusal, keepsFailing, mayBeRepeated, outcomeUnknown } from './write-errors.js';
 
 interface UnansweredWrite {
   /** Rises with the calls. */
@@ -475,4 +475,72 @@ export class SessionWriter {
 
 function namesValues(operations: readonly WriteOperation[]): boolean {
   return operations.some(({ type }) => type === 'blob');
+}
+
+/** Size of a shared buffer. It is collected when its last write is answered. */
+const pieceBytes = 64 * 1024;
+
+interface KeptCommand {
+  readonly piece: Uint8Array;
+  readonly offset: number;
+}
+
+/**
+ * Stores the operations of unanswered writes as encoded commands in shared buffers. They are
+ * decoded only when a write is repeated; separate objects would cost each write more.
+ *
+ * Invariant: the bytes of a stored command are never overwritten.
+ */
+class KeptOperations {
+  #piece = new Uint8Array(0);
+  #used = 0;
+
+  /** Copies operations whose command takes `bytes`. */
+  keep(operations: readonly WriteOperation[], bytes: number): KeptCommand {
+    if (this.#used + bytes > this.#piece.length) {
+      this.#piece = new Uint8Array(Math.max(bytes, pieceBytes));
+      this.#used = 0;
+    }
+    const [piece, offset] = [this.#piece, this.#used];
+    const end = writeCommand(piece, offset, operations);
+    assert(end === offset + bytes, 'a command fills exactly its room');
+    this.#used += bytes;
+    return { piece, offset };
+  }
+}
+
+/** The keys and values are views of the shared buffer. */
+function operationsOf({ piece, offset }: KeptCommand): WriteOperation[] {
+  return readCommand(piece, offset);
+}
+
+/**
+ * Whether the write is certainly not in the log. An expired session is refused before a proposal.
+ */
+function isRefusal(error: unknown): boolean {
+  if (!isThemisError(error) || error.code === 'THEMIS_SESSION_EXPIRED') return true;
+  return errorCodes[error.code].outcome !== 'unknown';
+}
+
+/** Whether the write may succeed after the session is attached again. */
+function mayBeRepeated(error: unknown): boolean {
+  if (!isThemisError(error)) return false;
+  const { code } = error;
+  const isElsewhere = code === 'THEMIS_NOT_LEADER' || code === 'THEMIS_UNAVAILABLE';
+  return isElsewhere || code === 'THEMIS_SESSION_GAP' || errorCodes[code].outcome === 'unknown';
+}
+
+function keepsFailing(cause: unknown): ThemisError {
+  const message = 'The leader of the shard was lost each time that it got the write; retry later.';
+  return new ThemisError('THEMIS_UNAVAILABLE', message, cause);
+}
+
+function outcomeUnknown(cause: unknown): ThemisError {
+  return new ThemisError(
+    'THEMIS_OUTCOME_UNKNOWN',
+    'The leader of the shard, or the connection to it, was lost before it answered, and no ' +
+      'leader could say what became of the write; it may or may not survive. Read it before you ' +
+      'write it again.',
+    cause,
+  );
 }

@@ -24,7 +24,6 @@ import {
 } from '../../runtime/io/index.js';
 import { foreignCause, type ShardService } from '../../store/contract/index.js';
 import { type AwaitedAnswer, AwaitedAnswers } from './awaited-answers.js';
-import { type OpenRead, OpenReads } from './open-reads.js';
 
 export interface ShardLeaderDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly group: number;
@@ -461,4 +460,58 @@ export function isLeaderLost(error: unknown): error is ThemisError {
 
 function closed(): ThemisError {
   return new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
+}
+
+interface OpenRead {
+  readonly work: (service: ShardService) => Promise<unknown>;
+  readonly resolve: (value: unknown) => void;
+  readonly reject: (error: unknown) => void;
+  isOpen: boolean;
+  older: OpenRead | null;
+  newer: OpenRead | null;
+}
+
+/**
+ * Reads without an answer. A linked list: a Set would hash an object for every get.
+ *
+ * Invariant: a read is in the list, and counted by the load limit, exactly while it is open.
+ */
+class OpenReads {
+  readonly limit: LoadLimit;
+  #newest: OpenRead | null = null;
+
+  constructor(limit: LoadLimit) {
+    this.limit = limit;
+  }
+
+  add(work: OpenRead['work'], resolve: OpenRead['resolve'], reject: OpenRead['reject']): OpenRead {
+    const older = this.#newest;
+    const read: OpenRead = { work, resolve, reject, isOpen: true, older, newer: null };
+    if (older !== null) older.newer = read;
+    this.#newest = read;
+    this.limit.began();
+    return read;
+  }
+
+  /** False for a read that has ended before. */
+  end(read: OpenRead): boolean {
+    if (!read.isOpen) return false;
+    const { older, newer } = read;
+    assert(newer !== null || this.#newest === read, 'an open read is in the list');
+    if (older !== null) older.newer = newer;
+    if (newer !== null) newer.older = older;
+    else this.#newest = older;
+    read.isOpen = false;
+    read.older = null;
+    read.newer = null;
+    this.limit.ended();
+    return true;
+  }
+
+  /** Oldest first. */
+  all(): OpenRead[] {
+    const reads: OpenRead[] = [];
+    for (let read = this.#newest; read !== null; read = read.older) reads.push(read);
+    return reads.reverse();
+  }
 }

@@ -4,7 +4,7 @@
  */
 
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { lowerBound, ThemisError } from '../../runtime/base/index.js';
 import {
   commandHeaderBytes,
   commandOperations,
@@ -19,7 +19,6 @@ import {
   operationValue,
   territoryKey,
 } from '../../storage/state/index.js';
-import { PageCommands } from './page-commands.js';
 
 export interface ChangePage {
   readonly memory: Uint8Array;
@@ -215,4 +214,54 @@ export function changesGone(since: number, kept: number): ThemisError {
     `Changes since version ${since} are not kept any more, only those since ${kept}. Read the ` +
     'entries at a snapshot, and watch since that snapshot.';
   return new ThemisError('THEMIS_REVISION_COMPACTED', message);
+}
+
+export interface PageCommand {
+  readonly version: number;
+  /** Where it ends in the memory of the page. */
+  readonly end: number;
+}
+
+/** The commands of a page, packed into one array to save an object for each. */
+export class PageCommands implements Iterable<PageCommand> {
+  /** Version and end of each command. Versions rise. */
+  readonly packed: Float64Array;
+
+  constructor(packed: Float64Array) {
+    this.packed = packed;
+  }
+
+  static of(commands: readonly PageCommand[]): PageCommands {
+    const packed = new Float64Array(2 * commands.length);
+    let at = 0;
+    for (const { version, end } of commands) {
+      packed[at++] = version;
+      packed[at++] = end;
+    }
+    return new PageCommands(packed);
+  }
+
+  get length(): number {
+    return this.packed.length >> 1;
+  }
+
+  versionAt(index: number): number {
+    return this.packed[2 * index] as number;
+  }
+
+  /** Offset of a command; for `length`, the end of the last one. */
+  startAt(index: number): number {
+    return index === 0 ? 0 : (this.packed[2 * index - 1] as number) | 0;
+  }
+
+  /** How many have this version or an earlier one. */
+  countUpTo(version: number): number {
+    return lowerBound(0, this.length, (at) => this.versionAt(at) <= version);
+  }
+
+  *[Symbol.iterator](): Iterator<PageCommand> {
+    for (let at = 0; at < this.length; at++) {
+      yield { version: this.versionAt(at), end: this.startAt(at + 1) };
+    }
+  }
 }

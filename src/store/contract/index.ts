@@ -23,12 +23,12 @@ export {
   isOfTerritory,
   type LoggedChange,
   type PackedPage,
+  PageCommands,
   packPage,
   putsLarge,
   unpackPage,
 } from './change-page.js';
 export type { ChangeStream, RawCommit } from './change-stream.js';
-export { committing } from './committing.js';
 export type {
   CommitOutcome,
   Cut,
@@ -36,7 +36,6 @@ export type {
   NodeCoordinator,
   TransactionCommit,
 } from './coordinator.js';
-export { foreignCause } from './foreign-cause.js';
 export type {
   FragmentNode,
   RepairFence,
@@ -62,10 +61,8 @@ export type { Latch, Latches } from './latches.js';
 export { LeasedCursor } from './leased-cursor.js';
 export { noDevices } from './no-devices.js';
 export type { NodeAnswer, NodeReport, SplitReport } from './node-report.js';
-export { notLeader } from './not-leader.js';
 export { orInline } from './or-inline.js';
 export { OrderedWrites, type WriteHooks } from './ordered-writes.js';
-export { PageCommands } from './page-commands.js';
 export {
   type EncodedValue,
   type OpenStore,
@@ -75,7 +72,7 @@ export {
   skipLostVersions,
   writeVersionFloor,
 } from './public-store.js';
-export type { OpenedRange, RangeRequest, ReplicaPromise } from './range-read.js';
+export type { LeaderTransaction, ShardTransactions, TrackedValues } from './remote-transactions.js';
 export { RemoteTransactions } from './remote-transactions.js';
 export {
   nothingRepaired,
@@ -96,10 +93,14 @@ export {
   type UnfinishedRestore,
   unfinishedRestore,
 } from './restore-record.js';
+export { committing, foreignCause, notLeader } from './shard-errors.js';
 export type {
+  OpenedRange,
   PausedShard,
   PendingVersion,
+  RangeRequest,
   ReadPoint,
+  ReplicaPromise,
   ScanPoint,
   SessionPlace,
   SessionWrite,
@@ -107,7 +108,6 @@ export type {
   SlotMoves,
   SlotPage,
 } from './shard-service.js';
-export type { LeaderTransaction, ShardTransactions, TrackedValues } from './shard-transactions.js';
 export {
   createLeases,
   type LeaseHolder,

@@ -4,15 +4,19 @@
  * served-transaction.ts.
  */
 
-import type {
-  TransactionBudget,
-  Transactions,
-  TransactionWork,
+import {
+  AttemptShell,
+  defaultProtocol,
+  nameOf,
+  type ProtocolName,
+  type TransactionBudget,
+  type TransactionOperation,
+  type Transactions,
+  type TransactionWork,
+  writeConflict,
 } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
-import { OpenTransaction } from './open-transaction.js';
-import { RemoteAttempt } from './remote-attempt.js';
-import type { ShardTransactions } from './shard-transactions.js';
+import { assert, Deferred, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, readBy, type StoreCursor } from '../../storage/state/index.js';
 
 export class RemoteTransactions implements Transactions {
   readonly #transactions: ShardTransactions;
@@ -56,4 +60,176 @@ export class RemoteTransactions implements Transactions {
       }
     }
   }
+}
+
+/** One run of a callback whose reads are made and tracked at the other end of a connection. */
+class RemoteAttempt extends AttemptShell {
+  readonly #transaction: OpenTransaction;
+  readonly #number: number;
+  /** Whether the commit was sent to the leader. */
+  isSettled = false;
+
+  constructor(transaction: OpenTransaction, number: number) {
+    super();
+    this.#transaction = transaction;
+    this.#number = number;
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    this.checkCallback();
+    const values = keys.map((key) => this.writes.get(nameOf(key)));
+    const missing = keys.filter((_, at) => values[at] === undefined);
+    if (missing.length === 0) return values.map((value) => value ?? undefined);
+    const { values: stored, expiries } = await this.#call((leader) => {
+      return leader.getMany(this.#number, missing);
+    });
+    for (const [at, key] of missing.entries()) {
+      const expiresMs = expiries[at] ?? 0;
+      if (expiresMs > 0) this.noteExpiry(nameOf(key), expiresMs);
+    }
+    let next = 0;
+    return values.map((value) => (value === undefined ? stored[next++] : (value ?? undefined)));
+  }
+
+  async versionOf(key: Uint8Array): Promise<number> {
+    this.checkCallback();
+    return this.#call((leader) => leader.versionOf(this.#number, key));
+  }
+
+  iterate(range: KeyRange): StoreCursor {
+    this.checkCallback();
+    return this.cursorOver(range, {
+      open: () => this.#read(() => this.#openCursor(range)),
+      // The leader tracks and checks the reads.
+      track: () => undefined,
+      check: () => undefined,
+    });
+  }
+
+  async commit(operations: readonly TransactionOperation[]): Promise<void> {
+    this.checkOpen();
+    this.isSettled = true;
+    if (await this.#transaction.commit(this.#number, operations)) return;
+    throw this.conflicted(writeConflict());
+  }
+
+  async #openCursor(range: KeyRange): Promise<StoreCursor> {
+    const cursor = await this.#transaction.call((leader) => leader.iterate(this.#number, range));
+    return readBy(cursor, (count) => this.#read(() => cursor.nextv(count)));
+  }
+
+  #call<T>(work: (leader: LeaderTransaction) => Promise<T>): Promise<T> {
+    return this.#read(() => this.#transaction.call(work));
+  }
+
+  async #read<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      const result = await work();
+      this.checkOpen();
+      return result;
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflicted(error);
+      throw error;
+    }
+  }
+}
+
+/**
+ * A transaction at a store in another process, over all of its attempts there.
+ *
+ * Invariants: the transaction begins at the leader once; its first failure is final.
+ */
+class OpenTransaction {
+  /** Rejects when the transaction is over without success, such as by its timeout. */
+  readonly failed: Promise<never>;
+  readonly #transactions: ShardTransactions;
+  readonly #budget: TransactionBudget;
+  readonly #protocol: ProtocolName;
+  /** Null until the callback reads or writes. */
+  #opened: LeaderTransaction | null = null;
+  #failure: ThemisError | null = null;
+  readonly #failed = new Deferred<never>();
+
+  constructor(
+    transactions: ShardTransactions,
+    budget: TransactionBudget,
+    protocol: ProtocolName = defaultProtocol,
+  ) {
+    this.#transactions = transactions;
+    this.#budget = budget;
+    this.#protocol = protocol;
+    this.failed = this.#failed.promise;
+  }
+
+  get failure(): ThemisError | null {
+    return this.#failure;
+  }
+
+  /** Ends the transaction, unless it is over. */
+  fail(error: ThemisError): void {
+    this.#failure ??= error;
+    this.#failed.reject(error);
+  }
+
+  /** Calls the leader; the first call begins the transaction there. */
+  async call<T>(work: (transaction: LeaderTransaction) => Promise<T>): Promise<T> {
+    return work(this.#opened ?? this.#open());
+  }
+
+  /** Commits an attempt's writes; resolves to false if it has to run again. */
+  async commit(attempt: number, operations: readonly TransactionOperation[]): Promise<boolean> {
+    if (this.#opened === null && operations.length === 0) return true;
+    if (await this.#end(attempt, operations)) return false;
+    await this.#opened?.outcome;
+    return true;
+  }
+
+  /**
+   * Resolves when another attempt has begun; otherwise rejects with the error that ended the
+   * transaction.
+   */
+  async abort(attempt: number, error: unknown): Promise<void> {
+    if (this.#failure !== null) throw this.#failure;
+    if (this.#opened === null) throw error;
+    if (await this.#end(attempt, null)) return;
+    await this.#opened?.outcome.catch((failure: unknown) => {
+      // THEMIS_ABORTED only echoes this error; any other failure came first.
+      if (!isThemisError(failure, 'THEMIS_ABORTED')) throw failure;
+    });
+    throw error;
+  }
+
+  /** Resolves to whether another attempt has begun. */
+  #end(attempt: number, operations: readonly TransactionOperation[] | null): Promise<boolean> {
+    return this.call((transaction) => transaction.end(attempt, operations));
+  }
+
+  #open(): LeaderTransaction {
+    assert(this.#opened === null, 'a transaction begins once');
+    this.#opened = this.#transactions.begin(this.#budget, this.#protocol);
+    this.#opened.outcome.catch((error: ThemisError) => this.fail(error));
+    return this.#opened;
+  }
+}
+
+export interface TrackedValues {
+  readonly values: readonly (Buffer | undefined)[];
+  /** Wall time at which each value expires, in milliseconds; 0 for never. */
+  readonly expiries: readonly number[];
+}
+
+/** One transaction over all of its attempts, which are numbered from 1. */
+export interface LeaderTransaction {
+  /** Settles when the transaction ends at the leader. */
+  readonly outcome: Promise<void>;
+  getMany(attempt: number, keys: readonly Uint8Array[]): Promise<TrackedValues>;
+  versionOf(attempt: number, key: Uint8Array): Promise<number>;
+  iterate(attempt: number, range: KeyRange): Promise<StoreCursor>;
+  /** Commits the attempt, or aborts it (null). Resolves to whether another attempt has begun. */
+  end(attempt: number, operations: readonly TransactionOperation[] | null): Promise<boolean>;
+}
+
+/** Transactions that the leader of a shard tracks, while their callbacks run at the caller. */
+export interface ShardTransactions {
+  begin(budget: TransactionBudget, protocol: ProtocolName): LeaderTransaction;
 }
