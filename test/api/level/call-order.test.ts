@@ -230,13 +230,15 @@ for (const [name, open] of Object.entries(forms)) {
   test(`${name}: calls that overlap act in their order`, async () => {
     const { store, largeBytes, owner } = await open();
     const db = await opened(new RemoteThemis(name, {}, async () => store));
+    // A run costs ten times as much in a cluster.
+    const numRuns = store.shardOf === undefined ? 40 : 12;
     let runs = 0;
     const calls = fc.array(call, { maxLength: 24, size: 'max' });
     const property = fc.asyncProperty(calls, (all) => {
       return new ModelRun(db, `${++runs}/`, largeBytes).run(all);
     });
     try {
-      await fc.assert(property, { numRuns: 30, endOnFailure: true });
+      await fc.assert(property, { numRuns, endOnFailure: true });
     } finally {
       await db.close();
       await owner?.close();

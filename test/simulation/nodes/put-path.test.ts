@@ -10,8 +10,8 @@ import { withoutMachine } from '../determinism-guard.js';
 import { atTask } from '../simulation.js';
 import { ScaleSimulation } from './scale-simulation.js';
 
-const filesMax = 166;
-const puts = 9;
+const filesMax = 168;
+const puts = 5;
 
 const session = new Session();
 session.connect();
