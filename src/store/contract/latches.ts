@@ -43,7 +43,7 @@ const waitsFor: Readonly<Record<LatchMode, readonly LatchMode[]>> = {
   write: beforeWrite,
   conditional: [...beforeWrite, 'clear'],
   moved: ['moved'],
-  clear: ['retry'],
+  clear: ['retry', 'conditional'],
   commit: [],
   retry: ['clear'],
 };

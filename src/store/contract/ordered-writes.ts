@@ -245,9 +245,12 @@ export class OrderedWrites {
     const leave = this.#admit(0);
     // A limit must not count keys that an earlier clear deletes.
     const clears = limit === Number.POSITIVE_INFINITY ? null : latches.whenReleased('clear', range);
+    // Commits still pass during this wait: a conditional write may queue behind many of them.
+    const conditionals = latches.whenReleased('conditional', range);
     const [write, clear] = [latches.acquire('write', range), latches.acquire('clear', range)];
     try {
       if (clear.granted !== null) {
+        await conditionals;
         // The callback of a retried transaction may itself wait for this clear.
         await within(this.#deps.timers, limits.transactionTurnMs, clear.granted);
         clear.stopWaiting();
