@@ -482,7 +482,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write that is in the log is written again',
-    file: 'src/cluster/replica/shards/write-sessions.js',
+    file: 'src/cluster/replica/shards/shard-replica.js',
     find: `if (sequence <= attached.sequence)
             return attached.written;
         if (after !== attached.sequence)`,
@@ -492,7 +492,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write is applied twice after a change of leaders',
-    file: 'src/cluster/replica/shards/write-sessions.js',
+    file: 'src/cluster/replica/shards/shard-replica.js',
     find: `const session = this.#table.get(client);
         if`,
     replace: `const known = this.#table.get(client);

@@ -19,7 +19,7 @@ import type {
   WatchStart,
 } from '../../store/contract/index.js';
 import type { FollowedSlots } from './followed-slots.js';
-import { slotOfRange } from './key-places.js';
+import { slotOfRange } from './followed-slots.js';
 import { withoutOrigin } from './legacy.js';
 import type { RoutedCuts } from './routed-cuts.js';
 import type { SessionWriter } from './session-writer.js';

@@ -45,8 +45,7 @@ import {
 } from '../../store/contract/index.js';
 import { coordinate, timedCommit } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
-import { FollowedSlots, type SlotSource } from './followed-slots.js';
-import { KeyPlaces } from './key-places.js';
+import { FollowedSlots, KeyPlaces, type SlotSource } from './followed-slots.js';
 import { ReadOrder } from './read-order.js';
 import { RecentCommits } from './recent-commits.js';
 import { RoutedChanges } from './routed-changes.js';

@@ -6,8 +6,8 @@ import { MergedCursor } from '../../protocols/transaction/index.js';
 import { groupBy, must } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
 import type { Cut, CutPlace } from '../../store/contract/index.js';
+import type { KeyPlaces } from './followed-slots.js';
 import type { HeldShard } from './held-shard.js';
-import type { KeyPlaces } from './key-places.js';
 import type { HeldShards } from './paused-shards.js';
 
 export class ShardsCut implements Cut {

@@ -2,7 +2,7 @@
 import { limits } from '../../runtime/config/index.js';
 import { runTimers, type Timers, within } from '../../runtime/io/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
-import type { KeyPlaces } from './key-places.js';
+import type { KeyPlaces } from './followed-slots.js';
 import type { ShardLeader } from './shard-leader.js';
 
 export interface SilentShardsDeps {

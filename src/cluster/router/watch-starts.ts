@@ -15,7 +15,7 @@ import {
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Latch, Latches, Versions } from '../../store/contract/index.js';
 import type { FollowedSlots } from './followed-slots.js';
-import { KeyPlaces } from './key-places.js';
+import { KeyPlaces } from './followed-slots.js';
 
 export interface WatchStartsDeps {
   readonly timers: Timers;

@@ -21,6 +21,5 @@ export { CallPolicy } from './call-policy.js';
 export { Deadline } from './deadline.js';
 export { LatencyWindow } from './latency-window.js';
 export type { LoadLimit } from './load-limit.js';
+export { LoadShare, SharedLoad, SilenceWatch } from './load-limit.js';
 export { PeerCalls, type PeerChoice } from './peer-calls.js';
-export { LoadShare, SharedLoad } from './shared-load.js';
-export { SilenceWatch } from './silence-watch.js';

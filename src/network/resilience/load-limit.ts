@@ -4,12 +4,12 @@
  * peer answers within a short wait (Little's law), until a second passes without a refusal. If
  * calls stay slow under that limit, a DepthProbe checks whether the link is the cause.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+
+import { KiB, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
+import type { Clock, TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { Counter } from '../../runtime/telemetry/index.js';
 import { DepthProbe } from './depth-probe.js';
-import { QueueTrend } from './queue-trend.js';
 
 export interface LoadLimitDeps {
   /** Describes the queue's calls in messages, such as `Writes to shard 1`. */
@@ -182,4 +182,219 @@ export class LoadLimit {
 
 function callsMaxOf({ calls, probe }: Overload): number {
   return Math.max(calls, probe.depth);
+}
+
+/** A long queue counts as growing once it has grown by `stepFactor`, `steps` times. */
+const stepFactor = 1.5;
+const steps = 2;
+
+/** The growth of the queue since it became long. */
+interface LongQueue {
+  readonly sinceMs: number;
+  /** The queue's length at the last growth step. */
+  length: number;
+  steps: number;
+}
+
+/**
+ * Tracks whether a long queue of calls keeps growing although calls are answered. A single jump
+ * does not count: an election causes one, and so do callers that each await their call.
+ */
+export class QueueTrend {
+  /** Calls without an answer. */
+  open = 0;
+  /** Answers so far. */
+  answers = 0;
+  /** Answers per millisecond in the last interval. */
+  rate = 0;
+  /** The mean wait in the last interval, by Little's law; null if the queue was long. */
+  waitMs: number | null = null;
+  #long: LongQueue | null = null;
+  #beganMs = Number.NEGATIVE_INFINITY;
+  #answersBefore = 0;
+  /** This field and the next three describe the current interval. */
+  #wasEmpty = true;
+  #most = 0;
+  #calls = 0;
+  /** The sum of the queue lengths that arriving calls found. */
+  #ahead = 0;
+
+  get isGrowing(): boolean {
+    const long = this.#long;
+    if (long === null || long.steps < steps) return false;
+    return this.#beganMs - long.sinceMs >= limits.overloadAfterMs;
+  }
+
+  began(): void {
+    this.#calls++;
+    this.#ahead += this.open;
+    if (++this.open > this.#most) this.#most = this.open;
+  }
+
+  ended(): void {
+    this.answers++;
+    if (--this.open === 0) this.#wasEmpty = true;
+  }
+
+  /**
+   * Ends the current interval if it is due, and returns whether it did. An interval lasts at least
+   * until an answer, because a saturated peer answers in ever larger batches. A queue counts as
+   * long if its wait exceeds `longMs`.
+   */
+  advance(nowMs: number, longMs: number): boolean {
+    const tookMs = nowMs - this.#beganMs;
+    const answers = this.answers - this.#answersBefore;
+    if (tookMs < limits.loadIntervalMs || (answers === 0 && this.open > 0)) return false;
+    this.rate = answers / tookMs;
+    this.#judge(nowMs, longMs);
+    const isKnown = this.#long === null && this.#calls > 0 && answers > 0;
+    this.waitMs = isKnown ? this.#ahead / this.#calls / this.rate : null;
+    this.#calls = 0;
+    this.#ahead = 0;
+    this.#wasEmpty = this.open === 0;
+    this.#most = this.open;
+    this.#beganMs = nowMs;
+    this.#answersBefore = this.answers;
+    return true;
+  }
+
+  #judge(nowMs: number, longMs: number): void {
+    const [length, long] = [this.#most, this.#long];
+    const isLong = length > Math.max(this.rate * longMs, limits.overloadedCallsMin);
+    if (!isLong) this.#long = null;
+    else if (long === null || this.#wasEmpty || length * stepFactor < long.length) {
+      this.#long = { sinceMs: nowMs, length, steps: 0 };
+    } else if (length >= stepFactor * long.length) {
+      long.length = length;
+      long.steps++;
+    }
+  }
+}
+
+/**
+ * Sheds load at a node whose clients each send too little to notice the overload. It refuses calls
+ * like a LoadLimit, but never if there are only a few clients, and never the calls of a burst. Such
+ * clients detect overload with their own LoadLimit.
+ */
+export class SharedLoad {
+  readonly limit: LoadLimit;
+  /** Clients with calls that the limit counts. */
+  clients = 0;
+
+  constructor(limit: LoadLimit) {
+    this.limit = limit;
+  }
+}
+
+/** The calls of one client in a shared queue. */
+export class LoadShare {
+  readonly #load: SharedLoad;
+  /** Weight of the client's open calls: 1 for each call, plus 1 for each KiB. */
+  #weight = 0;
+  #counted = 0;
+  /** The client is sending a burst. Stays true until all of its calls are answered. */
+  #isBurst = false;
+
+  constructor(load: SharedLoad) {
+    this.#load = load;
+  }
+
+  /** Begins a call with arguments of this size. Rejects with THEMIS_OVERLOADED. */
+  admit<T>(bytes: number, begin: () => Promise<T>): Promise<T> {
+    const load = this.#load;
+    const refusal = this.#isBurst
+      ? null
+      : load.limit.refusal(load.clients >= limits.overloadClientsMin);
+    if (refusal !== null) return refusal;
+    const answer = begin();
+    const weight = 1 + Math.floor(bytes / KiB);
+    this.#weight += weight;
+    this.#isBurst ||= this.#weight > limits.burstCalls;
+    if (this.#isBurst) while (this.#counted > 0) this.#uncount();
+    else {
+      if (this.#counted++ === 0) load.clients++;
+      load.limit.began();
+    }
+    const ended = (): void => {
+      this.#weight -= weight;
+      if (!this.#isBurst) this.#uncount();
+      else if (this.#weight === 0) this.#isBurst = false;
+    };
+    answer.then(ended, ended);
+    return answer;
+  }
+
+  #uncount(): void {
+    if (--this.#counted === 0) this.#load.clients--;
+    this.#load.limit.ended();
+  }
+}
+
+/** A peer counts as silent only after this multiple of its usual latency. */
+const usualAnswers = 4;
+/** Late checks that are ignored: a busy event loop needs several turns to send and receive. */
+const busyLooksMax = 4;
+
+type WatchedQueue = Pick<LoadLimit, 'open' | 'answers' | 'usualMs'>;
+
+/** Notices a peer that has calls open and answers none. One timer serves all of its calls. */
+export class SilenceWatch {
+  readonly #time: Timing;
+  readonly #queues: readonly WatchedQueue[];
+  readonly #silent: (silentMs: number) => void;
+  #looks: TimerHandle | null = null;
+  #answers = 0;
+  #silentMs = 0;
+  #reportedMs = 0;
+  #lookedMs = 0;
+  /** Checks during this silence that ran late, because this process was busy or paused. */
+  #busyLooks = 0;
+
+  /** `silent` is called repeatedly during a silence, with backoff after `leaderElectionMs`. */
+  constructor(time: Timing, queues: readonly WatchedQueue[], silent: (silentMs: number) => void) {
+    this.#time = time;
+    this.#queues = queues;
+    this.#silent = silent;
+  }
+
+  /** Watches until the queues are empty. */
+  start(): void {
+    if (this.#looks !== null) return;
+    this.#restart();
+    this.#lookedMs = this.#time.clock.monotonicMs();
+    this.#looks = this.#time.timers.every(limits.leaderSilenceMs, () => this.#look());
+  }
+
+  stop(): void {
+    this.#looks?.cancel();
+    this.#looks = null;
+  }
+
+  #look(): void {
+    const nowMs = this.#time.clock.monotonicMs();
+    const wasBusy = nowMs - this.#lookedMs > 1.5 * limits.leaderSilenceMs;
+    this.#lookedMs = nowMs;
+    if (this.#queues.every(({ open }) => open === 0)) this.stop();
+    else if (this.#allAnswers !== this.#answers) this.#restart();
+    else if (!wasBusy || ++this.#busyLooks > busyLooksMax) {
+      this.#silentMs += limits.leaderSilenceMs;
+      const usualMs = Math.max(...this.#queues.map((queue) => queue.usualMs));
+      const lateMs = this.#reportedMs - limits.leaderElectionMs;
+      const gapMs = Math.min(lateMs, limits.leaderSilenceMsMax);
+      if (this.#silentMs < Math.max(usualAnswers * usualMs, this.#reportedMs + gapMs)) return;
+      this.#reportedMs = this.#silentMs;
+      this.#silent(this.#silentMs);
+    }
+  }
+
+  #restart(): void {
+    this.#answers = this.#allAnswers;
+    this.#silentMs = 0;
+    this.#reportedMs = 0;
+    this.#busyLooks = 0;
+  }
+
+  get #allAnswers(): number {
+    return this.#queues.reduce((sum, { answers }) => sum + answers, 0);
+  }
 }

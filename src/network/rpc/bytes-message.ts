@@ -2,7 +2,9 @@
  * Messages with `repeated bytes ... = 1` alone: frames of a session, packets of the consensus. They
  * are decoded without a copy.
  */
+
 import { ThemisError } from '../../runtime/base/index.js';
+import { type FramePort, noListener } from '../../runtime/io/index.js';
 
 /** Field 1, length-delimited. */
 const tag = 0x0a;
@@ -51,4 +53,37 @@ export function decodeBytesMessage(message: Uint8Array): Uint8Array[] {
 
 function invalid(): ThemisError {
   return new ThemisError('THEMIS_MESSAGE_INVALID', 'A message holds something other than frames.');
+}
+
+/** The frames of a session over the messages of a call; the same at both ends. */
+export class FrameMessages implements FramePort {
+  readonly #messages: FramePort;
+  listener = noListener;
+
+  constructor(messages: FramePort) {
+    this.#messages = messages;
+    messages.listener = {
+      received: (message) => {
+        for (const frame of decodeBytesMessage(message)) this.listener.received(frame);
+      },
+      drained: () => this.listener.drained(),
+      ended: (error) => this.listener.ended(error),
+    };
+  }
+
+  send(frame: Uint8Array): boolean {
+    return this.#messages.send(encodeBytesMessage([frame]));
+  }
+
+  pause(): void {
+    this.#messages.pause();
+  }
+
+  resume(): void {
+    this.#messages.resume();
+  }
+
+  end(): void {
+    this.#messages.end();
+  }
 }

@@ -3,6 +3,7 @@
 import { groupOf } from '../../protocols/metadata/index.js';
 import { addSagaCounts, type SagaMeter } from '../../protocols/saga/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
+import type { BodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { checkEventQuery, type EventLog, selectEvents } from '../../runtime/events/index.js';
 import {
@@ -27,11 +28,16 @@ import type {
   SnapshotLeases,
   ValueService,
 } from '../../store/contract/index.js';
-import { Answerer, type Handlers, unknownCall } from '../frames/index.js';
-import type { CallPolicy } from '../resilience/index.js';
-import { handlersOf } from './calls/table.js';
+import {
+  Answerer,
+  type Handler,
+  type Handlers,
+  type PendingAnswer,
+  unknownCall,
+} from '../frames/index.js';
+import { type CallPolicy, LoadShare, SharedLoad } from '../resilience/index.js';
+import { handlersOf, methodOf } from './calls/table.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
-import { NodeLoad } from './node-load.js';
 import { ServedCalls } from './served-calls.js';
 import { coordinatorHandlers } from './served-coordinator.js';
 import { relayHandlers } from './served-relay.js';
@@ -197,5 +203,56 @@ export class ServedNode {
     const replica = servedReplica(service, this.#deps);
     this.#shards.set(group, replica);
     return replica;
+  }
+}
+
+type AdmitCall = (method: number, body: BodyReader, handler: Handler) => PendingAnswer;
+
+/**
+ * Refuses the reads and writes of clients at shards that are overloaded.
+ *
+ * Invariants: all connections share the queues of a shard. The metadata shard has none.
+ */
+export class NodeLoad {
+  readonly #policy: CallPolicy;
+  readonly #isServed: (shard: number) => boolean;
+  /** Keyed by 2 * group for reads, and 2 * group + 1 for writes. */
+  readonly #queues = new Map<number, SharedLoad>();
+
+  constructor(policy: CallPolicy, isServed: (shard: number) => boolean) {
+    this.#policy = policy;
+    this.#isServed = isServed;
+  }
+
+  /** Returns the admission control of one connection. */
+  forClient(): AdmitCall {
+    const shares = new Map<number, LoadShare>();
+    return (method, body, handler) => {
+      const load = methodOf(method)?.load ?? null;
+      if (load === null) return handler(body);
+      const isWrite = load === 'write';
+      const { bytes, at, left } = body;
+      const shard = body.varint();
+      body.reset(bytes, at, at + left);
+      const group = groupOf(shard);
+      const queue = 2 * group + (isWrite ? 1 : 0);
+      let share = shares.get(queue);
+      if (share === undefined) {
+        // Clients read the slot map in group 0.
+        if (group === 0 || !this.#isServed(shard)) return handler(body);
+        share = new LoadShare(
+          this.#queueOf(queue, `${isWrite ? 'Writes to' : 'Reads of'} shard ${group}`),
+        );
+        shares.set(queue, share);
+      }
+      return share.admit<unknown>(left, () => handler(body)) as PendingAnswer;
+    };
+  }
+
+  #queueOf(queue: number, name: string): SharedLoad {
+    const load =
+      this.#queues.get(queue) ?? new SharedLoad(this.#policy.newLimit(name, () => undefined));
+    this.#queues.set(queue, load);
+    return load;
   }
 }

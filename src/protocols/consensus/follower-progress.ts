@@ -51,7 +51,7 @@ export class FollowerProgress {
   commitSentAtMs = 0;
   /** When the oldest unanswered message was sent; Infinity for none. */
   waitingSinceMs = Number.POSITIVE_INFINITY;
-  /** The newest read round (read-index.ts) that the member has answered. */
+  /** The newest read round (ReadIndex) that the member has answered. */
   round = 0;
   /** The read round of the last accept sent. */
   #sentRound = 0;

@@ -50,11 +50,12 @@ export {
   generationOf,
   generationsMax,
   groupOf,
+  SlotMap,
   shardNumber,
   shardTitle,
   shownVersion,
-} from './shard-number.js';
-export { SlotMap, slotOf } from './slot-map.js';
+  slotOf,
+} from './slot-map.js';
 export { beginMove, type SlotMove } from './slot-move.js';
 export {
   inState,

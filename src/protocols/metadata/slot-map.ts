@@ -9,10 +9,11 @@
  * Numbers are variable-length, seven bits a byte, low ones first. Example: all slots of shard 1 at
  * version 1 are 01 01 80 20 01 01.
  */
+
 import { assert, must, ThemisError, tryRead } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import { groupOf } from './shard-number.js';
+import { logIndexesMax } from '../../storage/state/index.js';
 
 const formatVersion = 1;
 const openBrace = 0x7b;
@@ -178,4 +179,43 @@ function writeVarint(bytes: number[], value: number): void {
 
 function invalid(message: string): ThemisError {
   return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+const generationStep = 65_536;
+/** Maximum generations of a shard. Each split, and each restart of its copy, uses one. */
+export const generationsMax = 4_096;
+
+/**
+ * Shard numbers, as used in the slot map and in calls to nodes. A shard's consensus group keeps its
+ * number for good, but each split raises the shard's generation. Calls that are routed by an
+ * outdated map carry the former shard number, and are refused.
+ *
+ *   number = generation * 65,536 + group
+ *
+ * A shard that was never split has the number of its group.
+ */
+export function shardNumber(group: number, generation: number): number {
+  return generation * generationStep + group;
+}
+
+export function groupOf(shard: number): number {
+  return shard % generationStep;
+}
+
+/** Names a shard at the start of a message. Users see only the number of its group. */
+export function shardTitle(shard: number): string {
+  return shard === 0 ? 'The metadata shard' : `Shard ${groupOf(shard)}`;
+}
+
+export function generationOf(shard: number): number {
+  return Math.floor(shard / generationStep);
+}
+
+/**
+ * The version that users see for an index in a shard's log. A split copies keys into a new log,
+ * whose indexes start again. The new group has a higher number, which is added as an offset, so
+ * that the versions of a key keep rising.
+ */
+export function shownVersion(shard: number, index: number): number {
+  return index === 0 || generationOf(shard) === 0 ? index : groupOf(shard) * logIndexesMax + index;
 }

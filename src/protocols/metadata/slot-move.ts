@@ -7,8 +7,8 @@
  *   done
  */
 import { ThemisError } from '../../runtime/base/index.js';
-import { groupOf } from './shard-number.js';
 import type { SlotMap } from './slot-map.js';
+import { groupOf } from './slot-map.js';
 
 export const movePhases = ['copying', 'clearing', 'done'] as const;
 

@@ -6,11 +6,15 @@ export { type HostPort, hostPortOf, isLoopback, isWildcard } from './address.js'
 export { assert, must, unreachable } from './assert.js';
 export { ByteReader, invalidMessage, tryRead } from './byte-reader.js';
 export {
+  alignUp,
   bufferOf,
   compareBytes,
   copiedPart,
   copyBytes,
+  GiB,
   isZero,
+  KiB,
+  MiB,
   readU64,
   smallBytes,
   utf8Bytes,
@@ -37,4 +41,3 @@ export { KeyOrder } from './key-order.js';
 export { lowerBound } from './lower-bound.js';
 export { Deferred, inLanes, SerialQueue, untilAborted, Waiters } from './promises.js';
 export { Undo } from './undo.js';
-export { alignUp, GiB, KiB, MiB } from './units.js';

@@ -6,10 +6,10 @@
  */
 import * as fs from 'node:fs';
 import { codeOf } from '../base/index.js';
-import { checkLength, checkPosition, checkRange } from './file-range.js';
 import type { FileHandle, FileStat, FileSystem, OpenOptions, Space } from './file-system.js';
 import { type QuotaCalls, withinQuotas } from './quota.js';
 import { SystemError } from './system-error.js';
+import { checkLength, checkPosition, checkRange } from './transfer.js';
 
 /** New files and folders are private to their owner, because they hold user data. */
 const fileMode = 0o600;

@@ -6,8 +6,9 @@
  * x^32 + 0x1EDC6F41 is kept bit-reflected, hence the constant 0x82F63B78 and the shifts to the
  * right. The register starts and ends inverted; a CRC given as seed is inverted back first.
  */
-import { checkPairs, checkRanges, isRange, refuseRange } from './arguments.js';
+
 import type { Kernel } from './kernel.js';
+import { checkPairs, checkRanges, isRange, refuseRange } from './portable.js';
 
 function crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number {
   if (!isRange(bytes, offset, length, seed)) refuseRange(bytes, offset, length, seed);

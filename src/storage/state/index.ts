@@ -44,13 +44,6 @@ export {
   lapsedCount,
   lapsedHeader,
 } from './expiry-list.js';
-export {
-  asInternal,
-  isUserRead,
-  isUserScan,
-  isUserWrite,
-  type MaybeInternal,
-} from './internal-traffic.js';
 export type {
   KeyRange,
   KeyValueIterator,
@@ -78,14 +71,19 @@ export { PendingIndex } from './pending-index.js';
 export { ReadCache, type ReadCacheMeter } from './read-cache.js';
 export { type ReopenSpace, reopenSpace } from './reopen-space.js';
 export {
+  asInternal,
   belongsToData,
   checkUserKey,
   historyKeysStart,
   isProbeKey,
   isReserved,
   isUpkeepKey,
+  isUserRead,
+  isUserScan,
+  isUserWrite,
   leaseKeysStart,
   localKeysStart,
+  type MaybeInternal,
   ownKey,
   ownRange,
   probeKeysStart,

@@ -10,9 +10,14 @@
 
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import { type BatchPlace, BatchSealer, batchHeaderBytes } from './batch.js';
+import {
+  type BatchPlace,
+  BatchSealer,
+  batchHeaderBytes,
+  markStream,
+  StreamIndexes,
+} from './batch.js';
 import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
-import { markStream, StreamIndexes } from './stream-indexes.js';
 
 const markBytes = batchHeaderBytes + recordHeaderBytes;
 /** A batch with up to this many wrong bytes still counts as a mark. */

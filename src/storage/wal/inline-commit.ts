@@ -14,13 +14,12 @@ import {
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
-import { BatchSealer, batchBlockBytes, batchHeaderBytes } from './batch.js';
+import { BatchSealer, batchBlockBytes, batchHeaderBytes, StreamIndexes } from './batch.js';
 import type { LogMeter } from './log-loop.js';
 import { readRecordHeader } from './record.js';
 import { logDirectory } from './reserve.js';
 import { logWords, RingReader, unitBytes, unitsBetween } from './ring.js';
 import { segmentName } from './segment.js';
-import { StreamIndexes } from './stream-indexes.js';
 import { openInMode, type SyncMode, syncModes } from './sync-mode.js';
 import type { LentTail, TailLoan } from './tail-loan.js';
 

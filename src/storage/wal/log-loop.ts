@@ -13,11 +13,11 @@
  * step tries it again. Any other failure ends the loop permanently (phase `failed`): nothing is
  * published as durable after it.
  */
+
 import { KiB, MiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { isTransient, type TransientFailure } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
-import { AdaptiveSpin } from './adaptive-spin.js';
 import type { LogWriter } from './log-writer.js';
 import { logPhases, logWords, RingReader, refusalBits, unitBytes, unitsBetween } from './ring.js';
 import { type SpaceLevel, spaceLevels } from './space-plan.js';
@@ -313,5 +313,29 @@ export class LogLoop {
 
   get #published(): number {
     return Atomics.load(this.#control, logWords.published) >>> 0;
+  }
+}
+
+const missesMax = 3;
+
+/**
+ * Decides whether to spin for work that another thread will soon finish. Spinning takes a core;
+ * sleeping costs a wake-up. A failed spin skips the next spin, then three, then seven; a successful
+ * one resets the count.
+ */
+export class AdaptiveSpin {
+  #misses = 0;
+  #skip = 0;
+
+  /** Whether to spin this time. If true, the caller must call `ended` afterwards. */
+  isDue(): boolean {
+    if (this.#skip === 0) return true;
+    this.#skip--;
+    return false;
+  }
+
+  ended(found: boolean): void {
+    this.#misses = found ? 0 : Math.min(this.#misses + 1, missesMax);
+    this.#skip = 2 ** this.#misses - 1;
   }
 }

@@ -15,7 +15,7 @@
 
 import { assert, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { type FileHandle, isTransient, systemFailure, writeWhole } from '../../runtime/io/index.js';
-import { BatchSealer, batchBlockBytes, batchHeaderBytes } from './batch.js';
+import { BatchSealer, batchBlockBytes, batchHeaderBytes, StreamIndexes } from './batch.js';
 import { markRecord } from './idle-mark.js';
 import type { LogTail } from './log-tail.js';
 import type { Preparation } from './preparation.js';
@@ -23,7 +23,6 @@ import { SealedSegments } from './sealed-segments.js';
 import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
 import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 import type { SpacePlan } from './space-plan.js';
-import { StreamIndexes } from './stream-indexes.js';
 import { raiseBallotCeiling } from './superblock.js';
 import { openSynced, type SyncedFile, type SyncMode, syncModes } from './sync-mode.js';
 import type { LentTail, WriterTail } from './tail-loan.js';

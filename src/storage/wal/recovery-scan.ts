@@ -17,6 +17,7 @@ import {
   batchBlockBytes,
   batchHeaderBytes,
   hasZeroSector,
+  markStream,
   readBatchHeader,
   shortenBatch,
 } from './batch.js';
@@ -33,7 +34,6 @@ import { segmentDataOffset } from './segment.js';
 import type { FoundSegment } from './segment-files.js';
 import { SegmentSurvey } from './segment-survey.js';
 import { SegmentWindow } from './segment-window.js';
-import { markStream } from './stream-indexes.js';
 
 export interface RecoveryScanDeps {
   readonly kernel: Kernel;

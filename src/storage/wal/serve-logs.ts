@@ -8,7 +8,7 @@
  * records wait already. Where several such threads share few cores it does not spin at all.
  */
 import type { Clock } from '../../runtime/io/index.js';
-import { AdaptiveSpin } from './adaptive-spin.js';
+import { AdaptiveSpin } from './log-loop.js';
 import { logWords } from './ring.js';
 
 /** Records are expected back within this time; about two thread wake-ups. */

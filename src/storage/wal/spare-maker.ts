@@ -8,7 +8,7 @@
  * Zeros are written, not punched: writing to blocks that are already marked as written changes no
  * metadata, so the syncs of the log stay short. Where every write takes new blocks, a hole of the
  * same length is as good, and takes no space beside them. A spare that is needed at once may be
- * allocated instead: its blocks are reserved and read as zeros (see write-pattern.ts).
+ * allocated instead: its blocks are reserved and read as zeros (see segment-store.ts).
  *
  * A file gets its `.zero` name only after its zeros are synced. Retired segments are filled first;
  * that takes no new space. When there is no space, one partial file is deleted in favour of

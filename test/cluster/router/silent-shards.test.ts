@@ -1,7 +1,7 @@
 /** Writes pass a read for a lost shard, and not for an election, a long way or a slow cluster. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { KeyPlaces } from '../../../src/cluster/router/key-places.js';
+import type { KeyPlaces } from '../../../src/cluster/router/followed-slots.js';
 import type { ShardLeader } from '../../../src/cluster/router/shard-leader.js';
 import { SilentShards } from '../../../src/cluster/router/silent-shards.js';
 import { limits } from '../../../src/runtime/config/index.js';

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { OpenCalls } from '../../../src/network/frames/open-calls.js';
+import { OpenCalls } from '../../../src/network/frames/caller.js';
 
 test('calls are found and listed, however long some stay and wherever numbers wrap', () => {
   const steps = fc.array(fc.tuple(fc.nat(200), fc.nat(200), fc.nat(9)), { maxLength: 12 });

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RetryBudget } from '../../../src/network/resilience/retry-budget.js';
+import { RetryBudget } from '../../../src/network/resilience/call-policy.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { retryDelayMs, seededRandom } from '../../../src/runtime/io/index.js';
 import { ManualClock } from '../../doubles/index.js';

@@ -2,8 +2,7 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RecordReader } from '../../../src/network/rpc/bare/record-reader.js';
-import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.js';
+import { greeting, RecordReader, recordKinds } from '../../../src/network/rpc/bare/records.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { type FedSocket, fedListener, opening, record } from './records-by-hand.js';

@@ -17,8 +17,7 @@ import {
   type RpcChannel,
   RpcClient,
 } from '../../../src/network/rpc/index.js';
-import { PeerStream } from '../../../src/network/rpc/network/peer-stream.js';
-import { consensusService } from '../../../src/network/rpc/services/consensus-service.js';
+import { consensusService, PeerStream } from '../../../src/network/rpc/network/grpc-network.js';
 import type {
   CertificateFolder,
   CertificateIdentity,

@@ -1,7 +1,11 @@
 /** Bytes of `themis/1` and of gRPC that a test writes itself, and a socket in memory to feed. */
 import { EventEmitter } from 'node:events';
-import { RecordReader } from '../../../src/network/rpc/bare/record-reader.js';
-import { greeting, recordKinds, statusOfBody } from '../../../src/network/rpc/bare/records.js';
+import {
+  greeting,
+  RecordReader,
+  recordKinds,
+  statusOfBody,
+} from '../../../src/network/rpc/bare/records.js';
 import { errorOf } from '../../../src/network/rpc/error-status.js';
 import type { ByteSocket, ServeBytes } from '../../../src/runtime/io/index.js';
 

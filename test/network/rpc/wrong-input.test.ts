@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Status } from '../../../src/network/rpc/generated/google/rpc/status.js';
-import { consensusService } from '../../../src/network/rpc/services/consensus-service.js';
+import { consensusService } from '../../../src/network/rpc/network/grpc-network.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { record } from './records-by-hand.js';

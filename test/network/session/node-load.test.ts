@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { CallPolicy } from '../../../src/network/resilience/index.js';
 import { methods } from '../../../src/network/session/calls/table.js';
-import { NodeLoad } from '../../../src/network/session/node-load.js';
+import { NodeLoad } from '../../../src/network/session/served-node.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { bodyReader } from '../../../src/runtime/codec/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReadIndex } from '../../../src/protocols/consensus/read-index.js';
+import { ReadIndex } from '../../../src/protocols/consensus/leadership.js';
 
 test('reads that arrive during a round share the next one', () => {
   const reads = new ReadIndex();

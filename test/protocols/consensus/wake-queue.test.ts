@@ -1,7 +1,7 @@
 /** The queue of wishes against a plain map, in random order of calls. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { WakeQueue } from '../../../src/protocols/consensus/wake-queue.js';
+import { WakeQueue } from '../../../src/protocols/consensus/paxos-node.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 
 test('whoever is due is woken once; wishes that were put off wait (seed 3)', () => {

@@ -12,13 +12,13 @@ import {
   hasZeroSector,
   maskFor,
   readBatchHeader,
+  StreamIndexes,
   shortenBatch,
   wordsOf,
 } from '../../../src/storage/wal/batch.js';
 import { BatchChecker } from '../../../src/storage/wal/batch-checker.js';
 import { fillRecord, LogRecord } from '../../../src/storage/wal/log-record.js';
 import { SegmentWindow } from '../../../src/storage/wal/segment-window.js';
-import { StreamIndexes } from '../../../src/storage/wal/stream-indexes.js';
 import { kernel, layOut, type NamedRecord, run, sealBatch } from './log-fixture.js';
 import { tableKernel } from './table-kernel.js';
 

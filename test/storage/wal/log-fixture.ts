@@ -3,6 +3,7 @@ import { assert, viewOf } from '../../../src/runtime/base/index.js';
 import type { FileSystem } from '../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
 import type { BatchPlace, BatchSealer } from '../../../src/storage/wal/batch.js';
+import { StreamIndexes } from '../../../src/storage/wal/batch.js';
 import {
   LogWriter,
   type LogWriterDeps,
@@ -14,7 +15,6 @@ import {
   writeRecordHeader,
 } from '../../../src/storage/wal/index.js';
 import type { AppliedRecord } from '../../../src/storage/wal/recovery-start.js';
-import { StreamIndexes } from '../../../src/storage/wal/stream-indexes.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 
 export const dir = '/data';

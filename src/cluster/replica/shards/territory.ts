@@ -4,7 +4,7 @@
  *
  *   offset  size  field
  *        0     4  format, 1
- *        4     4  generation of the shard (metadata/shard-number.ts)
+ *        4     4  generation of the shard (metadata/slot-map.ts)
  *        8  16*n  runs of slots: first (4), last (4), index of the entry (8)
  *
  * Integers are little-endian. A shard that came from a split has no run at first, and the version

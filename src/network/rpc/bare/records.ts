@@ -6,8 +6,10 @@
  *
  * The server answers each `open` with exactly one `status`; the client may then open the next call.
  */
+
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import type { ByteSocket, Timers } from '../../../runtime/io/index.js';
 import type { CallHeaders, CallStatus } from '../server-stream.js';
 
 /** The protocol's name in TLS negotiation (ALPN). */
@@ -72,4 +74,108 @@ export function tooLong(length: number, bytesMax: number): ThemisError {
 
 export function malformed(message: string): ThemisError {
   return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+}
+
+export interface RecordTaker {
+  /**
+   * Called before a body is allocated. Returning false skips the record; throwing aborts `push`.
+   * `isWhole`: the body has arrived completely, and needs no allocation.
+   */
+  admit(kind: number, length: number, isWhole: boolean): boolean;
+  take(kind: number, body: Buffer): void;
+}
+
+interface PartialRecord {
+  readonly kind: number;
+  /** Allocated at full size, so that small chunks are not retained. Null for a skipped record. */
+  readonly body: Buffer | null;
+  missingBytes: number;
+}
+
+/** Splits the bytes of a socket into records. A record that arrives in one chunk is not copied. */
+export class RecordReader {
+  readonly #taker: RecordTaker;
+  /** The bytes of an incomplete record header. */
+  #head: Buffer | null = null;
+  #partial: PartialRecord | null = null;
+
+  constructor(taker: RecordTaker) {
+    this.#taker = taker;
+  }
+
+  /** Must not be called again after it has thrown. */
+  push(chunk: Buffer): void {
+    const bytes = this.#head === null ? chunk : Buffer.concat([this.#head, chunk]);
+    this.#head = null;
+    let at = this.#partial === null ? 0 : this.#fill(this.#partial, bytes);
+    while (bytes.length - at >= headBytes) {
+      const kind = bytes[at] as number;
+      const length = bytes.readUInt32BE(at + 1);
+      const start = at + headBytes;
+      at = start + length;
+      const isWhole = at <= bytes.length;
+      const isAdmitted = this.#taker.admit(kind, length, isWhole);
+      if (!isWhole) {
+        const body = isAdmitted ? Buffer.allocUnsafe(length) : null;
+        this.#partial = { kind, body, missingBytes: length };
+        this.#fill(this.#partial, bytes.subarray(start));
+      } else if (isAdmitted) this.#taker.take(kind, bytes.subarray(start, at));
+    }
+    if (at < bytes.length) this.#head = Buffer.from(bytes.subarray(at));
+  }
+
+  /** Adds bytes to an incomplete record; returns how many it used. */
+  #fill(partial: PartialRecord, bytes: Buffer): number {
+    const { kind, body, missingBytes } = partial;
+    const used = Math.min(missingBytes, bytes.length);
+    if (body !== null) bytes.copy(body, body.length - missingBytes, 0, used);
+    partial.missingBytes -= used;
+    if (used < missingBytes) return used;
+    this.#partial = null;
+    if (body !== null) this.#taker.take(kind, body);
+    return used;
+  }
+}
+
+/** Longer bodies are passed to the socket without a copy. */
+const copiedBytesMax = 2048;
+const empty = new Uint8Array(0);
+
+/** Writes the records of one tick together: a system call costs more than a small message. */
+export class RecordWriter {
+  readonly #socket: ByteSocket;
+  readonly #timers: Timers;
+  #isCorked = false;
+
+  constructor(socket: ByteSocket, timers: Timers) {
+    this.#socket = socket;
+    this.#timers = timers;
+  }
+
+  /** While false, senders should wait for the socket's `drain`. */
+  get hasRoom(): boolean {
+    return this.#socket.writableLength < limits.rpcWaitingBytesMax;
+  }
+
+  /** The caller must not modify `body` afterwards. */
+  write(kind: number, body: Uint8Array = empty): void {
+    const socket = this.#socket;
+    if (!this.#isCorked) {
+      this.#isCorked = true;
+      socket.cork();
+      this.#timers.defer(this.#flush);
+    }
+    const isCopied = body.length <= copiedBytesMax;
+    const first = Buffer.allocUnsafe(headBytes + (isCopied ? body.length : 0));
+    first[0] = kind;
+    first.writeUInt32BE(body.length, 1);
+    if (isCopied) first.set(body, headBytes);
+    socket.write(first);
+    if (!isCopied) socket.write(body);
+  }
+
+  readonly #flush = (): void => {
+    this.#isCorked = false;
+    this.#socket.uncork();
+  };
 }

@@ -7,9 +7,16 @@ import {
   RunDeadline,
   type Timers,
 } from '../../../runtime/io/index.js';
-import { RecordReader, type RecordTaker } from '../bare/record-reader.js';
-import { RecordWriter } from '../bare/record-writer.js';
-import { checkLength, headersBody, malformed, recordKinds, statusOfBody } from '../bare/records.js';
+import {
+  checkLength,
+  headersBody,
+  malformed,
+  RecordReader,
+  type RecordTaker,
+  RecordWriter,
+  recordKinds,
+  statusOfBody,
+} from '../bare/records.js';
 import { errorOf } from '../error-status.js';
 import { statusCodes } from '../status-codes.js';
 import {

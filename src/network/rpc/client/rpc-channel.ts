@@ -4,8 +4,8 @@
  */
 import { limits } from '../../../runtime/config/index.js';
 import type { FramePort } from '../../../runtime/io/index.js';
+import { FrameMessages } from '../bytes-message.js';
 import type { ClientTls } from '../credentials.js';
-import { FrameMessages } from '../frame-messages.js';
 import { HealthDefinition } from '../generated/grpc/health/v1/health.js';
 import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.js';
 import { timeoutText } from '../server/grpc-timeout.js';

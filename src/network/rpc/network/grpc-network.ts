@@ -5,12 +5,22 @@
 
 import type { NodePlaces, NodeStart } from '../../../protocols/metadata/index.js';
 import { assert } from '../../../runtime/base/index.js';
-import type { Network, Timers, Transport } from '../../../runtime/io/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import {
+  type FramePort,
+  type Network,
+  queueMicrotask,
+  type TimerHandle,
+  type Timers,
+  type Transport,
+} from '../../../runtime/io/index.js';
+import { decodeBytesMessage, encodeBytesMessage } from '../bytes-message.js';
+import { isCertificateRefused } from '../client/connector.js';
+import type { RpcChannel } from '../client/rpc-channel.js';
 import type { RpcClient } from '../client/rpc-client.js';
-import type { Method } from '../server/method.js';
-import { consensusService } from '../services/consensus-service.js';
-import { startText } from '../services/node-start.js';
-import { PeerStream } from './peer-stream.js';
+import { ConsensusServiceDefinition } from '../generated/themis/v1/consensus.js';
+import { type Method, port } from '../server/method.js';
+import { startOf, startText } from '../services/node-start.js';
 
 export interface GrpcNetworkOptions {
   readonly client: RpcClient;
@@ -113,4 +123,151 @@ class GrpcTransport implements Transport {
     urgent.close();
     others.close();
   }
+}
+
+type PeerStreamState =
+  | { readonly kind: 'connecting' }
+  | { readonly kind: 'connected'; readonly port: FramePort; isFull: boolean }
+  | { readonly kind: 'waiting'; readonly timer: TimerHandle }
+  | { readonly kind: 'closed' };
+
+/**
+ * Packets to one node over one connection, in order. Reconnects while the stream is open. Packets
+ * are lost with the connection, and when the queue is full.
+ */
+export class PeerStream {
+  readonly #channel: RpcChannel;
+  readonly #timers: Timers;
+  readonly #start: string;
+  #state: PeerStreamState = { kind: 'closed' };
+  #packets: Uint8Array[] = [];
+  #packetBytes = 0;
+  /** Delay before reconnecting after the next refusal of a certificate; doubles each time. */
+  #refusedPauseMs: number = limits.rpcReconnectMs;
+
+  /** `start` identifies this node's process: see services/node-start.ts. */
+  constructor(channel: RpcChannel, timers: Timers, start: string) {
+    this.#channel = channel;
+    this.#timers = timers;
+    this.#start = start;
+    this.#connect();
+  }
+
+  send(packet: Uint8Array): void {
+    const { kind } = this.#state;
+    if (kind === 'waiting' || kind === 'closed') return;
+    // A smaller queue while disconnected: most of it would be stale by the time of reconnection.
+    const bytesMax = kind === 'connected' ? limits.transportBytesMax : limits.frameBytesMax;
+    const bytes = this.#packetBytes + packet.length;
+    if (this.#packets.length >= limits.transportPacketsMax || bytes > bytesMax) return;
+    this.#packets.push(packet);
+    this.#packetBytes = bytes;
+    // The packets of one tick go as one message.
+    if (this.#packets.length === 1) queueMicrotask(() => this.#flush());
+  }
+
+  /** Ends the pause before the next connection, whose handshake may now succeed. */
+  certificatesChanged(): void {
+    this.#refusedPauseMs = limits.rpcReconnectMs;
+    if (this.#state.kind !== 'waiting') return;
+    this.#state.timer.cancel();
+    this.#connect();
+  }
+
+  close(): void {
+    const state = this.#state;
+    this.#state = { kind: 'closed' };
+    if (state.kind === 'waiting') state.timer.cancel();
+    if (state.kind === 'connected') state.port.end();
+    this.#drop();
+    this.#channel.close();
+  }
+
+  #connect(): void {
+    this.#state = { kind: 'connecting' };
+    const { deliver } = ConsensusServiceDefinition.methods;
+    const service = ConsensusServiceDefinition;
+    const port = this.#channel.openStream(service, deliver, this.#start, () => {
+      if (this.#state.kind !== 'connecting') return port.end();
+      this.#state = { kind: 'connected', port, isFull: false };
+      this.#flush();
+    });
+    port.listener = {
+      received: () => undefined,
+      drained: () => {
+        if (this.#state.kind !== 'connected') return;
+        this.#state.isFull = false;
+        this.#flush();
+      },
+      ended: (error) => this.#lost(isCertificateRefused(error)),
+    };
+  }
+
+  #lost(isRefused: boolean): void {
+    if (this.#state.kind === 'closed') return;
+    this.#drop();
+    // A node that restarts must be found at once; a refusal lasts until files change.
+    const pauseMs = isRefused ? this.#refusedPauseMs : limits.rpcReconnectMs;
+    this.#refusedPauseMs = isRefused ? Math.min(2 * pauseMs, limits.rpcRefusedPauseMsMax) : pauseMs;
+    const timer = this.#timers.after(pauseMs, () => this.#connect());
+    this.#state = { kind: 'waiting', timer };
+  }
+
+  #drop(): void {
+    this.#packets = [];
+    this.#packetBytes = 0;
+  }
+
+  #flush(): void {
+    const state = this.#state;
+    while (state.kind === 'connected' && !state.isFull && this.#packets.length > 0) {
+      state.isFull = !state.port.send(encodeBytesMessage(this.#take()));
+    }
+  }
+
+  /** Takes the packets for one message: up to `frameBytesMax` bytes, and at least one packet. */
+  #take(): Uint8Array[] {
+    let count = 0;
+    let bytes = 0;
+    for (const { length } of this.#packets) {
+      if (count > 0 && bytes + length > limits.frameBytesMax) break;
+      bytes += length;
+      count++;
+    }
+    this.#packetBytes -= bytes;
+    return this.#packets.splice(0, count);
+  }
+}
+
+const service = ConsensusServiceDefinition;
+
+/**
+ * ConsensusService: packets from other nodes.
+ *
+ * `receive` gets the packets that arrived together, and the sender's incarnation and boot count, or
+ * null if the sender did not identify itself.
+ */
+export function consensusService(
+  receive: (packets: readonly Uint8Array[], sender: NodeStart | null) => void,
+): Method[] {
+  return [
+    port(
+      service,
+      service.methods.deliver,
+      (messages, call) => {
+        const sender = startOf(call.start);
+        messages.listener = {
+          received: (message) => receive(decodeBytesMessage(ownBytes(message)), sender),
+          drained: () => undefined,
+          ended: () => undefined,
+        };
+      },
+      limits.transportBytesMax + limits.frameBytesMax,
+    ),
+  ];
+}
+
+/** Entries of a packet are long-lived, so they must not retain the receive buffer. */
+function ownBytes(message: Uint8Array): Uint8Array {
+  return message.length * 2 < message.buffer.byteLength ? new Uint8Array(message) : message;
 }

@@ -9,19 +9,20 @@
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type ByteSocket, encryptedBytesRead } from '../../../runtime/io/index.js';
-import { RecordReader, type RecordTaker } from '../bare/record-reader.js';
-import { RecordWriter } from '../bare/record-writer.js';
 import {
   checkLength,
   greeting,
   headersOfBody,
   malformed,
+  RecordReader,
+  type RecordTaker,
+  RecordWriter,
   recordKinds,
   statusBody,
 } from '../bare/records.js';
 import { statusOf } from '../error-status.js';
 import type { CallHeaders, ServerStream } from '../server-stream.js';
-import { overloaded } from './partial-messages.js';
+import { overloaded } from './server-call.js';
 import {
   clientGone,
   cutOffSoon,

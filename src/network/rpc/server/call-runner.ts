@@ -1,16 +1,22 @@
 /** Finds the method of each call, runs the interceptors, and ends calls at their deadline. */
-import { ThemisError, Waiters } from '../../../runtime/base/index.js';
+
+import { isThemisError, ThemisError, Waiters } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { Clock, TimerHandle, Timers, Timing } from '../../../runtime/io/index.js';
+import {
+  type Clock,
+  type FramePort,
+  noListener,
+  type TimerHandle,
+  type Timers,
+  type Timing,
+} from '../../../runtime/io/index.js';
 import { statusOf } from '../error-status.js';
-import type { CallStatus, ServerStream } from '../server-stream.js';
+import type { CallStatus, ServerStream, ServerStreamListener } from '../server-stream.js';
 import { timeoutMsOf } from './grpc-timeout.js';
 import { ListRun } from './list-run.js';
 import type { Method } from './method.js';
-import { overloaded } from './partial-messages.js';
 import { Roster } from './roster.js';
-import { ServerCall, type ServerCallDeps } from './server-call.js';
-import { StreamPort } from './stream-port.js';
+import { overloaded, ServerCall, type ServerCallDeps } from './server-call.js';
 import { UnaryRun } from './unary-run.js';
 
 export interface Interceptor {
@@ -153,4 +159,56 @@ function unknownCall(path: string): ThemisError {
 
 function late(when: string): ThemisError {
   return new ThemisError('THEMIS_DEADLINE_EXCEEDED', `The deadline passed ${when}.`);
+}
+
+/** The messages of a call, as a connection that carries frames. */
+class StreamPort implements FramePort, ServerStreamListener {
+  readonly #stream: ServerStream;
+  readonly #call: ServerCall;
+  listener = noListener;
+
+  constructor(stream: ServerStream, call: ServerCall) {
+    this.#stream = stream;
+    this.#call = call;
+    call.onEnd = (error) => this.listener.ended(error instanceof Error ? error : null);
+  }
+
+  send(frame: Uint8Array): boolean {
+    return this.#call.send(frame);
+  }
+
+  pause(): void {
+    this.#stream.pause();
+  }
+
+  resume(): void {
+    this.#stream.resume();
+  }
+
+  end(): void {
+    this.#call.succeed();
+  }
+
+  message(bytes: Buffer): void {
+    this.#call.received();
+    this.listener.received(bytes);
+  }
+
+  halfClosed(): void {
+    this.#call.succeed();
+  }
+
+  drained(): void {
+    this.listener.drained();
+  }
+
+  /**
+   * Turns an authentication failure into a retryable error: the caller may have renewed its
+   * certificate since the call began. If it has not, its next call is refused.
+   */
+  failed(error: unknown): void {
+    if (isThemisError(error, 'THEMIS_UNAUTHENTICATED')) {
+      this.#call.fail(new ThemisError('THEMIS_UNAVAILABLE', error.message, error));
+    } else this.#call.fail(error);
+  }
 }

@@ -25,7 +25,7 @@ import { BareServerConnection } from './bare-connection.js';
 import { CallRunner, type CallRunnerOptions } from './call-runner.js';
 import { ConnectionPlaces, standingByCall } from './connection-places.js';
 import type { GrpcCarrier } from './grpc-carrier.js';
-import { PartialMessages } from './partial-messages.js';
+import { PartialMessages } from './server-call.js';
 import type { ServerConnection, ServerConnectionDeps } from './server-connection.js';
 
 export interface RpcServerOptions extends CallRunnerOptions {

@@ -1,4 +1,7 @@
 /** A call in progress on a server, as handlers and interceptors see it. */
+
+import { ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
 import { statusOf } from '../error-status.js';
 import {
@@ -106,3 +109,31 @@ export class ServerCall {
 const traceparentPattern = /^[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}/;
 
 function ignore(): void {}
+
+/** The longest message, one between nodes, always fits alone. */
+const bytesMax = Math.max(
+  limits.rpcPartialBytesMax,
+  limits.transportBytesMax + 2 * limits.frameBytesMax,
+);
+
+/** Memory of a server for messages that have not arrived whole. */
+export class PartialMessages {
+  #bytes = 0;
+
+  /** Throws THEMIS_OVERLOADED when there is no room. */
+  add(bytes: number): void {
+    if (this.#bytes + bytes > bytesMax) {
+      throw overloaded('Too many large messages arrive at once');
+    }
+    this.#bytes += bytes;
+  }
+
+  remove(bytes: number): void {
+    this.#bytes -= bytes;
+  }
+}
+
+export function overloaded(why: string): ThemisError {
+  const retryAfterMs = limits.rpcRetryAfterMs;
+  return new ThemisError('THEMIS_OVERLOADED', `${why}; try again.`, undefined, { retryAfterMs });
+}

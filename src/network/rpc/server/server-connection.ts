@@ -3,7 +3,7 @@ import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { ByteSocket, Timers } from '../../../runtime/io/index.js';
 import type { Peer, ServerStream, ServerStreamListener } from '../server-stream.js';
-import type { PartialMessages } from './partial-messages.js';
+import type { PartialMessages } from './server-call.js';
 
 export interface ServerConnection {
   /** Lets open calls end and takes no new ones; the connection closes after the last one. */

@@ -1,6 +1,6 @@
 /** ShardingService: reads and writes of any gRPC client, and sessions of our own. */
 import type { FramePort } from '../../../runtime/io/index.js';
-import { FrameMessages } from '../frame-messages.js';
+import { FrameMessages } from '../bytes-message.js';
 import {
   type BatchRequest,
   type DeleteRequest,

@@ -36,8 +36,7 @@ import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/inde
 import type { Backend, RenewState, StateMemory } from './backend.js';
 import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.js';
 import { EventLoopDelay, punctualLoop } from './event-loop-delay.js';
-import { logMeter } from './log-meter.js';
-import { startLog } from './log-service.js';
+import { logMeter, startLog } from './log-service.js';
 import { startState } from './start-state.js';
 import { StateInlineDriver } from './state-inline-driver.js';
 import { type StateServe, serveState } from './state-service.js';

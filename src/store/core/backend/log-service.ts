@@ -9,6 +9,7 @@ import { limits } from '../../../runtime/config/index.js';
 import { type Clock, type FileSystem, systemFailure } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { outcomeOf } from '../../../runtime/pool/index.js';
+import type { MetricsLane } from '../../../runtime/telemetry/index.js';
 import { BacklogBuilder, type BacklogData } from '../../../storage/state/index.js';
 import {
   type Damage,
@@ -494,4 +495,18 @@ export function isNeeded(
   const own = lost.filter((range) => range.stream === commandStream);
   if (own.length === 0) return blind;
   return own.some(({ lastIndex }) => lastIndex === null || lastIndex > appliedIndex);
+}
+
+/** The metrics that the log thread updates, in its own lane. */
+export function logMeter(lane: MetricsLane): LogMeter {
+  const seconds = lane.histogram('themis_log_sync_seconds');
+  const bytes = lane.histogram('themis_log_batch_bytes');
+  const records = lane.histogram('themis_log_batch_records');
+  return {
+    batch: (batchRecords, batchBytes, writeMs) => {
+      seconds.observe(writeMs / 1000);
+      bytes.observe(batchBytes);
+      records.observe(batchRecords);
+    },
+  };
 }

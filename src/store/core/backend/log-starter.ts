@@ -18,8 +18,8 @@ import {
   TailLoan,
 } from '../../../storage/wal/index.js';
 import type { SharedDeps } from './backend.js';
-import { logMeter } from './log-meter.js';
 import type { LogReport, LogStart } from './log-service.js';
+import { logMeter } from './log-service.js';
 import type { LogThreadArgument } from './log-thread-start.js';
 
 /** With fewer cores, spinning log threads take processor time from each other. */
