@@ -47,7 +47,7 @@ export {
 export { OptionNames, optionNames, warnOnce } from './near-misses.js';
 export { keptKey, ownOptions } from './own-arguments.js';
 export { callStore, ReportingLevel } from './reporting-level.js';
-export type { RunningCalls } from './running-calls.js';
+export { RunningCalls } from './running-calls.js';
 export {
   abortable,
   abortableStream,

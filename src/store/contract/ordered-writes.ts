@@ -22,35 +22,35 @@ import { Latches, type LatchMode } from './latches.js';
 import { StreamedValues } from './streamed-values.js';
 import { copyOf, keysOf, payloadBytes, type WriteOperation } from './write-operation.js';
 
-type Operations = readonly WriteOperation[];
-type SendWrite = (operations: Operations) => Promise<void>;
+type Changeset = readonly WriteOperation[];
+type SendWrite = (operations: Changeset) => Promise<void>;
 
 /** Lets a caller delay, change or cancel a write that already has its place in the order. */
 export interface WriteHooks {
   /** The write also waits for this. */
   readonly notBefore: Promise<void> | null;
   /** Returns the operations with their final expiries, or throws to cancel the write. */
-  readonly beforeSend: (operations: Operations) => Operations;
+  readonly beforeSend: (operations: Changeset) => Changeset;
 }
 
 export interface WriteCall {
-  readonly operations: Operations;
+  readonly operations: Changeset;
   readonly hooks?: WriteHooks | undefined;
   /** The commit of a transaction. */
   readonly isCommit?: boolean;
 }
 
 /** A write in the queue. */
-export interface QueuedWrite {
+export interface LatchedWrite {
   /** Resolves with the operations to send, when the write is next. Takes the call's own copies. */
-  ready(own: Operations): Promise<Operations>;
+  ready(own: Changeset): Promise<Changeset>;
   /** Lets later calls proceed before this write has ended. */
   release(): void;
 }
 
 /** A value whose stream has ended. */
 export interface EndedStream {
-  write(queued: QueuedWrite): Promise<void>;
+  write(queued: LatchedWrite): Promise<void>;
   /** A later write has replaced the value. */
   drop(): void;
 }
@@ -68,7 +68,7 @@ export interface OrderedWritesDeps {
   /** Resolves when transactions see the writes of these keys that were sent. */
   readonly flush: (keys: readonly Uint8Array[]) => Promise<unknown> | null;
   /** Writes a batch that has waited as a transaction, if a split requires that; null otherwise. */
-  readonly writeIfSplit?: ((operations: Operations) => Promise<void> | null) | undefined;
+  readonly writeIfSplit?: ((operations: Changeset) => Promise<void> | null) | undefined;
   /** Gets the errors that a write would have thrown at its call, had it not waited. */
   readonly rejected?: (error: unknown) => void;
 }
@@ -135,7 +135,7 @@ export class OrderedWrites {
   queue(
     call: WriteCall,
     mode: Extract<LatchMode, 'write' | 'conditional' | 'moved'>,
-    work: (queued: QueuedWrite) => Promise<void>,
+    work: (queued: LatchedWrite) => Promise<void>,
   ): Promise<void> {
     const keys = keysOf(call.operations);
     const queued = this.#enqueue(call, mode, keys, this.#admit(payloadBytes(call.operations)));
@@ -182,7 +182,7 @@ export class OrderedWrites {
    * carry a cleared value over it. The transaction must not wait for the clear instead: the clear
    * may wait for a conditional write, which needs the transaction's slot in the runner.
    */
-  commit(operations: Operations, send: () => Promise<void>): Promise<void> {
+  commit(operations: Changeset, send: () => Promise<void>): Promise<void> {
     const keys = keysOf(operations);
     if (this.latches.isHeld('clear', keys)) {
       const message = 'A clear was deleting keys that the transaction writes; run it again.';
@@ -271,7 +271,7 @@ export class OrderedWrites {
     mode: LatchMode,
     keys: readonly Uint8Array[],
     leave: () => void,
-  ): QueuedWrite {
+  ): LatchedWrite {
     const { hooks } = call;
     const latch = this.latches.acquire(mode, keys);
     const granted = this.#isExempt(call) ? null : latch.granted;

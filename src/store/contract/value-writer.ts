@@ -17,9 +17,9 @@ import {
 import { limits } from '../../runtime/config/index.js';
 import type { BlobDraft, BlobWriteStream } from '../../storage/blob/index.js';
 import {
+  type LatchedWrite,
   OrderedWrites,
   type OrderedWritesDeps,
-  type QueuedWrite,
   type WriteHooks,
 } from './ordered-writes.js';
 import { type FencedStore, RestoreFences } from './restore-fences.js';
@@ -250,7 +250,7 @@ export class ValueWriter {
 
   /** Proposes the operations when they are ready; resolves when the log has answered. */
   async #propose(
-    queued: QueuedWrite,
+    queued: LatchedWrite,
     ready: Promise<readonly WriteOperation[]>,
     drafts: readonly BlobDraft[],
     check?: WriteCheck,

@@ -1,7 +1,7 @@
 /** A transaction or a conditional write that never ends does not keep its database open. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RunningCalls } from '../../../src/api/level/running-calls.js';
+import { RunningCalls } from '../../../src/api/level/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { drainStalledMs, OrderedWrites } from '../../../src/store/contract/ordered-writes.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';

@@ -48,7 +48,7 @@ test('a write is granted when no earlier read or write of its keys is left', asy
   await fc.assert(property);
 });
 
-test('a deadline starts with the first waiter, and a refusal rejects only the waiters', async () => {
+test('a deadline starts with the first waiter, and a refusal rejects the waiters', async () => {
   const latches = new Latches();
   let deadlines = 0;
   const watch = latches.acquire(
