@@ -50,13 +50,13 @@ async function checkState(fs: MemoryFileSystem, all: readonly PromisedFragment[]
   const opened = await open(fs);
   checkPromised(fs, opened, all);
   await replaceEmptied(opened.set);
-  const { session } = await opened.set.startSession(0);
+  const { generation } = await opened.set.startGeneration(0);
   assert(
-    all.every(({ name }) => Math.floor(name.blob / 2 ** 32) < session),
+    all.every(({ name }) => Math.floor(name.blob / 2 ** 32) < generation),
     'a session is never given twice',
   );
   for (const device of opened.set.devices) {
-    const name = { blob: session * 2 ** 32 + device.number, stripe: 0, number: 0 };
+    const name = { blob: generation * 2 ** 32 + device.number, stripe: 0, number: 0 };
     assert((await append(opened.set, device.number, name, 3_000)) === null, 'it can be written');
   }
   await opened.set.idle();

@@ -5,7 +5,7 @@
  */
 import { must } from '../../src/runtime/base/index.js';
 import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import type { DeviceSession, FragmentName } from '../../src/storage/device/index.js';
+import type { DeviceGeneration, FragmentName } from '../../src/storage/device/index.js';
 import type { MemoryFileSystem } from '../doubles/index.js';
 import { append, type Opened, openSet } from '../storage/device/device-fixture.js';
 
@@ -54,10 +54,10 @@ export class DeviceWorkload {
   /** Errors of appends are noted by not promising anything; others end the run. */
   async run(fileSystem: FileSystem): Promise<void> {
     const opened = await openSet(fileSystem, { volumeBytes: workloadVolumeBytes });
-    const session = await opened.set.startSession(0);
+    const generation = await opened.set.startGeneration(0);
     for (let i = 0; i < this.#options.operations; i++) {
       const drawn = this.#random.below(16);
-      if (drawn < 9) await this.#append(opened, session);
+      if (drawn < 9) await this.#append(opened, generation);
       else if (drawn < 15) this.#forget(opened);
       else await this.#replace(opened);
       if (this.#random.chance(0.5)) await opened.set.idle();
@@ -70,13 +70,13 @@ export class DeviceWorkload {
     await this.#options.between();
   }
 
-  async #append({ set }: Opened, { session }: DeviceSession): Promise<void> {
+  async #append({ set }: Opened, { generation }: DeviceGeneration): Promise<void> {
     const count = 1 + this.#random.below(4);
     await Promise.all(
       Array.from({ length: count }, async () => {
         const device = set.devices[this.#random.below(set.devices.length)];
         if (device === undefined) return;
-        const blob = session * 2 ** 32 + this.#counter++;
+        const blob = generation * 2 ** 32 + this.#counter++;
         const name = { blob, stripe: 0, number: this.#random.below(6) };
         const bytes = 1 + this.#random.below(this.#random.chance(0.7) ? 9_000 : 40_000);
         const { path } = device;

@@ -117,7 +117,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a retired segment is used again without zeros',
-    file: 'src/storage/wal/spare-maker.js',
+    file: 'src/storage/wal/segment-preallocator.js',
     find: `writeWhole(filling.handle, zeros, length, filling.offset);`,
     replace: `if (filling.handle.size() < filling.offset + length)
             writeWhole(filling.handle, zeros, length, filling.offset);`,
@@ -260,7 +260,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'the collector takes what is being written for garbage',
     file: 'src/storage/blob/blob-store.js',
-    find: `if (!this.#session.isOlder(blob) || isNamed(blob))`,
+    find: `if (!this.#generation.isOlder(blob) || isNamed(blob))`,
     replace: `if (isNamed(blob))`,
     test: 'test/storage/blob/blob-store.test.js',
     expects: 'garbage is collected by proof',
@@ -396,7 +396,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'fragments on a failed device count as being there',
-    file: 'src/storage/blob/device-places.js',
+    file: 'src/storage/blob/device-fragment-hosts.js',
     find: `device === undefined || device.state === 'failed'`,
     replace: `device === undefined`,
     test: 'test/storage/blob/blob-repair.test.js',
@@ -445,7 +445,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a fragment that was moved while it was read counts as damaged',
-    file: 'src/storage/blob/device-places.js',
+    file: 'src/storage/blob/device-fragment-hosts.js',
     find: `return path === read?.path && offset === read.offset;`,
     replace: `return path !== null && offset >= 0;`,
     test: 'test/storage/blob/blob-repair.test.js',

@@ -14,9 +14,9 @@ import {
   type GroupRole,
   type MemberName,
   type Membership,
-  SessionTable,
   type SnapshotPart,
   type SnapshotProgress,
+  WriteSessionTable,
 } from '../../src/protocols/consensus/index.js';
 import { bufferOf, codeOf } from '../../src/runtime/base/index.js';
 import { type FileSystem, readWhole, type Timers, writeWhole } from '../../src/runtime/io/index.js';
@@ -75,7 +75,7 @@ export class KvMachine implements GroupListener {
   /** Of all keys with their values, in any order. */
   #valuesHash = 0;
   #answers = new Map<number, readonly [sequence: number, answer: boolean]>();
-  #sessions: SessionTable;
+  #sessions: WriteSessionTable;
   #membership: Membership;
   #index = 0;
   /** The entry at the index. */
@@ -91,7 +91,7 @@ export class KvMachine implements GroupListener {
   constructor(host: MachineHost, first: Membership) {
     this.#host = host;
     this.#path = `/data/state-${host.group}`;
-    this.#sessions = new SessionTable(host.sessionsMax);
+    this.#sessions = new WriteSessionTable(host.sessionsMax);
     this.#membership = first;
     const bytes = this.#read();
     if (bytes !== null) this.#load(bytes);
@@ -375,7 +375,7 @@ export class KvMachine implements GroupListener {
     this.#answers = new Map(stored.answers.map(([client, ...answer]) => [client, answer]));
     const { kernel, sessionsMax } = this.#host;
     const sessions = Buffer.from(stored.sessions, 'base64');
-    this.#sessions = SessionTable.decode(sessions, kernel, sessionsMax);
+    this.#sessions = WriteSessionTable.decode(sessions, kernel, sessionsMax);
   }
 
   #load(bytes: Uint8Array): void {

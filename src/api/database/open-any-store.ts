@@ -1,4 +1,6 @@
-/** Opens what the options ask for, or what the folder holds: one log, or a cluster in this process. */
+/**
+ * Opens what the options ask for, or what the folder holds: one log, or a cluster in this process.
+ */
 import type { Socket } from 'node:net';
 import { openClusterOn, openScratchCluster, readCluster } from '../../cluster/member/index.js';
 import { serveStore } from '../../network/session/index.js';
@@ -19,7 +21,12 @@ import {
 } from '../../runtime/io/index.js';
 import { loadKernel } from '../../runtime/kernel/index.js';
 import { Archiver } from '../../store/backup/index.js';
-import type { ArchiveSlot, OpenStore, PublicStore, StoreUse } from '../../store/contract/index.js';
+import type {
+  ArchiveBinding,
+  OpenStore,
+  PublicStore,
+  StoreUse,
+} from '../../store/contract/index.js';
 import {
   type ClusterBackends,
   checkFolderAt,
@@ -59,7 +66,7 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
 };
 
 /** A read-only store has no archive. */
-type EmbeddedStore = PublicStore & { readonly archive?: ArchiveSlot };
+type EmbeddedStore = PublicStore & { readonly archive?: ArchiveBinding };
 
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
   if (checkLocation(options) === 'plain') {

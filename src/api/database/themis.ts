@@ -32,9 +32,9 @@ import {
 import {
   type DeviceStatus,
   expiryOf,
-  leasedChunks,
   type OpenStore,
   type PublicStore,
+  pinnedChunks,
   type StoreContents,
   StreamSource,
   type ValueStat,
@@ -483,7 +483,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     checkStreamEncoding(levelIn(this, options), options);
     const version = openVersion(snapshot, store);
     const chunks = streamedRead(store, store.getStream(own, { start, end }, version));
-    yield* leasedChunks(store.leases, { kind: 'stream', sinceMs: snapshot?.sinceMs }, chunks);
+    yield* pinnedChunks(store.pins, { kind: 'stream', sinceMs: snapshot?.sinceMs }, chunks);
   }
 
   /** Waits for a pending open, as abstract-level's own methods do. */

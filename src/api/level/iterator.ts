@@ -12,7 +12,7 @@ import {
   type StoreCursor,
   userTargets,
 } from '../../storage/state/index.js';
-import { LeasedCursor, type PublicStore } from '../../store/contract/index.js';
+import { PinnedCursor, type PublicStore } from '../../store/contract/index.js';
 import { type Decoder, entryFormOf, keyDecoderIn, valueDecoderIn } from './entry-form.js';
 import type { IteratorOptions } from './level-options.js';
 import { onAbort } from './signals.js';
@@ -27,7 +27,7 @@ type DecodedEntry = [Uint8Array, Uint8Array];
 const prefetch = 1000;
 
 /** `whole` reads a large value when the iterator returns it. */
-type IteratedStore = Pick<PublicStore, 'leases' | 'whole' | 'calls'>;
+type IteratedStore = Pick<PublicStore, 'pins' | 'whole' | 'calls'>;
 
 /** `nextv` may return fewer entries than asked for; the addon and the wire take 32 bits. */
 const pageEntriesMax = 2 ** 30;
@@ -37,7 +37,7 @@ const pageEntriesMax = 2 ** 30;
  * last read.
  */
 export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, Uint8Array> {
-  readonly #cursor: LeasedCursor;
+  readonly #cursor: PinnedCursor;
   readonly #keys: boolean;
   readonly #values: boolean;
   readonly #largeValues: boolean;
@@ -66,7 +66,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     const { snapshot, transaction } = options;
     const kind = transaction === undefined ? 'iterator' : 'transaction';
     this.#store = store;
-    this.#cursor = new LeasedCursor(cursor, store.leases, { kind, sinceMs: snapshot?.sinceMs });
+    this.#cursor = new PinnedCursor(cursor, store.pins, { kind, sinceMs: snapshot?.sinceMs });
     this.#keys = options.keys;
     this.#values = options.values;
     this.#largeValues = options.largeValues !== false;
@@ -127,7 +127,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
 
   async _close(): Promise<void> {
     this.#cache = [];
-    if (!this.#hasFetched) return this.#cursor.close().then(() => this.#store.leases.nextTurn());
+    if (!this.#hasFetched) return this.#cursor.close().then(() => this.#store.pins.nextTurn());
     if (this.#abandoned === null) return this.#cursor.close();
     const db = this.db as AbstractLevel<Uint8Array>;
     const closing = this.#abandoned.then(() => this.#cursor.close());

@@ -1,9 +1,9 @@
 /** An explicit snapshot: reads at the version that was committed when it was taken. */
 import { AbstractSnapshot } from 'abstract-level';
 import { ThemisError } from '../../runtime/base/index.js';
-import type { PublicStore, SnapshotLease } from '../../store/contract/index.js';
+import type { PublicStore, SnapshotPin } from '../../store/contract/index.js';
 
-type SnapshotSource = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 'leases'>;
+type ReadSnapshotSource = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 'pins'>;
 
 /** abstract-level's types leave out the constructor's options. */
 const Snapshot: new (options: { owner: unknown }) => AbstractSnapshot = AbstractSnapshot;
@@ -14,26 +14,26 @@ export class ThemisSnapshot extends Snapshot {
    * and `connect` it only numbers the snapshots: give the snapshot itself to `since`.
    */
   readonly version: number;
-  readonly #store: SnapshotSource;
-  readonly #lease: SnapshotLease;
+  readonly #store: ReadSnapshotSource;
+  readonly #pin: SnapshotPin;
 
-  constructor(options: { owner: unknown }, store: SnapshotSource) {
+  constructor(options: { owner: unknown }, store: ReadSnapshotSource) {
     // Before `super`, because it may throw, and the superclass registers the snapshot for closing.
     const version = store.acquireSnapshot();
     super(options);
     this.#store = store;
     this.version = version;
-    this.#lease = store.leases.grant({ kind: 'snapshot' }, () => this.close());
+    this.#pin = store.pins.grant({ kind: 'snapshot' }, () => this.close());
   }
 
   /** When it was taken, by the store's monotonic clock. */
   get sinceMs(): number {
-    return this.#lease.sinceMs;
+    return this.#pin.sinceMs;
   }
 
   /** Called by abstract-level before each read. Throws THEMIS_SNAPSHOT_EXPIRED. */
   override ref(): void {
-    this.#lease.check();
+    this.#pin.check();
     super.ref();
   }
 
@@ -42,15 +42,15 @@ export class ThemisSnapshot extends Snapshot {
    * THEMIS_SNAPSHOT_EXPIRED.
    */
   versionIn(store: object): number {
-    this.#lease.check();
+    this.#pin.check();
     if (store === this.#store) return this.version;
     const message = 'The snapshot is of another database, or from before a close; take a new one.';
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
 
   async _close(): Promise<void> {
-    this.#lease.close();
+    this.#pin.close();
     this.#store.releaseSnapshot(this.version);
-    await this.#store.leases.nextTurn();
+    await this.#store.pins.nextTurn();
   }
 }

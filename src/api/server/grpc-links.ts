@@ -26,7 +26,7 @@ import {
   transactionService,
 } from '../../network/rpc/index.js';
 import { type AuditEntry, AuditLog, CertificateFolder } from '../../network/security/index.js';
-import type { NodePlaces, NodeStart } from '../../protocols/metadata/index.js';
+import type { NodeAddresses, NodeStart } from '../../protocols/metadata/index.js';
 import { assert, hostPortOf, isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
@@ -75,7 +75,7 @@ export class GrpcLinks implements NodeLinks {
   #refusalReportedMs = Number.NEGATIVE_INFINITY;
   #server: RpcServer | null = null;
   #handlers: NodeHandlers | null = null;
-  #places: NodePlaces | null = null;
+  #places: NodeAddresses | null = null;
 
   static async open(options: GrpcLinksOptions): Promise<GrpcLinks> {
     const { certificates: path, clock, timers, files, dial } = options;
@@ -108,7 +108,7 @@ export class GrpcLinks implements NodeLinks {
     const { timers, clock, files, auditPath } = options;
     this.#audit = new AuditLog({ path: auditPath, files, clock });
     if (certificates !== null && options.events) recordCertificates(certificates, options.events);
-    const places = (): NodePlaces => must(this.#places, 'a node that is called has a network');
+    const places = (): NodeAddresses => must(this.#places, 'a node that is called has a network');
     this.#network = new GrpcNetwork({ client, timers, places, isExpired: () => this.isExpired() });
   }
 
@@ -172,7 +172,7 @@ export class GrpcLinks implements NodeLinks {
     return this.#client.shared(address).openSession(self && startText(self));
   }
 
-  network(places: NodePlaces): Network {
+  network(places: NodeAddresses): Network {
     this.#places = places;
     return this.#network;
   }

@@ -6,7 +6,7 @@ import { bufferOf, must } from '../../runtime/base/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import { type KeyRange, ownRange } from '../../storage/state/index.js';
-import { LeasedCursor } from '../../store/contract/index.js';
+import { PinnedCursor } from '../../store/contract/index.js';
 import { writeOnce } from './idempotent-write.js';
 import { checkedKey, type RequestedWrite, writesOf } from './requested-writes.js';
 import { watchAnswers } from './watch-answers.js';
@@ -51,7 +51,7 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
     scan: async function* ({ range, limit, reverse }, { peer }) {
       const found = store().iterate({ ...rangeOf(range), reverse });
       const holder = { kind: 'iterator', client: peerText(peer) } as const;
-      const cursor = new LeasedCursor(found, store().leases, holder);
+      const cursor = new PinnedCursor(found, store().pins, holder);
       try {
         for (let left = limit === 0 ? Number.POSITIVE_INFINITY : limit; left > 0; ) {
           const page = await cursor.nextv(Math.min(left, pageEntries));

@@ -5,7 +5,7 @@ import type { SessionGuard } from '../../network/session/index.js';
 import type {
   MetadataCalls,
   MetadataHandlers,
-  NodePlaces,
+  NodeAddresses,
   NodeStart,
 } from '../../protocols/metadata/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
@@ -48,7 +48,7 @@ export interface NodeLinks {
   /** Connects to the node at `address`. `self` names the caller, so a fenced one is refused. */
   openSession(address: string, self?: NodeStart): FramePort;
   /** The transport for consensus messages and heartbeats. */
-  network(places: NodePlaces): Network;
+  network(places: NodeAddresses): Network;
   /** The number that this node's certificate names, if it names one. */
   readonly numberNamed: number | null;
   /** Throws THEMIS_CERTIFICATE_INVALID when the certificate is not that of this node. */

@@ -22,10 +22,10 @@ import type { SloMonitor } from '../../runtime/slo/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import { type SpaceLevel, spaceLevels } from '../../storage/wal/index.js';
 import {
-  createLeases,
+  createPins,
   type Health,
   type ShardService,
-  type SnapshotLeases,
+  type SnapshotPins,
 } from '../../store/contract/index.js';
 import {
   type Backend,
@@ -92,8 +92,8 @@ export interface ReplicaSummary extends GroupMembers {
 export class NodeEngine {
   readonly node: ClusterNode;
   readonly #membership: NodeMembership;
-  /** Leases on the snapshots that this node's callers have open, over all shards. */
-  readonly leases: SnapshotLeases;
+  /** Pins on the snapshots that this node's callers have open, over all shards. */
+  readonly pins: SnapshotPins;
   /** The last verdict, for metrics and objectives; set by the node. */
   health: () => Health | null = () => null;
   readonly arena: NodeTelemetry['arena'];
@@ -152,7 +152,7 @@ export class NodeEngine {
     this.#machine = machine;
     this.arena = telemetry.arena;
     const { timers } = machine.own;
-    this.leases = createLeases(machine.own, machine.options, telemetry.metrics);
+    this.pins = createPins(machine.own, machine.options, telemetry.metrics);
     this.sagaMeter = telemetry.metrics.sagas;
     this.#reconciler = new MembershipReconciler({
       timers,
@@ -163,7 +163,7 @@ export class NodeEngine {
       node: node.self.node,
       nodes: () => [node],
       telemetry,
-      leases: this.leases,
+      pins: this.pins,
       health: () => this.health(),
       backend: machine.own,
       events,
@@ -256,7 +256,9 @@ export class NodeEngine {
     return this.#running?.hears(node) === true;
   }
 
-  /** Whether heartbeats pass both ways. Each node sends them over connections that it has opened. */
+  /**
+   * Whether heartbeats pass both ways. Each node sends them over connections that it has opened.
+   */
   isLinked(node: number): boolean {
     return this.#running?.isLinked(node) === true;
   }

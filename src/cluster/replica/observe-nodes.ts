@@ -4,10 +4,10 @@ import type { EventRecorder } from '../../runtime/events/index.js';
 import { type MonitoredStore, SloMonitor } from '../../runtime/slo/index.js';
 import { showRedundancy, sumOfReports } from '../../storage/blob/index.js';
 import {
-  type ArchiveSlot,
+  type ArchiveBinding,
   durabilityOf,
   type Health,
-  type SnapshotLeases,
+  type SnapshotPins,
 } from '../../store/contract/index.js';
 import { type Backend, type EngineMetrics, Metrics, unjudgedNode } from '../../store/core/index.js';
 import type { ClusterNode } from './cluster-node.js';
@@ -20,18 +20,18 @@ export interface ObservedNodesDeps {
   readonly nodes: () => readonly ClusterNode[];
   /** Null until there is a verdict. */
   readonly health: () => Health | null;
-  readonly archive?: ArchiveSlot;
+  readonly archive?: ArchiveBinding;
   readonly backend: Backend;
   /** Absent in an embedded cluster. */
   readonly events?: EventRecorder | undefined;
   readonly options: ValidatedOptions;
   readonly telemetry: NodeTelemetry;
-  readonly leases: SnapshotLeases;
+  readonly pins: SnapshotPins;
 }
 
 /** The caller starts the monitor. */
 export function observeNodes(deps: ObservedNodesDeps): Metrics {
-  const { node, nodes, health, backend, options, telemetry, leases } = deps;
+  const { node, nodes, health, backend, options, telemetry, pins } = deps;
   const { clock, timers, host } = backend;
   const running = () => nodes().filter(({ isRunning }) => isRunning);
   const store: MonitoredStore = {
@@ -59,7 +59,7 @@ export function observeNodes(deps: ObservedNodesDeps): Metrics {
     archive: deps.archive,
     sample: () => {
       telemetry.metrics.showHealth(health() ?? (node === 0 ? null : unjudgedNode));
-      sampleNodes(telemetry.metrics, nodes(), leases);
+      sampleNodes(telemetry.metrics, nodes(), pins);
     },
     families: () => {
       const meters = running().map(({ replication }) => replication);
@@ -97,9 +97,9 @@ function lagsOf(nodes: readonly ClusterNode[], nowMs: number): Map<number, numbe
 function sampleNodes(
   metrics: EngineMetrics,
   nodes: readonly ClusterNode[],
-  leases: SnapshotLeases,
+  pins: SnapshotPins,
 ): void {
-  metrics.showLeases(leases);
+  metrics.showPins(pins);
   const sum = (read: (node: ClusterNode) => number) =>
     nodes.reduce((all, one) => all + read(one), 0);
   const most = (read: (node: ClusterNode) => number) => Math.max(0, ...nodes.map(read));

@@ -8,7 +8,7 @@ import type { Clock } from '../../runtime/io/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
 import type { Cut, PausedShard, ShardService } from '../../store/contract/index.js';
 import { cutUnavailable } from './cut-errors.js';
-import type { KeyPlaces } from './followed-slots.js';
+import type { KeyShards } from './followed-slots.js';
 import { type HeldShard, HeldVersion } from './held-shard.js';
 import { needsEarlierCut } from './legacy.js';
 import { type HeldShards, pauseShards } from './paused-shards.js';
@@ -24,10 +24,10 @@ export interface CutTakerDeps {
   readonly clock: Clock;
   /** How long the attempts may take, in milliseconds. */
   readonly waitMs: number;
-  readonly places: () => KeyPlaces;
+  readonly places: () => KeyShards;
   readonly leaderOf: (shard: number) => ShardLeader;
   /** Resolves when there is a later slot map than this one. */
-  readonly moved: (places: KeyPlaces) => Promise<void>;
+  readonly moved: (places: KeyShards) => Promise<void>;
   /** Picks a client's coordinator among the leaders, so that clients use different ones. */
   readonly pick: number;
 }
@@ -46,7 +46,7 @@ export class CutTaker {
   readonly #range: KeyRange | null;
   readonly #startMs: number;
   #form: RouterForm;
-  #places: KeyPlaces;
+  #places: KeyShards;
   /** The leaders that the newest attempt needs. */
   #leaders: readonly ShardLeader[] = [];
   /** The range lies in one shard, but a transaction over several shards is committing in it. */

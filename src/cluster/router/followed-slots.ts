@@ -204,7 +204,7 @@ function stillMoving(): ThemisError {
 const braces = /^[^{]*\{[^}]+\}/;
 
 /** The shards of keys and ranges under one slot map. */
-export class KeyPlaces {
+export class KeyShards {
   readonly slots: SlotMap;
   readonly #kernel: Kernel;
 

@@ -5,7 +5,7 @@
  */
 import { assert, must, Waiters } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
-import type { Cut, CutPlace } from '../../store/contract/index.js';
+import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import { readInParts } from './read-in-parts.js';
 
@@ -99,7 +99,7 @@ export class RetriedCut implements Cut {
     };
   }
 
-  places(): readonly CutPlace[] | Promise<readonly CutPlace[]> {
+  places(): readonly ShardCut[] | Promise<readonly ShardCut[]> {
     const state = this.#state;
     if (state.kind === 'taken') return state.cut.places();
     return this.#use(() => this.#read(async (cut) => cut.places()));

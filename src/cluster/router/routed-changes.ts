@@ -9,9 +9,9 @@ import type { KeyRange } from '../../storage/state/index.js';
 import type {
   ChangeFeed,
   ChangePage,
-  ChangePlace,
-  CutPlace,
+  FeedPosition,
   Latches,
+  ShardCut,
   ShardService,
   StartVersions,
   Versions,
@@ -158,7 +158,7 @@ export class RoutedChanges implements WatchedLogs {
 
   #startAt(snapshot: number, shown: WatchStart['shown']): StartVersions {
     const { cuts, followed } = this.#deps;
-    const versionsOf = (places: readonly CutPlace[]): Versions => {
+    const versionsOf = (places: readonly ShardCut[]): Versions => {
       for (const { laterKeys, laterEntries } of places) {
         for (const [at, key] of laterKeys.entries()) shown(key, laterEntries?.[at] ?? undefined);
       }
@@ -177,7 +177,7 @@ export class RoutedChanges implements WatchedLogs {
   async #read(
     shard: number,
     feed: ChangeFeed,
-    place: ChangePlace,
+    place: FeedPosition,
     range: KeyRange,
   ): Promise<ChangePage> {
     try {

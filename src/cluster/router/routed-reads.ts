@@ -6,7 +6,7 @@ import { limits } from '../../runtime/config/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
 import type { Cut } from '../../store/contract/index.js';
-import type { FollowedSlots, KeyPlaces } from './followed-slots.js';
+import type { FollowedSlots, KeyShards } from './followed-slots.js';
 import { readInParts } from './read-in-parts.js';
 import type { ReadOrder } from './read-order.js';
 import type { RoutedCuts } from './routed-cuts.js';
@@ -24,7 +24,7 @@ export interface RoutedReadsDeps {
   readonly order: ReadOrder;
   readonly followed: FollowedSlots;
   readonly transactions: Transactions;
-  readonly places: () => KeyPlaces;
+  readonly places: () => KeyShards;
   readonly leaderOf: (shard: number) => ShardLeader;
   readonly whole: (reference: BlobReference) => Promise<Buffer>;
   /** See RoutedStoreDeps. */

@@ -7,7 +7,7 @@ import type { Clock } from '../../runtime/io/index.js';
 import { type JobProgress, type RepairJob, RepairJobs } from '../../storage/blob/index.js';
 import { asInternal, BlobReference, blobOf } from '../../storage/state/index.js';
 import {
-  type RepairPlace,
+  type RepairPosition,
   type RepairRequest,
   type RepairStep,
   type RepairStepReport,
@@ -103,7 +103,7 @@ export class RoutedRepair {
     const leader = this.#deps.leaderOf(key);
     const value = await leader.call((service) => largeValueAt(service, key));
     if (value === undefined) return;
-    let at: RepairPlace | null = { ...repairStart, after: value - 1 };
+    let at: RepairPosition | null = { ...repairStart, after: value - 1 };
     while (at !== null && at.after < value) at = await stepAt(leader, 'scrub', at, onStep);
   }
 
@@ -122,7 +122,7 @@ export class RoutedRepair {
     let hasFailed = false;
     const work = async (): Promise<void> => {
       for (let leader = waiting.shift(); leader !== undefined; leader = waiting.shift()) {
-        let at: RepairPlace | null = repairStart;
+        let at: RepairPosition | null = repairStart;
         try {
           while (at !== null && !hasFailed) at = await stepAt(leader, step, at, onStep);
         } catch (error) {
@@ -143,9 +143,9 @@ export class RoutedRepair {
 async function stepAt(
   leader: RepairedShard,
   step: RepairStep,
-  at: RepairPlace,
+  at: RepairPosition,
   onStep: StepListener,
-): Promise<RepairPlace | null> {
+): Promise<RepairPosition | null> {
   const report = await leader.call((service) => service.repairValues(step, at));
   onStep(report);
   return report.next;

@@ -33,7 +33,7 @@ import {
   notFound,
   type OrderedWrites,
   type PublicStore,
-  SnapshotLeases,
+  SnapshotPins,
   type StoreSpace,
   type StreamExpiry,
   type StreamSource,
@@ -45,7 +45,7 @@ import {
 } from '../../store/contract/index.js';
 import { coordinate, timedCommit } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
-import { FollowedSlots, KeyPlaces, type SlotSource } from './followed-slots.js';
+import { FollowedSlots, KeyShards, type SlotSource } from './followed-slots.js';
 import { ReadOrder } from './read-order.js';
 import { RecentCommits } from './recent-commits.js';
 import { RoutedChanges } from './routed-changes.js';
@@ -72,7 +72,7 @@ export interface RoutedStoreDeps extends RouteDeps {
   /** Reads that need not see the newest writes. Null: the leader of a shard answers all. */
   readonly readNear?: ReadNear | null;
   /** Absent where remote nodes grant them. */
-  readonly leases?: SnapshotLeases;
+  readonly pins?: SnapshotPins;
   /** Absent where no sagas run. */
   readonly sagaMeter?: SagaMeter;
   /** Times the commits that a node coordinates. */
@@ -108,7 +108,7 @@ export class RoutedStore implements Routed {
   readonly watches: Watches;
   /** Unlike `transactions`, it neither follows a split nor waits for earlier reads. */
   readonly #runner: Transactions;
-  #knownPlaces: KeyPlaces | null = null;
+  #knownPlaces: KeyShards | null = null;
   readonly transactions: Transactions;
   readonly arbitration: RoutedLeases;
   /** A node's service to its clients. */
@@ -124,11 +124,11 @@ export class RoutedStore implements Routed {
   };
   readonly unfinished: UnfinishedTransactions;
   readonly sagaMeter: SagaMeter;
-  readonly leases: SnapshotLeases;
+  readonly pins: SnapshotPins;
 
   constructor(deps: RoutedStoreDeps) {
     this.#deps = deps;
-    this.leases = deps.leases ?? new SnapshotLeases({ ...deps, secondsMax: 0 });
+    this.pins = deps.pins ?? new SnapshotPins({ ...deps, secondsMax: 0 });
     this.sagaMeter = deps.sagaMeter ?? silentSagaMeter;
     const { form, clock, timers, source } = deps;
     this.unfinished = unfinishedAt(async () => {
@@ -515,10 +515,10 @@ export class RoutedStore implements Routed {
     return this.#followed.current;
   }
 
-  get #places(): KeyPlaces {
+  get #places(): KeyShards {
     const slots = this.#slots;
     if (this.#knownPlaces?.slots !== slots) {
-      this.#knownPlaces = new KeyPlaces(slots, this.#deps.kernel);
+      this.#knownPlaces = new KeyShards(slots, this.#deps.kernel);
     }
     return this.#knownPlaces;
   }

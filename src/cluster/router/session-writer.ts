@@ -26,9 +26,9 @@ import {
   checkedBytes,
   copyOf,
   lostBeforeWrite,
-  type SessionPlace,
   type ShardService,
   type WriteOperation,
+  type WriteSessionPosition,
 } from '../../store/contract/index.js';
 import type { ShardLeader } from './shard-leader.js';
 
@@ -43,7 +43,7 @@ interface UnansweredWrite {
   /** Its number in the session; 0 before it is sent. */
   sequence: number;
   /** The attachment whose leader may have logged it. */
-  sentTo: SessionAttachment | null;
+  sentTo: WriteSessionAttachment | null;
   isAnswered: boolean;
   /** The leader has refused it, because a key is locked. */
   isLocked: boolean;
@@ -52,7 +52,7 @@ interface UnansweredWrite {
 }
 
 /** The session at the leader that takes its writes. */
-interface SessionAttachment {
+interface WriteSessionAttachment {
   readonly service: ShardService;
   readonly client: number;
 }
@@ -113,7 +113,7 @@ export class SessionWriter {
   /** Unanswered writes that have a sequence number. */
   #sent = 0;
   #client: number | null = null;
-  #attached: SessionAttachment | null = null;
+  #attached: WriteSessionAttachment | null = null;
   #isAttaching = false;
   /** Attachments that were lost since a write was answered, and the reason for the last. */
   #losses = 0;
@@ -261,7 +261,7 @@ export class SessionWriter {
   }
 
   #send(
-    attached: SessionAttachment,
+    attached: WriteSessionAttachment,
     write: UnansweredWrite,
     operations: readonly WriteOperation[],
   ): void {
@@ -289,7 +289,7 @@ export class SessionWriter {
   }
 
   #failed(
-    attached: SessionAttachment,
+    attached: WriteSessionAttachment,
     write: UnansweredWrite,
     after: number,
     error: unknown,
@@ -400,7 +400,7 @@ export class SessionWriter {
   }
 
   /** A leader accepts a manifest only while it protects the fragments, so this asks it to. */
-  async #keepValues(service: ShardService, { newest }: SessionPlace): Promise<void> {
+  async #keepValues(service: ShardService, { newest }: WriteSessionPosition): Promise<void> {
     for (const write of this.#unanswered()) {
       const isWritten = write.sequence !== 0 && write.sequence <= newest;
       if (!write.hasValues || isWritten) continue;
@@ -428,7 +428,7 @@ export class SessionWriter {
     this.#sent = 0;
   }
 
-  #resume(service: ShardService, { client, newest }: SessionPlace): void {
+  #resume(service: ShardService, { client, newest }: WriteSessionPosition): void {
     if (this.#closed !== null) return;
     const attached = { service, client };
     this.#client = client;
@@ -441,7 +441,7 @@ export class SessionWriter {
     }
   }
 
-  #sendAgain(attached: SessionAttachment, write: UnansweredWrite): void {
+  #sendAgain(attached: WriteSessionAttachment, write: UnansweredWrite): void {
     const operations = operationsOf(write.command);
     if (!write.isLocked && !this.#followsAside(write.number, operations)) {
       this.#send(attached, write, operations);

@@ -5,8 +5,8 @@
 import { MergedCursor } from '../../protocols/transaction/index.js';
 import { groupBy, must } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
-import type { Cut, CutPlace } from '../../store/contract/index.js';
-import type { KeyPlaces } from './followed-slots.js';
+import type { Cut, ShardCut } from '../../store/contract/index.js';
+import type { KeyShards } from './followed-slots.js';
 import type { HeldShard } from './held-shard.js';
 import type { HeldShards } from './paused-shards.js';
 
@@ -14,9 +14,9 @@ export class ShardsCut implements Cut {
   readonly taken: Promise<void> | null;
   readonly #shards: ReadonlyMap<number, HeldShard>;
   /** Keys that move later are read at their former shard. */
-  readonly #places: KeyPlaces;
+  readonly #places: KeyShards;
 
-  constructor({ shards, taken }: HeldShards, places: KeyPlaces) {
+  constructor({ shards, taken }: HeldShards, places: KeyShards) {
     this.taken = taken;
     this.#shards = new Map(shards.map((shard) => [shard.group, shard]));
     this.#places = places;
@@ -37,9 +37,9 @@ export class ShardsCut implements Cut {
     return new MergedCursor(cursors, range.reverse === true);
   }
 
-  places(): readonly CutPlace[] | Promise<readonly CutPlace[]> {
+  places(): readonly ShardCut[] | Promise<readonly ShardCut[]> {
     const shards = [...this.#shards.values()];
-    const placesAt = (versions: readonly number[]): CutPlace[] => {
+    const placesAt = (versions: readonly number[]): ShardCut[] => {
       return shards.map(({ group: shard, later }, at) => {
         const version = versions[at] as number;
         return { shard, version, laterKeys: later?.keys ?? [], laterEntries: later?.entries ?? [] };
@@ -65,7 +65,7 @@ export class ShardsCut implements Cut {
 /** Reads the keys of each shard with one call, all at once. */
 export async function readByShard(
   keys: readonly Uint8Array[],
-  places: KeyPlaces,
+  places: KeyShards,
   read: (shard: number, keys: readonly Uint8Array[]) => Promise<(Buffer | undefined)[]>,
 ): Promise<(Buffer | undefined)[]> {
   const values: (Buffer | undefined)[] = new Array(keys.length).fill(undefined);

@@ -2,11 +2,11 @@
 import { limits } from '../../runtime/config/index.js';
 import { runTimers, type Timers, within } from '../../runtime/io/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
-import type { KeyPlaces } from './followed-slots.js';
+import type { KeyShards } from './followed-slots.js';
 import type { ShardLeader } from './shard-leader.js';
 
 export interface SilentShardsDeps {
-  readonly places: () => KeyPlaces;
+  readonly places: () => KeyShards;
   readonly leaderOf: (shard: number) => ShardLeader;
 }
 

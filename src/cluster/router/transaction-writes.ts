@@ -13,7 +13,7 @@ import type { ShardLeader } from './shard-leader.js';
  * The commits of one ballot. Each ballot has its own session, so the highest number that the next
  * leader has is final.
  */
-interface CommitSession {
+interface CommitWriteSession {
   readonly ballot: number;
   readonly opened: Promise<number>;
   /** The result of `opened`; null before. */
@@ -29,13 +29,15 @@ interface CommitSession {
 /** Invariant: a commit is proposed once, with the next number of its ballot's session. */
 export class TransactionWrites {
   readonly #leader: ShardLeader;
-  #session: CommitSession | null = null;
+  #session: CommitWriteSession | null = null;
 
   constructor(leader: ShardLeader) {
     this.#leader = leader;
   }
 
-  /** A unique name, because a session's number is never reused. The session of any ballot will do. */
+  /**
+   * A unique name, because a session's number is never reused. The session of any ballot will do.
+   */
   newName(ballot: number): Promise<string> | string {
     const session = this.#session ?? this.#sessionOf(ballot);
     const nameOf = (client: number) => `${this.#leader.group}-${client}-${++session.names}`;
@@ -69,7 +71,7 @@ export class TransactionWrites {
   }
 
   async #isWritten(
-    session: CommitSession,
+    session: CommitWriteSession,
     client: number,
     sequence: number,
     error: unknown,
@@ -88,11 +90,11 @@ export class TransactionWrites {
    * When opening fails, the waiting commits get the error and the next commit opens another
    * session.
    */
-  #sessionOf(ballot: number): CommitSession {
+  #sessionOf(ballot: number): CommitWriteSession {
     const known = this.#session;
     if (known?.ballot === ballot && known.newest < limits.sessionWritesMax) return known;
     const opened = this.#leader.call((service) => service.attachSession(null));
-    const session: CommitSession = {
+    const session: CommitWriteSession = {
       ballot,
       opened: opened.then(({ client }) => {
         session.client = client;

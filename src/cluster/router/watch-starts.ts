@@ -15,7 +15,7 @@ import {
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Latch, Latches, Versions } from '../../store/contract/index.js';
 import type { FollowedSlots } from './followed-slots.js';
-import { KeyPlaces } from './followed-slots.js';
+import { KeyShards } from './followed-slots.js';
 
 export interface WatchStartsDeps {
   readonly timers: Timers;
@@ -76,7 +76,7 @@ export class WatchStarts {
   /** Covers the keys that the shard has in this map, so also those that a split moves away. */
   #latch(shard: number, map: SlotMap): Latch {
     const { timers, kernel, latches, leaderWaitMs } = this.#deps;
-    const places = new KeyPlaces(map, kernel);
+    const places = new KeyShards(map, kernel);
     const isOfShard = (key: Uint8Array): boolean => places.shardOf(key) === shard;
     return latches.acquire('watch', isOfShard, (latch) => {
       return new RunDeadline(timers, leaderWaitMs, () => latch.refuseWaiters(unanswered(shard)));

@@ -32,7 +32,7 @@ export { GrpcNetwork } from './network/grpc-network.js';
 export { auditing, sessionGuard } from './server/audit.js';
 export { callMetrics } from './server/call-metrics.js';
 export type { Interceptor } from './server/call-runner.js';
-export { fullText } from './server/connection-places.js';
+export { fullText } from './server/connection-quota.js';
 export { failureLog } from './server/failure-log.js';
 export { RpcServer } from './server/rpc-server.js';
 export { peerText } from './server-stream.js';

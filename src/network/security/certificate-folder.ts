@@ -16,7 +16,7 @@ import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { Authorities, type Chain, subjectText } from './authorities.js';
 import { expiryFindings } from './expiry-findings.js';
 import {
-  type FolderPlace,
+  type CertificateSource,
   noIdentities,
   readCa,
   readIdentities,
@@ -32,7 +32,7 @@ import { type PeerLost, PeerWatch } from './peer-watch.js';
 import { invalidFile } from './pem-file.js';
 import { RevokedList } from './revoked-list.js';
 
-export interface CertificateFolderOptions extends FolderPlace, Timing {}
+export interface CertificateFolderOptions extends CertificateSource, Timing {}
 
 export interface AdmittedPeer {
   readonly identity: CertificateIdentity;

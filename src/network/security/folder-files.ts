@@ -7,7 +7,7 @@ import type { HolderKind, MaterialFiles } from './material.js';
 import { invalidFile, type TextFile, unreadableFile } from './pem-file.js';
 import { type RevokedFile, revokedTooLong } from './revoked-list.js';
 
-export interface FolderPlace {
+export interface CertificateSource {
   readonly path: string;
   /** This process presents the certificate of this kind of holder. */
   readonly kind: HolderKind;
@@ -22,16 +22,16 @@ const stems: Readonly<Record<HolderKind, readonly [string, ...string[]]>> = {
 };
 
 export async function readTrustFiles(
-  place: FolderPlace,
+  place: CertificateSource,
 ): Promise<Pick<MaterialFiles, 'ca' | 'identities'>> {
   return { ca: await readCa(place), identities: await readIdentities(place) };
 }
 
-export function readCa(place: FolderPlace): Promise<TextFile> {
+export function readCa(place: CertificateSource): Promise<TextFile> {
   return requiredFile(place, 'ca.crt');
 }
 
-export async function readIdentities(place: FolderPlace): Promise<TextFile> {
+export async function readIdentities(place: CertificateSource): Promise<TextFile> {
   return (await optionalFile(place, 'identities')) ?? noIdentities(place.path);
 }
 
@@ -40,7 +40,7 @@ export function noIdentities(folder: string): TextFile {
 }
 
 export async function readOwnFiles(
-  place: FolderPlace,
+  place: CertificateSource,
 ): Promise<Pick<MaterialFiles, 'certificate' | 'key'>> {
   for (const stem of stems[place.kind]) {
     const certificate = await optionalFile(place, `${stem}.crt`);
@@ -50,7 +50,7 @@ export async function readOwnFiles(
 }
 
 /** Null if the file does not exist. Throws THEMIS_CERTIFICATE_INVALID if it cannot be read. */
-async function optionalFile(place: FolderPlace, name: string): Promise<TextFile | null> {
+async function optionalFile(place: CertificateSource, name: string): Promise<TextFile | null> {
   const path = join(place.path, name);
   const bytesMax = limits.certificateFileBytesMax;
   const tooLong = `is longer than ${bytesMax / MiB} MiB, which is the limit; shorten it`;
@@ -68,12 +68,12 @@ async function optionalFile(place: FolderPlace, name: string): Promise<TextFile 
 }
 
 /** Throws THEMIS_CERTIFICATE_INVALID if the file cannot be read. */
-export async function readRevoked(place: FolderPlace): Promise<RevokedFile> {
+export async function readRevoked(place: CertificateSource): Promise<RevokedFile> {
   const path = join(place.path, 'revoked');
   return { path, bytes: await bytesOf(place, path, limits.revokedFileBytesMax, revokedTooLong) };
 }
 
-async function bytesOf(place: FolderPlace, path: string, bytesMax: number, tooLong: string) {
+async function bytesOf(place: CertificateSource, path: string, bytesMax: number, tooLong: string) {
   try {
     return await place.files.read(path, bytesMax);
   } catch (error) {
@@ -82,13 +82,13 @@ async function bytesOf(place: FolderPlace, path: string, bytesMax: number, tooLo
   }
 }
 
-async function requiredFile(place: FolderPlace, name: string): Promise<TextFile> {
+async function requiredFile(place: CertificateSource, name: string): Promise<TextFile> {
   const file = await optionalFile(place, name);
   if (file === null) throw missing(place, name);
   return file;
 }
 
-function missing(place: FolderPlace, name: string): Error {
+function missing(place: CertificateSource, name: string): Error {
   const path = join(place.path, name);
   return invalidFile({ path }, 'is missing; "themis cert" issues certificates');
 }

@@ -20,7 +20,7 @@ import {
   type PublicStore,
   type ReadPoint,
   type RepairRequest,
-  SnapshotLeases,
+  SnapshotPins,
   type StoreSpace,
   type StoreStatus,
   type StoreWatches,
@@ -48,7 +48,7 @@ const wholeBytesMax = 1 << 20;
 const newest: ReadPoint = { kind: 'newest' };
 
 /** `at` is null until the answer to `hold` has brought the version. */
-interface RemoteSnapshot {
+interface RemoteReadSnapshot {
   readonly version: Promise<number>;
   at: ReadPoint | null;
 }
@@ -58,13 +58,13 @@ export class RemoteStore implements PublicStore {
   readonly order = new OrderedWrites({ timers: nodeTimers(), flush: () => this.#caller.written() });
   readonly #caller: Caller;
   readonly #reads: RemoteReads;
-  readonly #snapshots = new Map<number, RemoteSnapshot>();
+  readonly #snapshots = new Map<number, RemoteReadSnapshot>();
   readonly transactions: Transactions;
   readonly unfinished: UnfinishedTransactions;
   readonly arbitration: LeaseArbitration;
   readonly sagaMeter = silentSagaMeter;
-  /** The process that has the store open expires the leases. */
-  readonly leases = new SnapshotLeases({
+  /** The process that has the store open expires the pins. */
+  readonly pins = new SnapshotPins({
     clock: nodeClock(),
     timers: nodeTimers(),
     secondsMax: 0,
@@ -210,7 +210,7 @@ export class RemoteStore implements PublicStore {
   #hold(isBackup: boolean): number {
     const snapshot = this.#nextSnapshot++;
     const version = this.#reads.hold(isBackup);
-    const held: RemoteSnapshot = { version, at: null };
+    const held: RemoteReadSnapshot = { version, at: null };
     this.#snapshots.set(snapshot, held);
     version.then(
       (number) => {

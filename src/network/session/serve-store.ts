@@ -7,8 +7,8 @@ import { checkedQuestion } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
 import {
-  leasedChunks,
   type PublicStore,
+  pinnedChunks,
   type ScanPoint,
   StreamSource,
 } from '../../store/contract/index.js';
@@ -31,7 +31,7 @@ export function serveStore(store: PublicStore, port: FramePort, isOpen = () => t
   const calls = new ServedCalls({
     shardOf: () => shard,
     arbiterOf: () => store.arbitration,
-    leases: () => store.leases,
+    pins: () => store.pins,
     client: 'another process',
     mayBackUp: true,
   });
@@ -120,7 +120,7 @@ function valueHandlers(store: PublicStore, calls: ServedCalls): Handlers {
       return calls.readAt(at, async (_, held) => {
         const chunks = store.getStream(key, range, versionAt(at));
         const holder = calls.holder('stream', held);
-        resources.add(number, new ServedValue(leasedChunks(calls.leases, holder, chunks)));
+        resources.add(number, new ServedValue(pinnedChunks(calls.pins, holder, chunks)));
       });
     },
     openBlob: (number, manifest) => {

@@ -7,13 +7,13 @@ import type { Transactions } from '../../protocols/transaction/index.js';
 import { assert } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import {
-  LeasedCursor,
-  type LeaseHolder,
   type LeaseKind,
+  type PinHolder,
+  PinnedCursor,
   type ReadPoint,
   type ShardService,
-  type SnapshotLease,
-  type SnapshotLeases,
+  type SnapshotPin,
+  type SnapshotPins,
 } from '../../store/contract/index.js';
 import { type Handlers, type Resource, Resources } from '../frames/index.js';
 import { malformed, point } from './calls/codecs.js';
@@ -35,7 +35,7 @@ export interface ServedCallsDeps {
   /** Throws for a shard that is not served here. */
   readonly shardOf: (shard: number) => ServedShard;
   readonly arbiterOf: (shard: number) => LeaseArbitration;
-  readonly leases: () => SnapshotLeases;
+  readonly pins: () => SnapshotPins;
   /** The caller's name, for messages. */
   readonly client: string;
   /** Throws unless the caller may compact. */
@@ -45,14 +45,14 @@ export interface ServedCallsDeps {
 }
 
 /**
- * Invariants: a caller reads only at versions in `#held`, which has no empty set. Every lease there
+ * Invariants: a caller reads only at versions in `#held`, which has no empty set. Every pin there
  * belongs to an open resource. After `close`, `keep` closes a new resource at once.
  */
 export class ServedCalls {
   readonly resources = new Resources();
   readonly #deps: ServedCallsDeps;
-  /** The leases of each version that the caller holds. */
-  readonly #held = new Map<number, Set<SnapshotLease>>();
+  /** The pins of each version that the caller holds. */
+  readonly #held = new Map<number, Set<SnapshotPin>>();
   #isClosed = false;
 
   constructor(deps: ServedCallsDeps) {
@@ -87,42 +87,44 @@ export class ServedCalls {
   }
 
   /**
-   * Runs `read`, and passes it the lease if the point is a held version. A refusal is synchronous,
+   * Runs `read`, and passes it the pin if the point is a held version. A refusal is synchronous,
    * so that it is answered before the caller's next call finds no resource.
    */
-  readAt<T>(at: ReadPoint, read: (at: ReadPoint, held?: SnapshotLease) => Promise<T>): Promise<T> {
+  readAt<T>(at: ReadPoint, read: (at: ReadPoint, held?: SnapshotPin) => Promise<T>): Promise<T> {
     if (at.kind !== 'held') return read(at);
-    const leases = [...(this.#held.get(at.version) ?? [])];
-    const lease = leases.findLast(({ hasExpired }) => !hasExpired) ?? leases[0];
-    if (lease === undefined) {
+    const pins = [...(this.#held.get(at.version) ?? [])];
+    const pin = pins.findLast(({ hasExpired }) => !hasExpired) ?? pins[0];
+    if (pin === undefined) {
       throw malformed(`This connection holds no version ${at.version}; take a snapshot first.`);
     }
-    lease.check();
-    return lease.use(() => read(at, lease));
+    pin.check();
+    return pin.use(() => read(at, pin));
   }
 
   /**
    * Lets the caller read at a version. Calls `release` when the returned function is called, or
-   * when the lease expires.
+   * when the pin expires.
    */
   lend(version: number, release: () => void, kind: LeaseKind = 'snapshot'): () => void {
-    const lease = this.leases.grant(this.holder(kind), async () => release());
+    const pin = this.pins.grant(this.holder(kind), async () => release());
     const held = this.#held.get(version) ?? new Set();
-    this.#held.set(version, held.add(lease));
+    this.#held.set(version, held.add(pin));
     return () => {
-      const wasHeld = held.delete(lease);
+      const wasHeld = held.delete(pin);
       assert(wasHeld, 'a version is returned once for each loan');
       if (held.size === 0) this.#held.delete(version);
-      if (lease.close()) release();
+      if (pin.close()) release();
     };
   }
 
-  get leases(): SnapshotLeases {
-    return this.#deps.leases();
+  get pins(): SnapshotPins {
+    return this.#deps.pins();
   }
 
-  /** A resource that reads at the version of `held` has the age of that lease, and expires with it. */
-  holder(kind: LeaseKind, held?: SnapshotLease): LeaseHolder {
+  /**
+   * A resource that reads at the version of `held` has the age of that pin, and expires with it.
+   */
+  holder(kind: LeaseKind, held?: SnapshotPin): PinHolder {
     return {
       kind: held?.holder.kind === 'backup' ? 'backup' : kind,
       client: this.#deps.client,
@@ -130,8 +132,8 @@ export class ServedCalls {
     };
   }
 
-  addCursor(number: number, cursor: StoreCursor, holder: LeaseHolder): ServedCursor {
-    const served = new ServedCursor(new LeasedCursor(cursor, this.leases, holder));
+  addCursor(number: number, cursor: StoreCursor, holder: PinHolder): ServedCursor {
+    const served = new ServedCursor(new PinnedCursor(cursor, this.pins, holder));
     this.keep(number, served);
     return served;
   }

@@ -1,6 +1,6 @@
 /** Answers the calls to a node as the coordinator of commits and cuts. */
 
-import type { Cut, NodeCoordinator, SnapshotLease } from '../../store/contract/index.js';
+import type { Cut, NodeCoordinator, SnapshotPin } from '../../store/contract/index.js';
 import type { Handlers, Resource } from '../frames/index.js';
 import { handlersOf } from './calls/table.js';
 import type { ServedCalls } from './served-calls.js';
@@ -23,30 +23,30 @@ export function coordinatorHandlers(
     cursorInCut: (number, cursor, range) => {
       const served = cutAt(number);
       return served.use(async (cut) => {
-        calls.addCursor(cursor, cut.iterate(range), calls.holder('iterator', served.lease));
+        calls.addCursor(cursor, cut.iterate(range), calls.holder('iterator', served.pin));
       });
     },
     cutPlaces: (number) => cutAt(number).use(async (cut) => cut.places()),
   });
 }
 
-/** Invariant: the cut is released once, by `close` or when its lease expires. */
+/** Invariant: the cut is released once, by `close` or when its pin expires. */
 class ServedCut implements Resource {
   readonly #cut: Cut;
-  readonly lease: SnapshotLease;
+  readonly pin: SnapshotPin;
 
   constructor(cut: Cut, calls: ServedCalls, kind: 'snapshot' | 'iterator') {
     this.#cut = cut;
-    this.lease = calls.leases.grant(calls.holder(kind), async () => cut.release());
+    this.pin = calls.pins.grant(calls.holder(kind), async () => cut.release());
   }
 
   /** Throws THEMIS_SNAPSHOT_EXPIRED. */
   use<T>(read: (cut: Cut) => Promise<T>): Promise<T> {
-    this.lease.check();
-    return this.lease.use(() => read(this.#cut));
+    this.pin.check();
+    return this.pin.use(() => read(this.#cut));
   }
 
   close(): void {
-    if (this.lease.close()) this.#cut.release();
+    if (this.pin.close()) this.#cut.release();
   }
 }

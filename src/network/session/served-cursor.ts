@@ -3,7 +3,7 @@ import { assert, SerialQueue } from '../../runtime/base/index.js';
 import { BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { BlobReference, type StoreEntry } from '../../storage/state/index.js';
-import type { LeasedCursor } from '../../store/contract/index.js';
+import type { PinnedCursor } from '../../store/contract/index.js';
 import type { Resource } from '../frames/index.js';
 import { entry } from './calls/codecs.js';
 
@@ -12,7 +12,7 @@ const entriesMax = 1_000;
 
 /** Invariant: pages are read one at a time, and each entry that was read is sent once, in order. */
 export class ServedCursor implements Resource {
-  readonly #cursor: LeasedCursor;
+  readonly #cursor: PinnedCursor;
   /** Entries that were read and did not fit the last page. */
   #ahead: StoreEntry[] = [];
   #aheadAt = 0;
@@ -22,7 +22,7 @@ export class ServedCursor implements Resource {
   /** A sent entry has a TTL or a large value, so the caller may not reuse it after a seek. */
   #hasVolatile = false;
 
-  constructor(cursor: LeasedCursor) {
+  constructor(cursor: PinnedCursor) {
     this.#cursor = cursor;
   }
 

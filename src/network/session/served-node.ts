@@ -25,7 +25,7 @@ import type {
   NodeReport,
   ServedFragments,
   ShardService,
-  SnapshotLeases,
+  SnapshotPins,
   ValueService,
 } from '../../store/contract/index.js';
 import {
@@ -68,8 +68,8 @@ export interface ServedEngine {
   readonly monitor: Observable & { readonly calls: Pick<CallMeter, 'gaveUp'> };
   readonly sagaMeter: SagaMeter;
   readonly largeValues: { readonly values: ValueService; readonly fragments: ServedFragments };
-  /** Leases of the callers' open resources. */
-  readonly leases: SnapshotLeases;
+  /** Pins of the callers' open resources. */
+  readonly pins: SnapshotPins;
   /** Takes a snapshot of every local state. */
   takeSnapshot(): Promise<void>;
 }
@@ -102,7 +102,7 @@ export class ServedNode {
     const calls = new ServedCalls({
       shardOf: (group) => this.#replicaOf(group),
       arbiterOf: (group) => coordinator().arbiterOf(group),
-      leases: () => engine().leases,
+      pins: () => engine().pins,
       client: guard.caller,
       checkCompact: () => guard.authorize('compact', ['write']),
     });

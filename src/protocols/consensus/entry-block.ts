@@ -82,7 +82,7 @@ export interface Entry extends EntryDraft {
 }
 
 /** The fields of an entry that the session table needs. */
-export type SessionEntry = Pick<Entry, 'index' | 'kind' | 'client' | 'clientSequence'>;
+export type WriteSessionEntry = Pick<Entry, 'index' | 'kind' | 'client' | 'clientSequence'>;
 
 /** Identifies an entry and, through the chain value, the log up to it. */
 export interface EntryName {
@@ -173,9 +173,9 @@ export class EntryBlock {
   /**
    * The entries that open or use a session. Of consecutive entries of one session, only the last.
    */
-  sessionEntries(): SessionEntry[] {
+  sessionEntries(): WriteSessionEntry[] {
     const view = this.#frameView;
-    const entries: SessionEntry[] = [];
+    const entries: WriteSessionEntry[] = [];
     const newest = { index: 0, kind: entryKinds.command, client: 0, clientSequence: 0 };
     const add = (): void => {
       if (newest.client !== 0) entries.push({ ...newest });

@@ -51,6 +51,6 @@ export type { NodeEffect, NodeEvent, NodeGroupEffect } from './node-event.js';
 export { PaxosGroup } from './paxos-group.js';
 export { PaxosNode } from './paxos-node.js';
 export type { ReplicatedLog, ReplicatedLogListener, WriteNumber } from './replicated-log.js';
-export { SessionTable } from './session-table.js';
+export { WriteSessionTable } from './session-table.js';
 export { SingleVoter } from './single-voter.js';
 export { markIn, splitAt, stateMark } from './state-marks.js';

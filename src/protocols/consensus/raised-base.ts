@@ -7,14 +7,14 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import { type EntryBlock, type EntryName, entryKinds } from './entry-block.js';
 import type { BaseRecord } from './journal-record.js';
 import { decodeMembership } from './membership-codec.js';
-import { SessionTable } from './session-table.js';
+import { WriteSessionTable } from './session-table.js';
 
 export class RaisedBase {
   readonly #kernel: Kernel;
   readonly #sessionsMax: number | undefined;
   #record: BaseRecord;
   /** Null while the sessions of the record are current. */
-  #sessions: SessionTable | null = null;
+  #sessions: WriteSessionTable | null = null;
 
   constructor(record: BaseRecord, kernel: Kernel, sessionsMax?: number) {
     this.#record = record;
@@ -46,7 +46,7 @@ export class RaisedBase {
     assert(block.firstIndex === this.index + 1, 'a base moves without a gap');
     assert(block.previousChain === this.#record.chain, 'a base moves along its own log');
     const { sessions } = this.#record;
-    this.#sessions ??= SessionTable.decode(sessions, this.#kernel, this.#sessionsMax);
+    this.#sessions ??= WriteSessionTable.decode(sessions, this.#kernel, this.#sessionsMax);
     this.#sessions.committed([block]);
     let { membership } = this.#record;
     for (const { kind, payload } of block.hasKind(entryKinds.membership) ? block.entries() : []) {

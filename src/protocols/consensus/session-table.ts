@@ -25,7 +25,7 @@
 import { assert, ByteReader, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import { type EntryBlock, entryKinds, type SessionEntry } from './entry-block.js';
+import { type EntryBlock, entryKinds, type WriteSessionEntry } from './entry-block.js';
 import { FieldWriter } from './fields.js';
 
 const version = 1;
@@ -33,17 +33,17 @@ const headerBytes = 16;
 const sessionBytes = 24;
 const what = 'A table of sessions';
 
-export interface Session {
+export interface WriteSessionState {
   /** The sequence of the session's newest command; 0 for none. */
   readonly sequence: number;
   /** The log index of that command, or of the entry that opened the session. */
   readonly index: number;
 }
 
-export class SessionTable {
+export class WriteSessionTable {
   readonly #max: number;
   /** In the order of their last use. */
-  readonly #sessions = new Map<number, Session>();
+  readonly #sessions = new Map<number, WriteSessionState>();
 
   constructor(max: number = limits.sessionsMax) {
     assert(max >= 1 && max <= limits.sessionsMax, 'sessions are bounded');
@@ -55,7 +55,7 @@ export class SessionTable {
   }
 
   /** Undefined for a session that was evicted, or never opened. */
-  get(client: number): Session | undefined {
+  get(client: number): WriteSessionState | undefined {
     return this.#sessions.get(client);
   }
 
@@ -65,7 +65,7 @@ export class SessionTable {
   }
 
   /** Applies the next committed entry. */
-  step({ index, kind, client, clientSequence }: SessionEntry): void {
+  step({ index, kind, client, clientSequence }: WriteSessionEntry): void {
     if (kind === entryKinds.sessionStart) this.#open(index);
     const session = this.#sessions.get(client);
     if (session === undefined) return;
@@ -95,8 +95,12 @@ export class SessionTable {
    * Decodes a table; no bytes give an empty table. Throws THEMIS_MESSAGE_INVALID. Every replica of
    * a group needs the same `max`.
    */
-  static decode(bytes: Uint8Array, kernel: Kernel, max: number = limits.sessionsMax): SessionTable {
-    const table = new SessionTable(max);
+  static decode(
+    bytes: Uint8Array,
+    kernel: Kernel,
+    max: number = limits.sessionsMax,
+  ): WriteSessionTable {
+    const table = new WriteSessionTable(max);
     if (bytes.length > 0) table.#read(bytes, kernel);
     return table;
   }

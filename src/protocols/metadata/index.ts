@@ -33,11 +33,11 @@ export {
 } from './introduction.js';
 export type {
   ClusterChange,
-  FenceRequest,
   JoinRequest,
   MetadataCalls,
   MetadataHandlers,
-  NodePlaces,
+  NodeAddresses,
+  NodeFenceRequest,
 } from './node-calls.js';
 export {
   foundingMembers,

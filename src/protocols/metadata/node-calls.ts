@@ -11,7 +11,7 @@ export interface JoinRequest {
 }
 
 /** Ends an incarnation. Repeating it changes nothing, also after the node has rejoined. */
-export interface FenceRequest extends MemberName {
+export interface NodeFenceRequest extends MemberName {
   readonly kind: 'fence';
   /** Only checks whether the fence would be refused. */
   readonly isDryRun: boolean;
@@ -26,7 +26,7 @@ export type ClusterChange =
   | { readonly kind: 'move'; readonly shard: number; readonly from: number; readonly to: number }
   /** Half of its slots move to a new shard. */
   | { readonly kind: 'split'; readonly shard: number }
-  | FenceRequest;
+  | NodeFenceRequest;
 
 /** Calls between nodes, other than consensus packets. */
 export interface MetadataCalls {
@@ -46,7 +46,7 @@ export interface MetadataHandlers extends MetadataCalls {
 }
 
 /** Addresses and starts of nodes, provided by the node that owns this network. */
-export interface NodePlaces {
+export interface NodeAddresses {
   /** A node's current address, as host:port; null while it is unknown. */
   addressOf(node: number): string | null;
   /** The start of this node. */

@@ -4,12 +4,12 @@
  */
 
 export {
-  type ArchivePlace,
+  type ArchiveLocation,
+  archiveLocationOf,
   archiveOptionNames,
-  archivePlaceOf,
-  type BucketPlace,
+  type BucketLocation,
   isUrl,
-} from './archive-place.js';
+} from './archive-location.js';
 export { type BalancerName, balancerNames } from './balancer-names.js';
 export { environment, searchPath } from './environment.js';
 export * as limits from './limits.js';

@@ -8,4 +8,4 @@ export const liveSnapshotsMax = 4_096;
  */
 export const nodeSnapshotSeconds = 24 * 3_600;
 /** Interval at which their ages are checked. */
-export const leasePollMs = 1_000;
+export const pinPollMs = 1_000;

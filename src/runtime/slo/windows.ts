@@ -19,7 +19,7 @@ export interface TallySpan {
 }
 
 /** A slot stores which part of its step was measured, so that the edge of a window is exact. */
-interface WindowSlot {
+interface WindowBucket {
   fromMs: number;
   toMs: number;
   readonly tally: Tally;
@@ -28,7 +28,7 @@ interface WindowSlot {
 class Tier {
   readonly stepMs: number;
   readonly lengthMs: number;
-  readonly #slots = new Map<number, WindowSlot>();
+  readonly #slots = new Map<number, WindowBucket>();
   #newest = Number.NEGATIVE_INFINITY;
 
   constructor({ stepMs, slots }: (typeof tiers)[number]) {

@@ -1,12 +1,12 @@
 /** The part of DeviceSet that blobs use. */
 import type {
-  DeviceSession,
+  DeviceGeneration,
   DeviceSet,
   DeviceView,
+  FragmentLocation,
   FragmentName,
-  FragmentPlace,
   FragmentSpot,
-  ReadPlace,
+  VolumeExtent,
 } from '../device/index.js';
 
 export interface BlobDeviceView
@@ -20,16 +20,16 @@ export interface BlobDeviceView
 /** See DeviceSet. */
 export interface BlobDevices {
   readonly devices: readonly BlobDeviceView[];
-  startSession(knownBlobMax: number): Promise<DeviceSession>;
+  startGeneration(knownBlobMax: number): Promise<DeviceGeneration>;
   append: DeviceSet['append'];
-  locate(blob: number, stripe: number, number: number): FragmentPlace | null;
-  readPlace(place: FragmentPlace): ReadPlace;
+  locate(blob: number, stripe: number, number: number): FragmentLocation | null;
+  readPlace(place: FragmentLocation): VolumeExtent;
   forgetBlob(blob: number, stripes: number, width: number): void;
   forgetFragment(name: FragmentName, place: FragmentSpot): boolean;
   visit(
     cursor: number,
     entries: number,
-    visit: (name: FragmentName, place: FragmentPlace) => void,
+    visit: (name: FragmentName, place: FragmentLocation) => void,
   ): number | null;
   reportFault(device: number, error: unknown): void;
   reportReadFailure(device: number, code: string, why: string): void;

@@ -9,13 +9,13 @@
  */
 import { type ErrorCode, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import type { FragmentName } from '../device/index.js';
-import type { FragmentCopy, FragmentPlaces, LocatedValue } from './fragment-places.js';
+import type { FragmentCopy, FragmentHosts, LocatedValue } from './fragment-hosts.js';
 import { fragmentLength, slotBytes, strideOf, stripeLength } from './stripe-layout.js';
 import { chooseTargets, planStripe, type StripePlan } from './stripe-plan.js';
 import { asThemisError } from './task-error.js';
 
 export interface BlobRepairDeps {
-  readonly places: Pick<FragmentPlaces, 'slab' | 'stripesAtOnce' | 'tooFew'>;
+  readonly places: Pick<FragmentHosts, 'slab' | 'stripesAtOnce' | 'tooFew'>;
   /** Awaited before each stripe; rejects when repair has stopped. */
   readonly pace: () => Promise<void>;
   /** Called for each rebuilt fragment, once it is verified. */

@@ -13,11 +13,11 @@ import { limits } from '../../runtime/config/index.js';
 import type { FileSystem, RandomStream, Timing } from '../../runtime/io/index.js';
 import type { CodingKernel, FragmentReads, Kernel } from '../../runtime/kernel/index.js';
 import type { FragmentName } from '../device/index.js';
+import { BlobGeneration } from './blob-generation.js';
 import { BlobPins } from './blob-pins.js';
 import type { BlobDevices } from './blob-ports.js';
 import { readInChunks } from './blob-read-stream.js';
 import { BlobReader } from './blob-reader.js';
-import { BlobSession } from './blob-session.js';
 import type { BlobCompute } from './blob-tasks.js';
 import type { BlobWriteStream } from './blob-write-stream.js';
 import type { BlobDraft } from './blob-writer.js';
@@ -70,7 +70,7 @@ export interface ByteRange {
 
 export class BlobStore {
   readonly #deps: BlobStoreDeps;
-  readonly #session: BlobSession;
+  readonly #generation: BlobGeneration;
   readonly #writes: BlobWrites;
   readonly #slab: SharedSlab;
   readonly #direct: DirectReader | null;
@@ -87,10 +87,10 @@ export class BlobStore {
     assert(deps.memoryBytes >= 2 * limits.blobSlotBytesMax, 'the slab holds two stripes');
     const damaged = (damage: FragmentDamage): void => this.#listener?.damaged(damage);
     this.#deps = deps;
-    this.#session = new BlobSession(deps.devices, deps.knownBlobMax);
+    this.#generation = new BlobGeneration(deps.devices, deps.knownBlobMax);
     this.#writes = new BlobWrites({
       ...deps,
-      names: () => this.#session.names(),
+      names: () => this.#generation.names(),
       incomplete: (missing) => this.#listener?.incomplete(missing),
     });
     this.#slab = new SharedSlab(deps.random, limits.blobReadMemoryBytes);
@@ -203,9 +203,9 @@ export class BlobStore {
   }
 
   /**
-   * Deletes unnamed blobs of earlier sessions, left by crashed writes, and returns their number.
+   * Deletes unnamed blobs of earlier generations, left by crashed writes, and returns their number.
    * Call it after the log is applied, when no command can name them any more. `settle` and
-   * `unreferenced` cover the current session. Yields to the event loop between steps.
+   * `unreferenced` cover the current generation. Yields to the event loop between steps.
    */
   async collectGarbage(isNamed: (blob: number) => boolean): Promise<number> {
     const { devices } = this.#deps;
@@ -214,7 +214,7 @@ export class BlobStore {
     while (cursor !== null && !this.#isClosed) {
       cursor = devices.visit(cursor, limits.garbageStepEntries, (name, place) => {
         const { blob } = name;
-        if (!this.#session.isOlder(blob) || isNamed(blob)) return;
+        if (!this.#generation.isOlder(blob) || isNamed(blob)) return;
         garbage.add(blob);
         devices.forgetFragment(name, place);
       });

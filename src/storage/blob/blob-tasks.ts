@@ -22,7 +22,12 @@ import {
   type VerifyArgument,
   verifyFragments,
 } from './rebuild-stripes.js';
-import { readScrubNote, type ScrubNote, type ScrubPlace, writeScrubNote } from './scrub-note.js';
+import {
+  readScrubNote,
+  type ScrubNote,
+  type ScrubNoteLocation,
+  writeScrubNote,
+} from './scrub-note.js';
 import { type StripeCheck, type StripeToCheck, scrubStripe } from './scrub-stripe.js';
 import { TaskContext } from './task-context.js';
 
@@ -32,8 +37,8 @@ export interface BlobTasks {
   'read-back': { argument: ReadBackArgument; result: FragmentRead[] };
   'verify-fragments': { argument: VerifyArgument; result: FragmentRead[] };
   'rebuild-stripes': { argument: RebuildArgument; result: StripeRebuild[] };
-  'read-scrub-note': { argument: ScrubPlace; result: ScrubNote | null };
-  'write-scrub-note': { argument: { place: ScrubPlace; note: ScrubNote }; result: null };
+  'read-scrub-note': { argument: ScrubNoteLocation; result: ScrubNote | null };
+  'write-scrub-note': { argument: { place: ScrubNoteLocation; note: ScrubNote }; result: null };
   'read-pieces': { argument: ReadArgument; result: PieceResult[] };
   'join-stripe': { argument: JoinArgument; result: JoinResult };
   'check-arrived': { argument: CheckArgument; result: string | null };

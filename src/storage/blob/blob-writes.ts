@@ -8,8 +8,8 @@ import { limits } from '../../runtime/config/index.js';
 import type { RandomStream, TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { FragmentName } from '../device/index.js';
+import type { BlobNames } from './blob-generation.js';
 import type { WriteDevices } from './blob-ports.js';
-import type { BlobNames } from './blob-session.js';
 import type { BlobCompute } from './blob-tasks.js';
 import { BlobWriteStream } from './blob-write-stream.js';
 import {

@@ -5,7 +5,7 @@
 import { ThemisError } from '../../runtime/base/index.js';
 import type { BlobEntry } from '../state/index.js';
 import { catalogPages } from './catalog-lookup.js';
-import { DevicePlaces, type DevicePlacesDeps } from './device-places.js';
+import { DeviceFragmentHosts, type DeviceFragmentHostsDeps } from './device-fragment-hosts.js';
 import { HotSpares } from './hot-spare.js';
 import type { FragmentDamage } from './read-triage.js';
 import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
@@ -21,7 +21,7 @@ import { stripeCount } from './stripe-layout.js';
 export const shardId = '0';
 
 export interface DeviceRepairDeps
-  extends DevicePlacesDeps,
+  extends DeviceFragmentHostsDeps,
     Omit<ShardRepairDeps, 'shardId' | 'places' | 'listener'> {
   readonly catalog: BlobListing & {
     /** The current value of a key, or null if that is no blob. */
@@ -38,7 +38,7 @@ type ProgressListener = (progress: JobProgress) => void;
 
 export class DeviceRepair {
   readonly #deps: DeviceRepairDeps;
-  readonly #places: DevicePlaces;
+  readonly #places: DeviceFragmentHosts;
   readonly #repair: ShardRepair;
   readonly #scrub: Scrub;
   readonly #spares: HotSpares;
@@ -49,7 +49,7 @@ export class DeviceRepair {
     const { devices, compute, directory, clusterId } = deps;
     this.#deps = deps;
     this.#jobs = new RepairJobs(deps.clock, shardId);
-    this.#places = new DevicePlaces(deps);
+    this.#places = new DeviceFragmentHosts(deps);
     this.#repair = new ShardRepair({
       ...deps,
       shardId,

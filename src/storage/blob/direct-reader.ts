@@ -50,7 +50,7 @@ interface DirectPart {
   readonly at: number;
 }
 
-interface DirectPlace {
+interface DirectLocation {
   readonly number: number;
   readonly path: string;
   /** The addon's handle for the volume file. */
@@ -187,9 +187,13 @@ export class DirectReader {
    * The first `count` data fragments, which hold the value's bytes; if one is missing, any `data`
    * fragments, parity last. Null if there are too few.
    */
-  #places({ blob, data, parity }: Manifest, stripe: number, count: number): DirectPlace[] | null {
+  #places(
+    { blob, data, parity }: Manifest,
+    stripe: number,
+    count: number,
+  ): DirectLocation[] | null {
     const { devices } = this.#deps;
-    const places: DirectPlace[] = [];
+    const places: DirectLocation[] = [];
     const add = (number: number): void => {
       const place = devices.locate(blob, stripe, number);
       if (place === null) return;
@@ -207,7 +211,7 @@ export class DirectReader {
     batch: DirectBatch,
     { blob, blockBytes, data, parity, digests }: Manifest,
     stripe: number,
-    { number, path, volume, offset }: DirectPlace,
+    { number, path, volume, offset }: DirectLocation,
     bytes: number,
     target: number,
     at: number,

@@ -22,7 +22,7 @@ export interface StripeToEncode extends Code {
 export interface EncodeArgument {
   readonly slab: PostedSlab;
   readonly clusterId: Uint8Array;
-  /** The nonce of the writing session. */
+  /** The nonce of the writing generation. */
   readonly nonce: Uint8Array;
   readonly blockBytes: number;
   readonly stripes: readonly StripeToEncode[];

@@ -18,11 +18,12 @@
  *
  * May import: base, config, io, telemetry, kernel, pool, device, state.
  */
+
+export type { BlobNames } from './blob-generation.js';
 export { type BlobExtent, BlobPins } from './blob-pins.js';
 export type { BlobDevices, WriteDevices } from './blob-ports.js';
 export { readInChunks } from './blob-read-stream.js';
 export { isInterruption } from './blob-repair.js';
-export type { BlobNames } from './blob-session.js';
 export { BlobStore, type BlobStoreDeps, type ByteRange } from './blob-store.js';
 export {
   type BlobCompute,
@@ -40,10 +41,10 @@ export { DeviceRepair, shardId } from './device-repair.js';
 export type {
   CatalogValue,
   FragmentCopy,
-  FragmentPlaces,
+  FragmentHosts,
   LocatedValue,
   PlaceZones,
-} from './fragment-places.js';
+} from './fragment-hosts.js';
 export { chunksOfKey, namingKey, valueOfKey } from './lost-value.js';
 export {
   decodeManifest,

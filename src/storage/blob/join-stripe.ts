@@ -4,12 +4,12 @@
  */
 import { assert, must } from '../../runtime/base/index.js';
 import { type ExpectedFragment, type FragmentHeader, judgeFragment } from '../device/index.js';
-import { makeWanted, type StripeInSlot } from './rebuild-stripes.js';
+import { type BufferedStripe, makeWanted } from './rebuild-stripes.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
 import type { PostedSlab, TaskContext } from './task-context.js';
 
 /** `wanted` must be empty unless `data` fragments are present. */
-export interface JoinArgument extends StripeInSlot {
+export interface JoinArgument extends BufferedStripe {
   readonly slab: PostedSlab;
   readonly clusterId: Uint8Array;
   /** Fragments in the slot. */

@@ -7,8 +7,8 @@
  *        4     2  format        1
  *        6     1  checksum      algorithm: 1 = CRC32C
  *        7     1  matrix        1 = Vandermonde, made systematic
- *        8     8  blob          session * 2^32 + counter
- *       16     8  nonce         of the session
+ *        8     8  blob          generation * 2^32 + counter
+ *       16     8  nonce         of the generation
  *       24     8  length        bytes of the value
  *       32     4  stripeBytes   bytes of the value in every stripe but the last
  *       36     4  blockBytes    of a fragment, under one checksum

@@ -1,5 +1,5 @@
 /** Resolves a part of a stripe to files and offsets for a reading thread. */
-import type { FragmentPlace } from '../device/index.js';
+import type { FragmentLocation } from '../device/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { Manifest } from './manifest.js';
 import type { Piece } from './read-pieces.js';
@@ -26,7 +26,7 @@ export class PathTable {
 export interface PiecePlan {
   readonly piece: Piece;
   /** For each fragment, to detect a later move; null if it is missing. */
-  readonly places: readonly (FragmentPlace | null)[];
+  readonly places: readonly (FragmentLocation | null)[];
 }
 
 /**
@@ -62,10 +62,10 @@ export function planPiece(
 }
 
 function without(
-  places: readonly (FragmentPlace | null)[],
+  places: readonly (FragmentLocation | null)[],
   avoid: (device: number) => boolean,
   least: number,
-): readonly (FragmentPlace | null)[] {
+): readonly (FragmentLocation | null)[] {
   const rest = places.map((place) => (place === null || avoid(place.device) ? null : place));
   return rest.filter((place) => place !== null).length >= least ? rest : places;
 }

@@ -1,6 +1,6 @@
 /** Classifies the failures of a read: damaged, moved meanwhile, or lost. */
 import { ThemisError } from '../../runtime/base/index.js';
-import type { FragmentPlace } from '../device/index.js';
+import type { FragmentLocation } from '../device/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { PiecePlan } from './piece-plan.js';
 import type { FragmentFinding } from './read-pieces.js';
@@ -72,7 +72,7 @@ export class ReadTriage {
   }
 }
 
-export function isSamePlace(a: FragmentPlace | null, b: FragmentPlace | null): boolean {
+export function isSamePlace(a: FragmentLocation | null, b: FragmentLocation | null): boolean {
   if (a === null || b === null) return a === b;
   return a.device === b.device && a.volume === b.volume && a.offset === b.offset;
 }

@@ -22,7 +22,7 @@ import type { StripeToCheck } from './scrub-stripe.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
 import type { PostedSlab, TaskContext } from './task-context.js';
 
-export interface StripeInSlot extends Code {
+export interface BufferedStripe extends Code {
   /** Offset of a slab slot that holds the whole stripe, headers included. */
   readonly offset: number;
   readonly blob: number;
@@ -35,8 +35,10 @@ export interface StripeInSlot extends Code {
   readonly wanted: readonly number[];
 }
 
-export interface StripeToRebuild extends StripeInSlot {
-  /** For each fragment: an index into the argument's paths, or -1 for one that is not to be read. */
+export interface StripeToRebuild extends BufferedStripe {
+  /**
+   * For each fragment: an index into the argument's paths, or -1 for one that is not to be read.
+   */
   readonly paths: readonly number[];
   /** For each fragment: where its header begins in that file. */
   readonly offsets: readonly number[];
@@ -177,7 +179,7 @@ function rebuild(sources: StripeSources, slab: Slab, context: TaskContext): Stri
  * that does not match the manifest, or null.
  */
 export function makeWanted(
-  stripe: StripeInSlot,
+  stripe: BufferedStripe,
   present: bigint,
   header: FragmentHeader,
   slab: Slab,

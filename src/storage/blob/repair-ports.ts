@@ -1,5 +1,5 @@
 /** The catalog, devices and pins that repair depends on. */
-import type { DeviceRole, DeviceView, FragmentName, FragmentPlace } from '../device/index.js';
+import type { DeviceRole, DeviceView, FragmentLocation, FragmentName } from '../device/index.js';
 import type { BlobEntry } from '../state/index.js';
 import type { BlobDevices } from './blob-ports.js';
 
@@ -18,7 +18,7 @@ export type RepairDeviceView = Pick<
 export interface RepairDevices
   extends Pick<BlobDevices, 'append' | 'locate' | 'readPlace' | 'forgetFragment'> {
   readonly devices: readonly RepairDeviceView[];
-  places(name: FragmentName): FragmentPlace[];
+  places(name: FragmentName): FragmentLocation[];
   reportReadFailure(device: number, code: string, why: string): void;
   reportDamage(device: number, why: string): void;
   reportHealed(device: number): void;

@@ -32,7 +32,7 @@ export interface ScrubNote {
   readonly completedMs: number;
 }
 
-export interface ScrubPlace {
+export interface ScrubNoteLocation {
   /** The data folder. */
   readonly directory: string;
   readonly clusterId: Uint8Array;
@@ -75,7 +75,7 @@ export function decodeScrubNote(
 }
 
 /** Runs in a compute thread. Null if there is no usable note. */
-export function readScrubNote(place: ScrubPlace, context: TaskContext): ScrubNote | null {
+export function readScrubNote(place: ScrubNoteLocation, context: TaskContext): ScrubNote | null {
   const { fileSystem, kernel } = context;
   const read = readTwin(fileSystem, pathOf(place), (copy) =>
     decodeScrubNote(kernel, place.clusterId, copy),
@@ -85,7 +85,7 @@ export function readScrubNote(place: ScrubPlace, context: TaskContext): ScrubNot
 
 /** Runs in a compute thread; durable when it returns. Throws the system's errors. */
 export function writeScrubNote(
-  { place, note }: { readonly place: ScrubPlace; readonly note: ScrubNote },
+  { place, note }: { readonly place: ScrubNoteLocation; readonly note: ScrubNote },
   context: TaskContext,
 ): null {
   const block = encodeScrubNote(context.kernel, place.clusterId, note);
@@ -93,6 +93,6 @@ export function writeScrubNote(
   return null;
 }
 
-function pathOf({ directory }: ScrubPlace): string {
+function pathOf({ directory }: ScrubNoteLocation): string {
   return `${directory}/scrub`;
 }

@@ -1,7 +1,7 @@
 /** The compute task of the scrub: verifies every fragment of a stripe, and its parity. */
 import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { ReadPlace } from '../device/index.js';
+import type { VolumeExtent } from '../device/index.js';
 import type { FragmentFinding } from './read-pieces.js';
 import type { Code } from './redundancy.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
@@ -19,7 +19,7 @@ export interface StripeToCheck extends Code {
   /** For each fragment, from the manifest. */
   readonly digests: Uint32Array;
   /** For each fragment; null for one that is missing or not to be read. */
-  readonly places: readonly (ReadPlace | null)[];
+  readonly places: readonly (VolumeExtent | null)[];
 }
 
 export interface StripeCheck {

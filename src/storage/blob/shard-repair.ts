@@ -17,7 +17,7 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import type { BlobEntry } from '../state/index.js';
 import { repairStripes } from './blob-repair.js';
 import { CatalogLookup, catalogPages } from './catalog-lookup.js';
-import type { CatalogValue, FragmentPlaces } from './fragment-places.js';
+import type { CatalogValue, FragmentHosts } from './fragment-hosts.js';
 import { namingKey } from './lost-value.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { RepairEvents } from './repair-events.js';
@@ -35,7 +35,7 @@ import { asThemisError } from './task-error.js';
 export interface ShardRepairDeps extends Timing {
   readonly shardId: string;
   readonly catalog: BlobListing;
-  readonly places: FragmentPlaces;
+  readonly places: FragmentHosts;
   readonly blobs: RepairBlobs;
   readonly kernel: Kernel;
   readonly metrics: RepairMetrics;

@@ -6,8 +6,9 @@
  * A whole stripe moves fragments to zones that have at least two fewer. Each move lowers the sum of
  * the squares of its fragments per zone, so moves end, and they end at the most even spread.
  */
+
+import type { FragmentCopy, LocatedValue, PlaceZones } from './fragment-hosts.js';
 import { crowdOf, leastCrowded, oneZone } from './fragment-placement.js';
-import type { FragmentCopy, LocatedValue, PlaceZones } from './fragment-places.js';
 import { stripeCount } from './stripe-layout.js';
 
 export interface FragmentPlan {

@@ -10,7 +10,7 @@
  *       16    16  clusterId
  *       32    16  nodeId        the store that it belongs to; one store at a time is open
  *       48    16  deviceId      random
- *       64     8  session       of the last open that wrote to it; 0 before the first
+ *       64     8  generation    of the last open that wrote to it; 0 before the first
  *       72     8  createdMs     wall clock, informational
  *       80     4  number        its number in the store when this was written
  *       84  4008  zero
@@ -39,7 +39,7 @@ export interface Owner {
 
 export interface DeviceIdentity extends Owner {
   readonly deviceId: Uint8Array;
-  readonly session: number;
+  readonly generation: number;
   readonly createdMs: number;
   readonly number: number;
 }
@@ -70,7 +70,7 @@ export function encodeIdentity(kernel: Kernel, identity: DeviceIdentity): Uint8A
   block.set(identity.clusterId, 16);
   block.set(identity.nodeId, 32);
   block.set(identity.deviceId, 48);
-  writeU64(view, 64, identity.session);
+  writeU64(view, 64, identity.generation);
   writeU64(view, 72, identity.createdMs);
   view.setUint32(80, identity.number, true);
   sealBlock(kernel, block, format);
@@ -87,7 +87,7 @@ function decodeIdentity(kernel: Kernel, copy: Uint8Array, path: string): DeviceI
     clusterId: copy.slice(16, 32),
     nodeId: copy.slice(32, 48),
     deviceId: copy.slice(48, 64),
-    session: readU64(view, 64),
+    generation: readU64(view, 64),
     createdMs: readU64(view, 72),
     number: view.getUint32(80, true),
   };

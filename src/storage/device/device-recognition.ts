@@ -13,8 +13,8 @@
  *   identity     in the table        result
  *   of others    -                   THEMIS_FOLDER_FOREIGN
  *   twice        -                   THEMIS_DEVICE_DUPLICATE
- *   ours         yes, same session   as in the table: healthy, or rebuilding
- *   ours         yes, older session  restored from an older copy: rebuilding
+ *   ours         yes, same gen.      as in the table: healthy, or rebuilding
+ *   ours         yes, older gen.     restored from an older copy: rebuilding
  *   ours         no                  one that was removed: rebuilding
  *   ours         yes, replaced       it came back, and is used again: rebuilding
  *
@@ -91,16 +91,16 @@ function recognizeIdentity(
   const number = row?.number ?? null;
   const known = { path, role, number, identity, knownId: null };
   if (row === undefined) {
-    // Without a table, the devices with the newest session count as healthy.
-    const newest = Math.max(...sessions(folders));
+    // Without a table, the devices with the newest generation count as healthy.
+    const newest = Math.max(...generations(folders));
     const state =
-      table === null && identity.session === newest
+      table === null && identity.generation === newest
         ? healthy
         : rebuilding('it is missing from the table of devices');
     return { ...known, state, number: table === null ? ownNumber(identity, folders) : null };
   }
-  if (identity.session < row.session) {
-    const why = `it is of session ${identity.session}, the store saw it in ${row.session}`;
+  if (identity.generation < row.generation) {
+    const why = `it is of session ${identity.generation}, the store saw it in ${row.generation}`;
     return { ...known, state: rebuilding(`${why}: an older copy`) };
   }
   if (row.role === 'replaced') return { ...known, state: rebuilding('it had been replaced') };
@@ -197,8 +197,8 @@ function refuseDoubled(folders: readonly FolderAtPath[]): void {
   }
 }
 
-function sessions(folders: readonly FolderAtPath[]): number[] {
-  return folders.map(({ found }) => (found.kind === 'device' ? found.identity.session : 0));
+function generations(folders: readonly FolderAtPath[]): number[] {
+  return folders.map(({ found }) => (found.kind === 'device' ? found.identity.generation : 0));
 }
 
 function rebuilding(why: string): DeviceState {

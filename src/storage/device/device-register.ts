@@ -71,13 +71,13 @@ export class DeviceRegister {
     return this.#devices.size;
   }
 
-  /** The highest session that is known. */
-  get session(): number {
-    return this.#table.session;
+  /** The highest generation that is known. */
+  get generation(): number {
+    return this.#table.generation;
   }
 
-  set session(session: number) {
-    this.#table = { ...this.#table, session };
+  set generation(generation: number) {
+    this.#table = { ...this.#table, generation };
   }
 
   get(number: number): Device | undefined {
@@ -96,10 +96,10 @@ export class DeviceRegister {
   recognize(folders: readonly FolderAtPath[], table: DeviceTable | null): boolean {
     const recognized = recognizeDevices(folders, table, this.#deps);
     const identities = recognized.flatMap(({ identity }) => identity ?? []);
-    const session = Math.max(this.#table.session, ...identities.map((one) => one.session));
+    const generation = Math.max(this.#table.generation, ...identities.map((one) => one.generation));
     const numbers = identities.map(({ number }) => number + 1);
     const nextNumber = Math.max(this.#table.nextNumber, ...numbers);
-    this.#table = { ...this.#table, session, nextNumber };
+    this.#table = { ...this.#table, generation, nextNumber };
     for (const one of recognized) {
       const device = this.#create(one);
       this.#locks.adopt(device.number, device.path);
@@ -157,8 +157,8 @@ export class DeviceRegister {
     const { id: deviceId, role, number, path, identity } = device;
     if (deviceId !== null && role === 'replaced') {
       const before = this.#table.rows.find((row) => row.number === number);
-      const session = identity?.session ?? before?.session ?? 0;
-      const row = { number, role, isRebuilding: true, session, deviceId, path };
+      const generation = identity?.generation ?? before?.generation ?? 0;
+      const row = { number, role, isRebuilding: true, generation, deviceId, path };
       this.#replaced = [...this.#replaced, row].slice(-limits.devicesMax);
     }
     const view = this.view(device);
@@ -263,7 +263,7 @@ export class DeviceRegister {
     const deviceId = new Uint8Array(idBytes);
     this.#random.fill(deviceId);
     const createdMs = Math.floor(clock.wallMs());
-    return { clusterId, nodeId, deviceId, session: this.#table.session, createdMs, number };
+    return { clusterId, nodeId, deviceId, generation: this.#table.generation, createdMs, number };
   }
 
   async #writeTableNow(): Promise<ThemisError | null> {
@@ -274,8 +274,8 @@ export class DeviceRegister {
       if (deviceId === null) return [];
       const before = this.#table.rows.find((row) => row.number === number);
       const isRebuilding = state.kind === 'rebuilding' || state.kind === 'failed';
-      const session = identity?.session ?? before?.session ?? 0;
-      return [{ number, role, isRebuilding, session, deviceId, path: at }];
+      const generation = identity?.generation ?? before?.generation ?? 0;
+      return [{ number, role, isRebuilding, generation, deviceId, path: at }];
     });
     // Drop the row of a replaced device that returned, or whose folder another device now uses.
     const kept = this.#replaced.filter((old) =>

@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - A fragment is reported durable after its write was synced, and is in the index by then.
- * - A session is durable in the table before it names the first blob, and is never reused.
+ * - A generation is durable in the table before it names the first blob, and is never reused.
  * - Removals happen in memory: after a crash a removed fragment may reappear, and the owner of the
  *   references (the state) removes it again.
  * - A device is changed only under its lock (device-locks.ts).
@@ -24,12 +24,12 @@ import type { DeviceView } from './device-view.js';
 import { DeviceWatch } from './device-watch.js';
 import { type FragmentName, fragmentFootprint } from './fragment.js';
 import { FragmentIndex, type FragmentSpot, type IndexedFragment } from './fragment-index.js';
-import type { ReadPlace } from './fragment-reader.js';
+import type { VolumeExtent } from './fragment-reader.js';
 import { recognizeFolder } from './recognition.js';
 import { volumePath } from './volume.js';
 
 /** The location of a fragment. */
-export interface FragmentPlace extends FragmentSpot {
+export interface FragmentLocation extends FragmentSpot {
   /** Size on the device: header, data, zeros. */
   readonly bytes: number;
   readonly digest: number;
@@ -42,9 +42,9 @@ export interface DeviceSetListener {
   readonly fragmentDamaged?: (device: DeviceView, name: FragmentName, why: string) => void;
 }
 
-export interface DeviceSession {
-  readonly session: number;
-  /** 8 random bytes, so that two sessions with the same number would not mix their data. */
+export interface DeviceGeneration {
+  readonly generation: number;
+  /** 8 random bytes, so that two generations with the same number would not mix their data. */
   readonly nonce: Uint8Array;
 }
 
@@ -62,10 +62,10 @@ export class DeviceSet {
   readonly #register: DeviceRegister;
   readonly #watch: DeviceWatch;
   readonly #locks: DeviceLocks;
-  /** Pending changes: devices being created, replaced or removed, and the start of a session. */
+  /** Pending changes: devices being created, replaced or removed, and the start of a generation. */
   readonly #changes = new Set<Promise<unknown>>();
   #listener: DeviceSetListener = {};
-  #session: Promise<DeviceSession> | null = null;
+  #generation: Promise<DeviceGeneration> | null = null;
   #timer: TimerHandle | null = null;
   #isClosed = false;
 
@@ -94,7 +94,7 @@ export class DeviceSet {
     const found = read.kind === 'valid' ? read.value : null;
     if (found !== null) checkOwner(`${directory}/${tableName}`, found, deps);
     const { redundancy } = deps;
-    const empty = { clusterId, nodeId, session: 0, nextNumber: 0, redundancy, rows: [] };
+    const empty = { clusterId, nodeId, generation: 0, nextNumber: 0, redundancy, rows: [] };
     const table = found === null ? empty : { ...found, redundancy };
     const folders = foldersOf(deps, found);
     checkFolders(folders, deps);
@@ -124,14 +124,14 @@ export class DeviceSet {
   }
 
   /**
-   * Begins to write blobs: their ids are session x 2^32 + counter. Initializes folders that are not
-   * devices yet. `knownBlobMax` is the highest blob that the state names, 0 for none. The same
-   * session is returned at every call. Throws THEMIS_DISK_FULL or THEMIS_DEVICE_FAILED when the
+   * Begins to write blobs: their ids are generation x 2^32 + counter. Initializes folders that are
+   * not devices yet. `knownBlobMax` is the highest blob that the state names, 0 for none. The same
+   * generation is returned at every call. Throws THEMIS_DISK_FULL or THEMIS_DEVICE_FAILED when the
    * table cannot be written.
    */
-  startSession(knownBlobMax: number): Promise<DeviceSession> {
-    this.#session ??= this.#awaited(this.#startSession(knownBlobMax));
-    return this.#session;
+  startGeneration(knownBlobMax: number): Promise<DeviceGeneration> {
+    this.#generation ??= this.#awaited(this.#startGeneration(knownBlobMax));
+    return this.#generation;
   }
 
   /**
@@ -163,18 +163,18 @@ export class DeviceSet {
   }
 
   /** The location of a fragment, preferring a working device; null when there is none. */
-  locate(blob: number, stripe: number, number: number): FragmentPlace | null {
+  locate(blob: number, stripe: number, number: number): FragmentLocation | null {
     const found = this.#index.find({ blob, stripe, number }, this.#preference);
     return found === null ? null : placeOf(found);
   }
 
   /** All places of a fragment: more than one after a repair whose old copy came back. */
-  places(name: FragmentName): FragmentPlace[] {
+  places(name: FragmentName): FragmentLocation[] {
     return this.#index.places(name).map(placeOf);
   }
 
   /** The location as a reading thread needs it. */
-  readPlace({ device, volume, offset, bytes }: FragmentPlace): ReadPlace {
+  readPlace({ device, volume, offset, bytes }: FragmentLocation): VolumeExtent {
     const { path } = must(this.#register.get(device), 'the device of a place');
     return { path: volumePath(path, volume), offset, bytes };
   }
@@ -202,7 +202,7 @@ export class DeviceSet {
   visit(
     cursor: number,
     entries: number,
-    visit: (name: FragmentName, place: FragmentPlace) => void,
+    visit: (name: FragmentName, place: FragmentLocation) => void,
   ): number | null {
     return this.#index.visit(cursor, entries, (name, found) => visit(name, placeOf(found)));
   }
@@ -326,21 +326,21 @@ export class DeviceSet {
     this.#startWatch();
   }
 
-  async #startSession(knownBlobMax: number): Promise<DeviceSession> {
+  async #startGeneration(knownBlobMax: number): Promise<DeviceGeneration> {
     const register = this.#register;
     const known = Math.max(knownBlobMax, this.#index.blobMax());
-    const session = 1 + Math.max(register.session, Math.floor(known / 2 ** 32));
-    register.session = session;
+    const generation = 1 + Math.max(register.generation, Math.floor(known / 2 ** 32));
+    register.generation = generation;
     await register.initialize();
     const usable = [...register.devices].filter(({ isWritable }) => isWritable);
-    await Promise.all(usable.map((device) => device.writeSession(session)));
+    await Promise.all(usable.map((device) => device.writeGeneration(generation)));
     const fault = await register.writeTable();
     if (fault !== null) {
-      this.#session = null;
+      this.#generation = null;
       throw fault;
     }
     this.#startWatch();
-    return { session, nonce: register.randomBytes(8) };
+    return { generation, nonce: register.randomBytes(8) };
   }
 
   /** Tracks a change, so that `close` waits for it. */
@@ -401,6 +401,6 @@ function foldersOf(deps: DeviceSetDeps, table: DeviceTable | null): FolderAtPath
   return [...named, ...unnamed];
 }
 
-function placeOf({ device, volume, offset, bytes, digest }: IndexedFragment): FragmentPlace {
+function placeOf({ device, volume, offset, bytes, digest }: IndexedFragment): FragmentLocation {
   return { device, volume, offset, bytes: fragmentFootprint(bytes), digest };
 }

@@ -8,7 +8,7 @@
  *       12     4  checksum      1 = CRC32C
  *       16    16  clusterId
  *       32    16  nodeId
- *       48     8  session       the highest ever used; blobs are named by it
+ *       48     8  generation    the highest ever used; blobs are named by it
  *       56     4  nextNumber    for the next new device; numbers are never used twice
  *       60     4  rows
  *       64        rows, back to back
@@ -22,7 +22,7 @@
  *             4     1  role         0 active, 1 spare, 2 replaced
  *             5     1  rebuilding   1: fragments may be missing
  *             6     2  pathBytes
- *             8     8  session      of the last open that wrote to it
+ *             8     8  generation   of the last open that wrote to it
  *            16    16  deviceId
  *            32        path         UTF-8; begins with ./ for a folder inside the data folder
  *
@@ -64,13 +64,13 @@ export interface DeviceRow {
   readonly number: number;
   readonly role: DeviceRole;
   readonly isRebuilding: boolean;
-  readonly session: number;
+  readonly generation: number;
   readonly deviceId: Uint8Array;
   readonly path: string;
 }
 
 export interface DeviceTable extends Owner {
-  readonly session: number;
+  readonly generation: number;
   readonly nextNumber: number;
   /** Redundancy of large values at the last open, opaque here; empty when unknown. */
   readonly redundancy: string;
@@ -127,7 +127,7 @@ export function encodeTable(kernel: Kernel, table: DeviceTable): Uint8Array {
   const view = viewOf(copy);
   copy.set(table.clusterId, 16);
   copy.set(table.nodeId, 32);
-  writeU64(view, 48, table.session);
+  writeU64(view, 48, table.generation);
   view.setUint32(56, table.nextNumber, true);
   view.setUint32(60, table.rows.length, true);
   let at = rowsOffset;
@@ -137,7 +137,7 @@ export function encodeTable(kernel: Kernel, table: DeviceTable): Uint8Array {
     view.setUint8(at + 4, roles.indexOf(row.role));
     view.setUint8(at + 5, row.isRebuilding ? 1 : 0);
     view.setUint16(at + 6, path.length, true);
-    writeU64(view, at + 8, row.session);
+    writeU64(view, at + 8, row.generation);
     copy.set(row.deviceId, at + 16);
     copy.set(path, at + rowHeaderBytes);
     at += rowHeaderBytes + path.length;
@@ -166,7 +166,7 @@ function decodeTable(kernel: Kernel, copy: Uint8Array, path: string): DeviceTabl
       number: view.getUint32(at, true),
       role,
       isRebuilding: view.getUint8(at + 5) === 1,
-      session: readU64(view, at + 8),
+      generation: readU64(view, at + 8),
       deviceId: copy.slice(at + 16, at + 32),
       path: bufferOf(copy).toString('utf8', at + rowHeaderBytes, pathEnd),
     });
@@ -180,7 +180,7 @@ function decodeTable(kernel: Kernel, copy: Uint8Array, path: string): DeviceTabl
   return {
     clusterId: copy.slice(16, 32),
     nodeId: copy.slice(32, 48),
-    session: readU64(view, 48),
+    generation: readU64(view, 48),
     nextNumber: view.getUint32(56, true),
     redundancy: bufferOf(copy).toString('utf8', lengthAt + 4, redundancyEnd),
     rows,

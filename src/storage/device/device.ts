@@ -182,9 +182,9 @@ export class Device {
     return true;
   }
 
-  /** Records in the device's folder that this session writes to it. */
-  async writeSession(session: number): Promise<boolean> {
-    const identity = { ...must(this.#identity, 'a device with an identity'), session };
+  /** Records in the device's folder that this generation writes to it. */
+  async writeGeneration(generation: number): Promise<boolean> {
+    const identity = { ...must(this.#identity, 'a device with an identity'), generation };
     const written = await this.#call.run('write-identity', { identity });
     if (written.kind === 'fault') {
       this.faulted(written.fault);

@@ -28,7 +28,7 @@ import { OpenVolumes } from './open-volumes.js';
 import { Scratch } from './scratch.js';
 
 /** Where a thread finds a fragment. */
-export interface ReadPlace {
+export interface VolumeExtent {
   /** Path of the volume file. */
   readonly path: string;
   /** Offset of the fragment's header in the file. */
@@ -41,7 +41,7 @@ export type FragmentRead = { readonly kind: 'ok' } | FragmentFailure;
 
 /** A fragment and the location at which it is expected. */
 export interface WrittenFragment {
-  readonly place: ReadPlace;
+  readonly place: VolumeExtent;
   readonly expected: ExpectedFragment;
 }
 
@@ -78,7 +78,7 @@ export class FragmentReader {
    * the target are undefined.
    */
   read(
-    place: ReadPlace,
+    place: VolumeExtent,
     expected: ExpectedFragment,
     range: { readonly from: number; readonly to: number },
     target: Uint8Array,
@@ -107,7 +107,7 @@ export class FragmentReader {
    * Reads the whole fragment, bypassing the page cache, and verifies all of it, the zeros at its
    * end included. The bytes (header and data) are valid until the next call.
    */
-  check(place: ReadPlace, expected: ExpectedFragment): FragmentCheck {
+  check(place: VolumeExtent, expected: ExpectedFragment): FragmentCheck {
     return this.#caught(place.path, () => this.checkOrThrow(place, expected));
   }
 
@@ -115,7 +115,7 @@ export class FragmentReader {
    * Like `check`, but throws system errors other than EIO, to separate a bad block from a bad
    * device.
    */
-  checkOrThrow(place: ReadPlace, expected: ExpectedFragment): FragmentCheck {
+  checkOrThrow(place: VolumeExtent, expected: ExpectedFragment): FragmentCheck {
     const scratch = this.#scratch.take(alignUp(place.bytes, limits.blockBytes));
     const isWhole = this.#volumes.use(place.path, 'check', ({ handle }) =>
       readDamaged(handle, scratch, scratch.length, place.offset),
@@ -203,14 +203,14 @@ export class FragmentReader {
   #judge(
     source: Uint8Array,
     at: number,
-    { bytes }: ReadPlace,
+    { bytes }: VolumeExtent,
     expected: ExpectedFragment,
   ): FragmentCheck {
     return judgeFragment(this.#deps, { bytes: source, at, length: bytes }, expected);
   }
 
   /** An open descriptor may refer to a replaced file; the read then reopens it. */
-  #reopening(place: ReadPlace, read: () => FragmentRead): FragmentRead {
+  #reopening(place: VolumeExtent, read: () => FragmentRead): FragmentRead {
     const wasOpen = this.#volumes.has(place.path, 'read');
     const result = this.#caught(place.path, read);
     if (result.kind === 'ok' || !wasOpen) return result;
@@ -236,7 +236,7 @@ function spoil(bytes: Uint8Array, from: number, to: number): void {
 
 /** Indexes of adjacent fragments, in runs of at most checkedBytesMax, or one alone. */
 function adjoining(fragments: readonly PlacedFragment[]): number[][] {
-  const placeOf = (i: number): ReadPlace => (fragments[i] as PlacedFragment).place;
+  const placeOf = (i: number): VolumeExtent => (fragments[i] as PlacedFragment).place;
   const order = [...fragments.keys()].sort((a, b) => {
     const [one, other] = [placeOf(a), placeOf(b)];
     if (one.path !== other.path) return one.path < other.path ? -1 : 1;
@@ -245,7 +245,7 @@ function adjoining(fragments: readonly PlacedFragment[]): number[][] {
   const runs: number[][] = [];
   let run: number[] = [];
   let bytes = 0;
-  let end: ReadPlace | null = null;
+  let end: VolumeExtent | null = null;
   for (const i of order) {
     const place = placeOf(i);
     const isNext = end?.path === place.path && end.offset + end.bytes === place.offset;

@@ -12,7 +12,7 @@
  *       28     4  zero
  *       32    16  clusterId
  *       48     8  blob
- *       56     8  nonce         of the session that wrote the blob
+ *       56     8  nonce         of the generation that wrote the blob
  *       64     4  stripe
  *       68     1  number        0 to data - 1 data, then parity
  *       69     1  data          k
@@ -59,7 +59,7 @@ assert(
 );
 
 export interface FragmentName {
-  /** A safe integer: session x 2^32 + counter. */
+  /** A safe integer: generation x 2^32 + counter. */
   readonly blob: number;
   readonly stripe: number;
   /** 0 to k - 1 are data, k to k + m - 1 parity. */

@@ -16,10 +16,10 @@
  * base, config, io, telemetry, kernel, pool.
  */
 export {
-  type DeviceSession,
+  type DeviceGeneration,
   DeviceSet,
+  type FragmentLocation,
   type FragmentMemory,
-  type FragmentPlace,
 } from './device-set.js';
 export type { DeviceSetDeps } from './device-set-deps.js';
 export { type DeviceRole, readTable, tableName } from './device-table.js';
@@ -47,7 +47,7 @@ export {
   type FragmentRead,
   FragmentReader,
   type PlacedFragment,
-  type ReadPlace,
+  type VolumeExtent,
   type WrittenFragment,
 } from './fragment-reader.js';
 export { type ExpectedFragment, type FragmentFailure, judgeFragment } from './judge-fragment.js';

@@ -11,7 +11,7 @@ import { Scratch } from './scratch.js';
 import { parseVolumeName, volumePath, volumesFolder } from './volume.js';
 import { scanVolume } from './volume-scan.js';
 
-export interface DamagedPlace {
+export interface DamagedRange {
   readonly path: string;
   readonly offset: number;
   readonly why: string;
@@ -23,7 +23,7 @@ export interface CheckedVolumes {
   readonly fragments: number;
   /** Total bytes of their data. */
   readonly bytes: number;
-  readonly damages: readonly DamagedPlace[];
+  readonly damages: readonly DamagedRange[];
 }
 
 /** Blocks for as long as reading the device takes. Throws the system's errors but EIO. */
@@ -37,7 +37,7 @@ export function checkVolumes(
     .list(`${devicePath}/${volumesFolder}`)
     .map(parseVolumeName)
     .flatMap((file) => (file.kind === 'volume' ? [file.number] : []));
-  const damages: DamagedPlace[] = [];
+  const damages: DamagedRange[] = [];
   const [scans, reads] = [new Scratch(), new Scratch()];
   let fragments = 0;
   let bytes = 0;

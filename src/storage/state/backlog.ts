@@ -116,7 +116,7 @@ export class BacklogBuilder {
 }
 
 /** Where an operation may be: in the record `index` of the batch at log position `batch`. */
-export interface BacklogPlace {
+export interface BacklogPosition {
   readonly batch: number;
   readonly index: number;
 }
@@ -138,7 +138,7 @@ export class Backlog {
   }
 
   /** Records that may hold the key, newest first, each once. */
-  *places(key: Uint8Array): Generator<BacklogPlace, void, undefined> {
+  *places(key: Uint8Array): Generator<BacklogPosition, void, undefined> {
     const { heads, hashes, older, batches, indexes, mask } = this.#data;
     const hash = hashBytes(key, 0, key.length);
     let last = none;

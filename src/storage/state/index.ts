@@ -14,7 +14,7 @@ export {
   Backlog,
   BacklogBuilder,
   type BacklogData,
-  type BacklogPlace,
+  type BacklogPosition,
   type KeyOperation,
   operationOn,
 } from './backlog.js';

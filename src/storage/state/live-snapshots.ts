@@ -23,7 +23,7 @@ const releasedWord = 2;
 const historyWord = 3;
 const firstSlotLong = 2;
 
-interface HeldSlot {
+interface SnapshotCell {
   readonly slot: number;
   holders: number;
 }
@@ -35,7 +35,7 @@ export class LiveSnapshots {
   readonly #capacity: number;
   /** Private to the acquiring thread: free slots below `used`, and holders. */
   readonly #free: number[] = [];
-  readonly #held = new Map<number, HeldSlot>();
+  readonly #held = new Map<number, SnapshotCell>();
   #open = 0;
   #firstVersion = 0;
 

@@ -20,7 +20,7 @@ const headerBytes = 3;
 const overheadBytes = 512;
 
 /** A value as stored in commands and in the state: its kind, and its bytes [from, to). */
-export interface ValuePlace {
+export interface ValueSlice {
   readonly kind: number;
   readonly bytes: Uint8Array;
   readonly from: number;
@@ -77,7 +77,7 @@ export class RangePage {
   }
 
   /** Applies a write to the page; a null `value` deletes the key. */
-  write(key: Uint8Array, value: ValuePlace | null): void {
+  write(key: Uint8Array, value: ValueSlice | null): void {
     const at = this.#indexOf(key);
     const isThere = at < this.records && this.#compareAt(at, key) === 0;
     if (isThere || value !== null) this.#replace(at, isThere ? 1 : 0, key, value);
@@ -172,7 +172,7 @@ export class RangePage {
   }
 
   /** Replaces `removed` records from index `at` with one record, or none if `value` is null. */
-  #replace(at: number, removed: number, key: Uint8Array, value: ValuePlace | null): void {
+  #replace(at: number, removed: number, key: Uint8Array, value: ValueSlice | null): void {
     const start = this.#starts[at] as number;
     const end = this.#starts[at + removed] as number;
     const added = value === null ? 0 : headerBytes + key.length + value.to - value.from;

@@ -45,14 +45,14 @@ const offsets = {
 } as const;
 
 /** The header fields that locate a batch in the log. */
-export interface BatchPlace {
+export interface BatchLinkage {
   readonly segmentTag: number;
   readonly chain: number;
   readonly number: number;
   readonly syncedPosition: number;
 }
 
-export interface BatchHeader extends BatchPlace {
+export interface BatchHeader extends BatchLinkage {
   readonly byteLength: number;
   readonly recordCount: number;
   readonly mask: number;
@@ -100,7 +100,7 @@ export class BatchSealer {
   readonly #words: Uint32Array;
   readonly #ranges: Uint32Array;
   readonly #crcs: Uint32Array;
-  #place: BatchPlace = { segmentTag: 0, chain: 0, number: 0, syncedPosition: 0 };
+  #place: BatchLinkage = { segmentTag: 0, chain: 0, number: 0, syncedPosition: 0 };
   #chain = 0;
   #records = 0;
   #byteLength = 0;
@@ -132,7 +132,7 @@ export class BatchSealer {
   }
 
   /** Begins a batch, overwriting the staging memory. */
-  begin(place: BatchPlace): void {
+  begin(place: BatchLinkage): void {
     this.#place = place;
     this.#chain = place.chain;
     this.#records = 0;

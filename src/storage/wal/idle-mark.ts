@@ -11,7 +11,7 @@
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import {
-  type BatchPlace,
+  type BatchLinkage,
   BatchSealer,
   batchHeaderBytes,
   markStream,
@@ -53,7 +53,7 @@ export class MarkMaker {
   }
 
   /** One block, valid until the next call. */
-  make(place: BatchPlace): Uint8Array {
+  make(place: BatchLinkage): Uint8Array {
     this.#sealer.begin(place);
     this.#sealer.add(this.#record, 0, this.#record.length, this.#streams);
     this.#sealer.finish();

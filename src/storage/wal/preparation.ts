@@ -25,7 +25,7 @@ import {
   workerUrls,
 } from '../../runtime/pool/index.js';
 import { logPhases, logWords } from './ring.js';
-import { SpareMaker, stepBytes } from './spare-maker.js';
+import { SegmentPreallocator, stepBytes } from './segment-preallocator.js';
 
 /** Plain data, sent between threads. */
 export type Preparation =
@@ -123,7 +123,7 @@ export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void
       return;
     }
     const stepBytes = isPaced ? pacedStepBytes : undefined;
-    const maker = new SpareMaker({ fileSystem, ...preparation, stepBytes });
+    const maker = new SegmentPreallocator({ fileSystem, ...preparation, stepBytes });
     const clock = nodeClock();
     try {
       while (isWanted()) {

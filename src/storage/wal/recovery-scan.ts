@@ -13,7 +13,7 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import {
   applyMask,
   type BatchHeader,
-  type BatchPlace,
+  type BatchLinkage,
   batchBlockBytes,
   batchHeaderBytes,
   hasZeroSector,
@@ -75,7 +75,7 @@ interface LoadedBatch {
   readonly unreadable: boolean;
 }
 
-interface ScanPlace {
+interface ScanPosition {
   readonly segment: FoundSegment;
   readonly handle: FileHandle;
   readonly next: FoundSegment | null;
@@ -278,7 +278,7 @@ export class RecoveryScan {
   }
 
   /** Classifies and records the bad batch at `offset`; returns where to continue. */
-  #classify(place: ScanPlace, loaded: LoadedBatch): ScanVerdict {
+  #classify(place: ScanPosition, loaded: LoadedBatch): ScanVerdict {
     const { segment, offset, limit, handle } = place;
     const { kernel } = this.#deps;
     this.#survey ??= new SegmentSurvey(handle, offset, limit, segment.tag, kernel);
@@ -302,7 +302,7 @@ export class RecoveryScan {
     }
   }
 
-  #inputs(place: ScanPlace, loaded: LoadedBatch, survey: SegmentSurvey): RecoveryInputs {
+  #inputs(place: ScanPosition, loaded: LoadedBatch, survey: SegmentSurvey): RecoveryInputs {
     const { segment, offset } = place;
     const position = segment.sequence * this.#deps.segmentBytes + offset;
     const number = loaded.header?.number ?? this.number;
@@ -328,7 +328,7 @@ export class RecoveryScan {
     return isDamagedMark(this.#window.bytes, loaded.at, mark);
   }
 
-  #markPlace(segment: FoundSegment, position: number): BatchPlace {
+  #markPlace(segment: FoundSegment, position: number): BatchLinkage {
     return {
       segmentTag: segment.tag,
       chain: this.chain,
@@ -348,7 +348,7 @@ export class RecoveryScan {
   }
 
   #damage(
-    place: ScanPlace,
+    place: ScanPosition,
     loaded: LoadedBatch,
     kind: 'corrupt' | 'unknown',
     survey: SegmentSurvey,
@@ -382,7 +382,7 @@ export class RecoveryScan {
   }
 
   /** Ends the log before the first damaged record; the intact ones of its batch stay. */
-  #cut(place: ScanPlace, loaded: LoadedBatch, survey: SegmentSurvey): ScanEnd {
+  #cut(place: ScanPosition, loaded: LoadedBatch, survey: SegmentSurvey): ScanEnd {
     const { header, at } = loaded;
     let salvage: Uint8Array | null = null;
     if (header !== null && this.#checker.intact > 0 && !this.#isAfterGap(header)) {
@@ -396,13 +396,13 @@ export class RecoveryScan {
   }
 
   /** Ends the log before a batch, which may be intact. */
-  #cutBefore(place: ScanPlace): ScanEnd {
+  #cutBefore(place: ScanPosition): ScanEnd {
     const { handle, offset, limit, segment } = place;
     const { dataEnd } = new SegmentSurvey(handle, offset, limit, segment.tag, this.#deps.kernel);
     return this.#endAt(place, dataEnd, null);
   }
 
-  #endAt(place: ScanPlace, dataEnd: number, salvage: Uint8Array | null): ScanEnd {
+  #endAt(place: ScanPosition, dataEnd: number, salvage: Uint8Array | null): ScanEnd {
     const what = 'the log ends here, because its loss was accepted';
     const bytes = Math.max(0, dataEnd - place.offset);
     this.#addDamage('corrupt', place.segment.path, place.offset, bytes, what);

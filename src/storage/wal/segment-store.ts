@@ -35,6 +35,7 @@ import {
   segmentSequence,
 } from './segment.js';
 import { SegmentHistory } from './segment-history.js';
+import { SegmentPreallocator } from './segment-preallocator.js';
 import {
   planSpace,
   type SpacePlan,
@@ -43,7 +44,6 @@ import {
   spaceLevels,
   unmeasured,
 } from './space-plan.js';
-import { SpareMaker } from './spare-maker.js';
 
 export interface SegmentStoreDeps {
   readonly fileSystem: FileSystem;
@@ -90,7 +90,7 @@ export class SegmentStore {
   readonly #reserveBytes: number | undefined;
   readonly #keptShare: number;
   readonly #reserve: Reserve;
-  readonly #spares: SpareMaker;
+  readonly #spares: SegmentPreallocator;
   readonly #history: SegmentHistory;
   /** Size of the next segment, if its first batch fits. */
   #nextBytes: number;
@@ -139,7 +139,7 @@ export class SegmentStore {
         ? Math.min(shortestSegmentBytes, this.fullBytes)
         : this.#sizeAfter(newestBytes);
     this.pattern.enter(this.#blocksOf(newestBytes));
-    this.#spares = new SpareMaker({
+    this.#spares = new SegmentPreallocator({
       fileSystem,
       directory: this.#folder,
       segmentBytes: this.#nextBytes,

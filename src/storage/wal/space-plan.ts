@@ -16,7 +16,7 @@
  * The log holds space in four pools, and releases the cheapest first:
  *
  *   history   retired segments, kept for watches (segment-history.ts)
- *   spares    zeroed files for the next segments (spare-maker.ts)
+ *   spares    zeroed files for the next segments (segment-preallocator.ts)
  *   ballast   space for work that frees space: compactions, snapshots, closing
  *   reserve   space for the next open (reserve.ts). No measurement releases it; a segment that the
  *             system has refused takes a part of it

@@ -12,7 +12,7 @@ import { codeOf, isErrorCode, messageOf, ThemisError } from '../../runtime/base/
 const states = { kept: 0, offered: 1, borrowed: 2, wanted: 3 } as const;
 
 const fields = [
-  // The header of the next batch (BatchPlace).
+  // The header of the next batch (BatchLinkage).
   'segmentTag',
   'chain',
   'number',

@@ -21,17 +21,17 @@ import {
 } from '../../storage/state/index.js';
 import { isShortOfSpace } from '../../storage/wal/index.js';
 import {
-  type ChangePlace,
   commitsOf,
+  type FeedPosition,
   type OpenStore,
   type PublicStore,
   refuseHalfRestored,
-  type SnapshotLease,
+  type SnapshotPin,
   unfinishedRestore,
   writeVersionFloor,
 } from '../contract/index.js';
 import { givingUp, workFolderOf } from '../core/index.js';
-import { BackupPlace } from './backup-place.js';
+import { BackupFolder } from './backup-folder.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { digestOf, EntryDigest, isCopyOf, Mirror } from './mirror.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
@@ -146,9 +146,9 @@ async function copyTo(
   const { fileSystem } = ports;
   const { source, target, isBackup: replaces } = plan;
   const { folder } = target;
-  let place: BackupPlace | null = null;
+  let place: BackupFolder | null = null;
   try {
-    place = await BackupPlace.take({ fileSystem, source: source.location, folder, replaces });
+    place = await BackupFolder.take({ fileSystem, source: source.location, folder, replaces });
     const copy = new Copy(ports, place.store, target, plan.pace);
     const progress = await copy.write(source, plan.onLost);
     copied();
@@ -169,17 +169,17 @@ async function copyTo(
 export class HeldSource {
   readonly version: number;
   readonly #store: CopiedStore;
-  readonly #lease: SnapshotLease;
+  readonly #pin: SnapshotPin;
 
   constructor(store: CopiedStore) {
     this.#store = store;
     this.version = store.acquireForBackup?.() ?? store.acquireSnapshot();
-    this.#lease = store.leases.grant({ kind: 'backup' }, async () => undefined);
+    this.#pin = store.pins.grant({ kind: 'backup' }, async () => undefined);
   }
 
   /** Call once, after the last read. */
   release(): void {
-    if (this.#lease.close()) this.#store.releaseSnapshot(this.version);
+    if (this.#pin.close()) this.#store.releaseSnapshot(this.version);
   }
 }
 
@@ -267,7 +267,7 @@ class Copy {
 /** Whether user data was written after this version. Deletions by expiry do not count. */
 async function isWritten(store: PublicStore, version: number): Promise<boolean> {
   const feed = await store.changes({});
-  let place: ChangePlace = { after: version, position: null };
+  let place: FeedPosition = { after: version, position: null };
   try {
     while (place.after < feed.version) {
       const page = await feed.read(place, {});

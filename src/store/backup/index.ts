@@ -18,7 +18,7 @@ export { releaseArchive } from './archive/ownership.js';
 export { rehearse } from './archive/rehearsal.js';
 export { parseTime, readContents, restoredMsOf, timeText } from './archive/spans.js';
 export { type BackupReport, backUp, HeldSource, restoreToFolder } from './back-up.js';
-export { refuseUrl } from './backup-place.js';
+export { refuseUrl } from './backup-folder.js';
 export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
 export { type OutageDeps, repeated } from './outages.js';

@@ -38,13 +38,7 @@ export interface RestoreSource {
 /** The methods by which a store is copied. */
 export type CopiedStore = Pick<
   PublicStore,
-  | 'get'
-  | 'iterate'
-  | 'blobs'
-  | 'leases'
-  | 'acquireSnapshot'
-  | 'acquireForBackup'
-  | 'releaseSnapshot'
+  'get' | 'iterate' | 'blobs' | 'pins' | 'acquireSnapshot' | 'acquireForBackup' | 'releaseSnapshot'
 >;
 
 /**

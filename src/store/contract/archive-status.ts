@@ -34,7 +34,7 @@ export interface RunningArchive {
 }
 
 /** Connects an archive with its embedded store, which is opened first. */
-export class ArchiveSlot {
+export class ArchiveBinding {
   readonly events: EventRecorder;
   running: RunningArchive | null = null;
 

@@ -5,7 +5,7 @@ import type { KeyRange } from '../../storage/state/index.js';
 import type { ChangePage } from './change-page.js';
 
 /** Where a read continues: after a version, at the position that the previous page returned. */
-export interface ChangePlace {
+export interface FeedPosition {
   readonly after: number;
   readonly position: number | null;
 }
@@ -14,12 +14,12 @@ export interface ChangeFeed {
   /** The newest committed version; behind a connection, the one when the feed was opened. */
   readonly version: number;
   /** Commands of the range, in the order of the log. Throws THEMIS_REVISION_COMPACTED. */
-  read(place: ChangePlace, range: KeyRange): Promise<ChangePage>;
+  read(place: FeedPosition, range: KeyRange): Promise<ChangePage>;
   /**
    * `read` for the archive, which reads each command once and always asks for the same range. The
    * page may begin before `place`. It reuses the memory of `spent`, the caller's previous page.
    */
-  consume?(place: ChangePlace, range: KeyRange, spent: ChangePage): Promise<ChangePage>;
+  consume?(place: FeedPosition, range: KeyRange, spent: ChangePage): Promise<ChangePage>;
   /** Which of the keys have no value now. */
   areGone(keys: readonly Uint8Array[]): Promise<boolean[]>;
   follow(): ChangeFollower;
@@ -44,7 +44,9 @@ export interface SpanEdit {
 }
 
 export interface FollowedPage {
-  /** The page begins after this version: the end of the previous one, unless the follower lagged. */
+  /**
+   * The page begins after this version: the end of the previous one, unless the follower lagged.
+   */
   readonly after: number;
   readonly page: ChangePage;
 }

@@ -9,7 +9,7 @@ import type { ThemisError } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
 
 /** The version of one shard in a cut. */
-export interface CutPlace {
+export interface ShardCut {
   readonly shard: number;
   readonly version: number;
   /** Keys that the cut shows as written, although the shard logs that write after the version. */
@@ -29,7 +29,7 @@ export interface Cut {
   /** Only within a process. */
   getSync(key: Uint8Array): Buffer | undefined;
   iterate(range: KeyRange): StoreCursor;
-  places(): readonly CutPlace[] | Promise<readonly CutPlace[]>;
+  places(): readonly ShardCut[] | Promise<readonly ShardCut[]>;
   /** Call it once, after its cursors are closed. */
   release(): void;
 }

@@ -3,13 +3,13 @@
  * Invariants: no file here opens a folder, a thread or a connection.
  */
 
-export { ArchiveSlot, type ArchiveStatus, type RunningArchive } from './archive-status.js';
+export { ArchiveBinding, type ArchiveStatus, type RunningArchive } from './archive-status.js';
 export type { BlobSource } from './blob-source.js';
 export { caveatsOf, neverSurveyed } from './caveats.js';
 export type {
   ChangeFeed,
   ChangeFollower,
-  ChangePlace,
+  FeedPosition,
   FollowedPage,
   SpanEdit,
 } from './change-feed.js';
@@ -32,8 +32,8 @@ export type { ChangeStream, RawCommit } from './change-stream.js';
 export type {
   CommitOutcome,
   Cut,
-  CutPlace,
   NodeCoordinator,
+  ShardCut,
   TransactionCommit,
 } from './coordinator.js';
 export type {
@@ -58,11 +58,11 @@ export type {
   ReportedNode,
 } from './health-report.js';
 export type { Latch, Latches } from './latches.js';
-export { LeasedCursor } from './leased-cursor.js';
 export { noDevices } from './no-devices.js';
 export type { NodeAnswer, NodeReport, SplitReport } from './node-report.js';
 export { orInline } from './or-inline.js';
 export { OrderedWrites, type WriteHooks } from './ordered-writes.js';
+export { PinnedCursor } from './pinned-cursor.js';
 export {
   type EncodedValue,
   type OpenStore,
@@ -76,7 +76,7 @@ export type { LeaderTransaction, ShardTransactions, TrackedValues } from './remo
 export { RemoteTransactions } from './remote-transactions.js';
 export {
   nothingRepaired,
-  type RepairPlace,
+  type RepairPosition,
   type RepairStep,
   type RepairStepReport,
   repairStart,
@@ -102,22 +102,22 @@ export type {
   ReadPoint,
   ReplicaPromise,
   ScanPoint,
-  SessionPlace,
   SessionWrite,
   ShardService,
   SlotMoves,
   SlotPage,
+  WriteSessionPosition,
 } from './shard-service.js';
 export {
-  createLeases,
-  type LeaseHolder,
+  createPins,
   type LeaseKind,
-  leasedChunks,
-  leaseKinds,
   type OldestSnapshot,
-  SnapshotLease,
-  SnapshotLeases,
-} from './snapshot-leases.js';
+  type PinHolder,
+  pinKinds,
+  pinnedChunks,
+  SnapshotPin,
+  SnapshotPins,
+} from './snapshot-pins.js';
 export { SpanIndex } from './span-index.js';
 export type {
   DeviceStatus,

@@ -3,7 +3,7 @@
 import type { NodeRecord } from '../../protocols/metadata/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import type { ArchiveStatus } from './archive-status.js';
-import type { OldestSnapshot } from './snapshot-leases.js';
+import type { OldestSnapshot } from './snapshot-pins.js';
 import type { AuditProgress, ReplicaStatus } from './status.js';
 
 export interface NodeReport {

@@ -20,7 +20,7 @@ import type { BlobSource } from './blob-source.js';
 import type { ChangeFeed } from './change-feed.js';
 import type { Health } from './health-report.js';
 import type { OrderedWrites, WriteHooks } from './ordered-writes.js';
-import type { SnapshotLeases } from './snapshot-leases.js';
+import type { SnapshotPins } from './snapshot-pins.js';
 import type { StoreStatus, ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
 import type { StreamExpiry, StreamSource } from './stream-source.js';
@@ -29,7 +29,9 @@ import type { WriteOperation } from './write-operation.js';
 
 export type EncodedValue = string | Buffer | undefined;
 
-/** `snapshot` is a number from `acquireSnapshot`; without one, a read sees every acknowledged write. */
+/**
+ * `snapshot` is a number from `acquireSnapshot`; without one, a read sees every acknowledged write.
+ */
 export interface PublicStore extends Observable {
   /** Keeps the writes below in the order of their calls; conditional writes and commits use it. */
   readonly order: OrderedWrites;
@@ -78,7 +80,7 @@ export interface PublicStore extends Observable {
   readonly blobs: BlobSource;
   readonly space: StoreSpace;
   /** The age limits of the snapshots, iterators and streams that callers have open. */
-  readonly leases: SnapshotLeases;
+  readonly pins: SnapshotPins;
   readonly transactions: Transactions;
   /** Grants the leases that users take by name. */
   readonly arbitration: LeaseArbitration;

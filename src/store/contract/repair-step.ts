@@ -3,7 +3,7 @@
  * survives a change of leader: the next one continues at the caller's position.
  */
 
-export interface RepairPlace {
+export interface RepairPosition {
   /** All values up to this one are done. */
   readonly after: number;
   /** The value that is being scrubbed, and how many of its stripes are verified. */
@@ -11,7 +11,7 @@ export interface RepairPlace {
   readonly stripes: number;
 }
 
-export const repairStart: RepairPlace = { after: 0, value: 0, stripes: 0 };
+export const repairStart: RepairPosition = { after: 0, value: 0, stripes: 0 };
 
 /**
  * `count`: only measures the work. `survey`: rebuilds fragments that no node has. `scrub`: the
@@ -22,7 +22,7 @@ export type RepairStep = (typeof repairSteps)[number];
 
 export interface RepairStepReport {
   /** Null after the last value. */
-  readonly next: RepairPlace | null;
+  readonly next: RepairPosition | null;
   readonly values: number;
   /** For `count`, the size of all fragments; for `scrub`, the bytes that were read. */
   readonly bytes: number;

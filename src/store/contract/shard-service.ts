@@ -17,7 +17,7 @@ import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/inde
 import type { ChangeFeed } from './change-feed.js';
 import type { ChangePage } from './change-page.js';
 import type { NodeCoordinator } from './coordinator.js';
-import type { RepairPlace, RepairStep, RepairStepReport } from './repair-step.js';
+import type { RepairPosition, RepairStep, RepairStepReport } from './repair-step.js';
 import type { ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
 import type { ValueService } from './value-service.js';
@@ -60,7 +60,7 @@ export interface SessionWrite {
 }
 
 /** The progress of a session of writes in the log. */
-export interface SessionPlace {
+export interface WriteSessionPosition {
   readonly client: number;
   /** Every write up to this sequence is committed, and no later one is in the log. */
   readonly newest: number;
@@ -117,7 +117,7 @@ export interface ShardService {
    * Opens a session of writes (`null`), or continues one at this leader. Resolves when everything
    * of the session that is in the log is committed. Rejects with THEMIS_SESSION_EXPIRED.
    */
-  attachSession(client: number | null): Promise<SessionPlace>;
+  attachSession(client: number | null): Promise<WriteSessionPosition>;
   /**
    * Writes an atomic batch, once: a sequence that is in the log already is answered when it is
    * committed. The bytes may change when the call has returned. Rejects with THEMIS_NOT_LEADER or
@@ -159,7 +159,7 @@ export interface ShardService {
   /** Returns the large values that the shard does not reference, and that no later write will. */
   unnamedValues(values: readonly number[]): Promise<number[]>;
   /** The next step of a repair of its large values. */
-  repairValues(step: RepairStep, at: RepairPlace): Promise<RepairStepReport>;
+  repairValues(step: RepairStep, at: RepairPosition): Promise<RepairStepReport>;
   readonly space: StoreSpace;
   changes(range: KeyRange): Promise<ChangeFeed>;
   /** Committed commands of a range after a version, whether or not this replica leads. */

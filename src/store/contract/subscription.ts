@@ -3,7 +3,7 @@
 import { type KeySpan, nameOf, spanOf } from '../../protocols/transaction/index.js';
 import { assert } from '../../runtime/base/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
-import type { ChangePlace } from './change-feed.js';
+import type { FeedPosition } from './change-feed.js';
 
 /** Watches of the same key share the bytes. */
 export type RawChange =
@@ -32,7 +32,7 @@ export class Subscription {
   /** The era of the log that the versions refer to: see version-floor.ts. */
   readonly era: number;
   readonly #excluded: readonly string[];
-  #place: ChangePlace;
+  #place: FeedPosition;
   /** The end of the log, while the subscription gets every page that is read there. */
   #head: { readonly version: number } | null = null;
   #commits: ShardCommit[] = [];
@@ -67,7 +67,7 @@ export class Subscription {
     return Math.max(this.#place.after, this.#head?.version ?? 0);
   }
 
-  get place(): ChangePlace {
+  get place(): FeedPosition {
     return this.#place;
   }
 
@@ -88,7 +88,7 @@ export class Subscription {
     this.#head = null;
   }
 
-  advance(place: ChangePlace): void {
+  advance(place: FeedPosition): void {
     const { after } = this.#place;
     if (place.after > after || (place.after === after && place.position !== null)) {
       this.#place = place;

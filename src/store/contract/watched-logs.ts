@@ -31,7 +31,7 @@ export interface WatchStart {
   readonly snapshot: number | undefined;
   /** The start is retried through outages while this returns true. */
   readonly isWanted: () => boolean;
-  /** Called first for each key whose next change the snapshot shows already: see CutPlace. */
+  /** Called first for each key whose next change the snapshot shows already: see ShardCut. */
   readonly shown: (key: Uint8Array, entry?: StoreEntry) => void;
 }
 

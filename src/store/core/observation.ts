@@ -8,11 +8,11 @@ import type { MetricsArena } from '../../runtime/telemetry/index.js';
 import type { PendingIndex } from '../../storage/state/index.js';
 import type { Log, SpaceLevel } from '../../storage/wal/index.js';
 import {
-  ArchiveSlot,
+  ArchiveBinding,
   durabilityOf,
   type Health,
   type RecoveryReport,
-  type SnapshotLeases,
+  type SnapshotPins,
   type StoreStatus,
 } from '../contract/index.js';
 import type { Backend } from './backend/backend.js';
@@ -34,7 +34,7 @@ export interface ObservedDeps {
   readonly state: StateClient;
   readonly pending: PendingIndex;
   readonly liveSnapshots: { readonly count: number };
-  readonly leases: SnapshotLeases;
+  readonly pins: SnapshotPins;
   readonly checkpoint: Checkpoint;
   readonly recovery: RecoveryReport;
   /** Rebuilds of the state since the open. */
@@ -49,7 +49,7 @@ export interface ObservedDeps {
 }
 
 export class Observation {
-  readonly archive: ArchiveSlot;
+  readonly archive: ArchiveBinding;
   /** Set once the store exists. */
   health: (() => Health) | null = null;
   readonly #deps: ObservedDeps;
@@ -60,7 +60,7 @@ export class Observation {
     this.#deps = deps;
     this.#redundancy = storeRedundancy(deps.backend, deps.options);
     const { arena, backend, metrics, recovery } = deps;
-    this.archive = new ArchiveSlot(backend.events);
+    this.archive = new ArchiveBinding(backend.events);
     this.metrics = new Metrics({
       archive: this.archive,
       arena,
@@ -101,7 +101,7 @@ export class Observation {
       ringUsedBytes: log.usedBytes,
       ringBytes: log.memory.length,
       liveSnapshots: this.#deps.liveSnapshots.count,
-      oldestSnapshot: this.#deps.leases.oldest,
+      oldestSnapshot: this.#deps.pins.oldest,
       snapshotIndex: checkpoint.index,
       stateRebuilds: rebuilds + (recovery.rebuilt === null ? 0 : 1),
       lastRebuild: lastRebuild ?? recovery.rebuilt,
@@ -119,7 +119,7 @@ export class Observation {
     metrics.ringUsedBytes.set(log.usedBytes);
     metrics.pendingOperations.set(pending.size);
     metrics.cacheBytes.set(pending.cache?.bytes ?? 0);
-    metrics.showLeases(this.#deps.leases);
+    metrics.showPins(this.#deps.pins);
     metrics.computeQueued.set(backend.computeQueued);
     metrics.applyLagOperations.set(replicated.committedIndex - state.appliedIndex);
     this.#deps.blobs.sample();

@@ -37,7 +37,7 @@ import {
   withWholeReserve,
 } from '../../storage/wal/index.js';
 import {
-  createLeases,
+  createPins,
   type RecoveryReport,
   skipLostVersions,
   unpackPage,
@@ -332,8 +332,8 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   const checkpoint = createCheckpoint(opening, recovered);
   const audit = createAudit(opening, recovered, checkpoint);
   watchDisk(opening, recovered, checkpoint, committer);
-  const leases = createLeases(backend, options, metrics);
-  const parts = { pending, liveSnapshots, leases, checkpoint, blobs };
+  const pins = createPins(backend, options, metrics);
+  const parts = { pending, liveSnapshots, pins, checkpoint, blobs };
   const observation = createObservation(opening, recovered, parts, committer);
   undo.add(() => observation.close());
   await observation.listen();
@@ -396,7 +396,7 @@ async function settleDamage(
 function createObservation(
   opening: StoreOpening,
   recovered: Recovered,
-  parts: Pick<ObservedDeps, 'pending' | 'liveSnapshots' | 'leases' | 'checkpoint' | 'blobs'>,
+  parts: Pick<ObservedDeps, 'pending' | 'liveSnapshots' | 'pins' | 'checkpoint' | 'blobs'>,
   committer: Committer,
 ): Observation {
   const { log, report, state, renewal, replicated } = recovered;

@@ -14,8 +14,8 @@ import {
   type ChangeFollower,
   type ChangePage,
   ChangePageBuilder,
-  type ChangePlace,
   changesIn,
+  type FeedPosition,
   type FollowedPage,
   isOfTerritory,
   type SpanEdit,
@@ -28,7 +28,7 @@ import { TailPages } from './tail-pages.js';
 
 /** Reads the commands from a position up to a committed version. */
 export type ReadChanges = (
-  place: ChangePlace,
+  place: FeedPosition,
   range: KeyRange,
   upTo: number,
 ) => Promise<ChangePage>;
@@ -85,7 +85,7 @@ export class StoreChanges implements ChangeFeed {
     return this.#deps.log.committedIndex;
   }
 
-  async read(place: ChangePlace, range: KeyRange): Promise<ChangePage> {
+  async read(place: FeedPosition, range: KeyRange): Promise<ChangePage> {
     const recent = this.#recent;
     if (recent === null || place.after < recent.after) {
       return this.#deps.readChanges(place, range, this.version);
@@ -95,7 +95,7 @@ export class StoreChanges implements ChangeFeed {
     return page.build(null);
   }
 
-  async consume(place: ChangePlace, range: KeyRange, spent: ChangePage): Promise<ChangePage> {
+  async consume(place: FeedPosition, range: KeyRange, spent: ChangePage): Promise<ChangePage> {
     this.#tail ??= new TailPages(this.#ring.memory, range, this.version);
     return this.#tail.take(place.after, spent) ?? this.read(place, range);
   }

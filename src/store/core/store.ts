@@ -41,7 +41,7 @@ import {
 } from '../../storage/state/index.js';
 import { spaceLevels } from '../../storage/wal/index.js';
 import {
-  type ArchiveSlot,
+  type ArchiveBinding,
   type BlobSource,
   type ChangeFeed,
   caveatsOf,
@@ -53,7 +53,7 @@ import {
   neverSurveyed,
   notFound,
   type OrderedWrites,
-  type SnapshotLeases,
+  type SnapshotPins,
   type StoreSpace,
   type StoreStatus,
   type StreamExpiry,
@@ -89,7 +89,7 @@ interface StoreDeps {
   readonly reader: StateReader;
   readonly state: StateClient;
   readonly liveSnapshots: LiveSnapshots;
-  readonly leases: SnapshotLeases;
+  readonly pins: SnapshotPins;
   readonly committer: Committer;
   readonly writer: ValueWriter;
   readonly checkpoint: Checkpoint;
@@ -126,7 +126,7 @@ export class Store {
   readonly transactions: TransactionRunner<TransactionAttempt>;
   readonly arbitration: LeaseArbiter;
   readonly sagaMeter: EngineMetrics['sagas'];
-  readonly leases: SnapshotLeases;
+  readonly pins: SnapshotPins;
   #failure: ThemisError | null = null;
 
   constructor(deps: StoreDeps) {
@@ -134,7 +134,7 @@ export class Store {
     this.#committer = deps.committer;
     this.#count = deps.metrics.operations;
     this.sagaMeter = deps.metrics.sagas;
-    this.leases = deps.leases;
+    this.pins = deps.pins;
     this.#versions = new VersionReads(deps);
     this.feed = new StoreChanges(deps);
     this.watches = new Watches(
@@ -475,7 +475,7 @@ export class Store {
     });
   }
 
-  get archive(): ArchiveSlot {
+  get archive(): ArchiveBinding {
     return this.#deps.observation.archive;
   }
 

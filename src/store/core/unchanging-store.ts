@@ -54,7 +54,7 @@ export function unchangingStore(store: PublicStore): PublicStore {
       totals: () => store.space.totals(),
       compact: refuse,
     },
-    leases: store.leases,
+    pins: store.pins,
     sagaMeter: store.sagaMeter,
     metrics: () => store.metrics(),
     observe: (question) => store.observe(question),

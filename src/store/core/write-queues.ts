@@ -162,7 +162,7 @@ interface ParkedWrite {
   readonly claim: Claim;
 }
 
-interface ParkedSession {
+interface ParkedWriteSession {
   count: number;
   readonly timer: TimerHandle;
 }
@@ -182,7 +182,7 @@ export class ParkedWrites {
   readonly #deps: ParkedWritesDeps;
   /** In the order of their calls. */
   readonly #writes = new Set<ParkedWrite>();
-  readonly #sessions = new Map<number, ParkedSession>();
+  readonly #sessions = new Map<number, ParkedWriteSession>();
   #ordered = 0;
 
   constructor(deps: ParkedWritesDeps) {

@@ -18,8 +18,8 @@ import { allWorkloads } from './workloads/all-workloads.js';
 import {
   type CallTiming,
   isDefect,
+  type WorkloadContext,
   type WorkloadEnding,
-  type WorkloadPlace,
 } from './workloads/workload.js';
 import { type WorkloadName, workloadNames } from './workloads/workload-names.js';
 
@@ -27,7 +27,7 @@ export interface EndedRun {
   readonly about: Pick<ChaosReport, 'scenario' | 'summary' | 'seed' | 'seconds' | 'folder'>;
   readonly site: Site;
   readonly clients: Clients;
-  readonly place: WorkloadPlace;
+  readonly place: WorkloadContext;
   readonly workloads: readonly WorkloadName[];
   /** The period in which clients made calls, on the machine's monotonic clock. */
   readonly startMs: number;

@@ -10,7 +10,7 @@ import { Clients, clientHosts } from './rig/clients.js';
 import { type ChaosDeps, chaosWaitMsMax, type Site } from './rig/site.js';
 import { beginRun, type ChaosSettings } from './run-settings.js';
 import { placeIn } from './workloads/all-workloads.js';
-import type { WorkloadPlace } from './workloads/workload.js';
+import type { WorkloadContext } from './workloads/workload.js';
 
 export interface UserCluster {
   readonly endpoints: string;
@@ -30,7 +30,7 @@ export async function runAgainst(
   const { seed, seconds, workloads } = settings;
   const { site, shared } = beginRun(settings, deps, '');
   const clients = new Clients(site, { ...shared, endpoints, certificates, workloads, seed });
-  let place: WorkloadPlace | null = null;
+  let place: WorkloadContext | null = null;
   try {
     const access = certificates === null ? { insecure: true } : { certificates };
     const options = { ...access, timeoutMs: chaosWaitMsMax };
@@ -65,7 +65,11 @@ export async function runAgainst(
 }
 
 /** An unresponsive cluster is not a violation here: the user's fault may still be active. */
-async function settle(site: Site, clients: Clients, { keys }: WorkloadPlace): Promise<ChaosCheck> {
+async function settle(
+  site: Site,
+  clients: Clients,
+  { keys }: WorkloadContext,
+): Promise<ChaosCheck> {
   site.deps.note('the time is over; end your faults');
   try {
     await clients.rest();
@@ -78,7 +82,10 @@ async function settle(site: Site, clients: Clients, { keys }: WorkloadPlace): Pr
   }
 }
 
-async function removeKeys({ db, name }: WorkloadPlace, { timers, note }: ChaosDeps): Promise<void> {
+async function removeKeys(
+  { db, name }: WorkloadContext,
+  { timers, note }: ChaosDeps,
+): Promise<void> {
   const removed = db
     .sublevel(name)
     .clear()

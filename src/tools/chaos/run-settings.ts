@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { ProtocolName } from '../../protocols/transaction/index.js';
 import { machineMs, seededRandom, systemRandom } from '../../runtime/io/index.js';
 import { type ChaosDeps, Site } from './rig/site.js';
-import type { SharedPlace } from './workloads/all-workloads.js';
+import type { WorkloadSettings } from './workloads/all-workloads.js';
 import type { WorkloadName } from './workloads/workload-names.js';
 
 export interface ChaosSettings {
@@ -28,6 +28,6 @@ export function beginRun(settings: ChaosSettings, deps: ChaosDeps, scenario: str
   const name = `themis-chaos-${bytes.toString('hex')}`;
   const choice = seededRandom(settings.seed).stream(`protocol ${scenario}`).below(protocols.length);
   const protocol = settings.protocol ?? protocols[choice] ?? 'two-phase';
-  const shared: SharedPlace = { name, protocol, originMs: machineMs() };
+  const shared: WorkloadSettings = { name, protocol, originMs: machineMs() };
   return { site: new Site(deps, join(settings.parentFolder, name), settings.isKept), shared };
 }

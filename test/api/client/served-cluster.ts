@@ -26,7 +26,7 @@ import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 import type { NodeReport } from '../../../src/store/contract/index.js';
 import { type ClusterDisk, openOnDisk } from '../database/cluster-world.js';
-import { lastingLeases } from '../database/lasting-leases.js';
+import { lastingPins } from '../database/lasting-pins.js';
 import { clientOver } from './client-over.js';
 
 const timers = nodeTimers();
@@ -52,7 +52,7 @@ export interface ServedCluster {
 export async function serveCluster(
   disk: ClusterDisk,
   options: ValidatedOptions,
-  leases = lastingLeases(),
+  pins = lastingPins(),
 ): Promise<ServedCluster> {
   const store = await openOnDisk(disk, options);
   const { cluster } = store;
@@ -108,13 +108,13 @@ export async function serveCluster(
       serviceOf: (group) => cluster.servicesOf(group).find(({ node }) => node === number),
       engine: () => ({
         largeValues: must(cluster.nodes[number - 1], 'the node is open').largeValues,
-        leases,
+        pins,
         monitor: store,
         sagaMeter: store.sagaMeter,
         takeSnapshot: async () => undefined,
       }),
       coordinator: () => coordinator,
-      report: () => ({ ...reportOf(store, number), oldestSnapshot: leases.oldest }),
+      report: () => ({ ...reportOf(store, number), oldestSnapshot: pins.oldest }),
       openPeer: (node) => openTo(node, setImmediate),
     });
   });

@@ -18,7 +18,7 @@ import {
   nodeClock,
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
-import { SnapshotLeases } from '../../../src/store/contract/snapshot-leases.js';
+import { SnapshotPins } from '../../../src/store/contract/snapshot-pins.js';
 import { newMachine, onDevices, openOn } from '../../crash/memory-machine.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { serveCluster } from '../client/served-cluster.js';
@@ -66,14 +66,14 @@ const places: Readonly<Record<string, () => Promise<Place>>> = {
     const store = await openOnDisk(newDisk(), options, undefined, false, clockOf);
     const pass = (seconds: number): void => {
       passedMs += seconds * 1_000;
-      store.leases.expireOld();
+      store.pins.expireOld();
     };
     return { db: new Themis('/cluster', {}, async () => store), pass };
   },
   connect: async () => {
     const clock = new ManualClock();
     const timers = memoryTimers(clock);
-    const leases = new SnapshotLeases({ clock, timers, secondsMax: snapshotSecondsMax });
+    const leases = new SnapshotPins({ clock, timers, secondsMax: snapshotSecondsMax });
     const { store, connect } = await serveCluster(newDisk(), clusterOptions({ shards: 2 }), leases);
     const client = await connect();
     const close = client.close.bind(client);
@@ -254,7 +254,7 @@ test('a backup takes as long as it takes, also from another process', async () =
   assert.is(String(await remote.get(bytes('a'), backup)), '1');
   assert.equal((await cursor.nextv(10)).map(String), ['a,1', 'b,2']);
   const oldest = { kind: 'backup', client: 'another process', ageMs: 3_600_000 };
-  assert.equal(store.leases.oldest, oldest);
+  assert.equal(store.pins.oldest, oldest);
   await remote.close();
   await store.close();
 });

@@ -9,7 +9,7 @@ import {
   type StoreCursor,
   type StoredValue,
 } from '../../../src/storage/state/index.js';
-import { lastingLeases } from '../database/lasting-leases.js';
+import { lastingPins } from '../database/lasting-pins.js';
 
 const both = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 
@@ -28,7 +28,7 @@ class LevelOverCursor extends AbstractLevel<Uint8Array, Uint8Array, Uint8Array> 
   }
 
   _iterator(options: IteratorOptions): ThemisIterator<this> {
-    const store = { leases: lastingLeases(), whole: readBlob };
+    const store = { pins: lastingPins(), whole: readBlob };
     return new ThemisIterator(this, options, this.#cursor, store);
   }
 }

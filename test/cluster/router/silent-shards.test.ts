@@ -1,7 +1,7 @@
 /** Writes pass a read for a lost shard, and not for an election, a long way or a slow cluster. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { KeyPlaces } from '../../../src/cluster/router/followed-slots.js';
+import type { KeyShards } from '../../../src/cluster/router/followed-slots.js';
 import type { ShardLeader } from '../../../src/cluster/router/shard-leader.js';
 import { SilentShards } from '../../../src/cluster/router/silent-shards.js';
 import { limits } from '../../../src/runtime/config/index.js';
@@ -12,8 +12,8 @@ const lostMs = limits.leaderWaitMs;
 /** Two shards that answer after these times; a key is the number of its shard. */
 async function areElsewhere(answersMs: number[], key: number, usualMs = 0): Promise<boolean> {
   const time = new VirtualTime();
-  const places: Partial<KeyPlaces> = {
-    slots: { shards: [0, 1] } as Pick<KeyPlaces['slots'], 'shards'> as KeyPlaces['slots'],
+  const places: Partial<KeyShards> = {
+    slots: { shards: [0, 1] } as Pick<KeyShards['slots'], 'shards'> as KeyShards['slots'],
     shardOf: ([shard = 0]) => shard,
   };
   const leaderOf = (shard: number): ShardLeader => {
@@ -21,7 +21,7 @@ async function areElsewhere(answersMs: number[], key: number, usualMs = 0): Prom
     const leader: Partial<ShardLeader> = { usualMs, read };
     return leader as ShardLeader;
   };
-  const silent = new SilentShards({ places: () => places as KeyPlaces, leaderOf }, time.timers);
+  const silent = new SilentShards({ places: () => places as KeyShards, leaderOf }, time.timers);
   return time.until(silent.areElsewhere([Uint8Array.of(key)]));
 }
 

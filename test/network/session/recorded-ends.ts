@@ -14,7 +14,7 @@ import {
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
 import { BlobReference } from '../../../src/storage/state/index.js';
-import { PageCommands, SnapshotLeases, StreamSource } from '../../../src/store/contract/index.js';
+import { PageCommands, SnapshotPins, StreamSource } from '../../../src/store/contract/index.js';
 
 export const timers = nodeTimers();
 export const b = (text: string): Buffer => Buffer.from(text);
@@ -107,7 +107,7 @@ export class Recorder {
 
 const gives = (answer?: unknown) => async (): Promise<unknown> => answer;
 const ignores = (): void => undefined;
-const leases = () => new SnapshotLeases({ clock: nodeClock(), timers, secondsMax: 0 });
+const leases = () => new SnapshotPins({ clock: nodeClock(), timers, secondsMax: 0 });
 const conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'Changed.');
 const commands = PageCommands.of([{ version: 300, end: 3 }]);
 const page = { upTo: 301, position: 9, commands, memory: b('log') };

@@ -5,8 +5,8 @@ import { entries } from '../../../src/network/session/calls/codecs.js';
 import { ServedCursor } from '../../../src/network/session/served-cursor.js';
 import { bodyReader } from '../../../src/runtime/codec/index.js';
 import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.js';
-import { LeasedCursor } from '../../../src/store/contract/leased-cursor.js';
-import { lastingLeases } from '../../api/database/lasting-leases.js';
+import { PinnedCursor } from '../../../src/store/contract/pinned-cursor.js';
+import { lastingPins } from '../../api/database/lasting-pins.js';
 
 test('a page is full although the state returns a few entries at a time', async () => {
   let next = 0;
@@ -23,7 +23,7 @@ test('a page is full although the state returns a few entries at a time', async 
     },
     close: async () => undefined,
   };
-  const served = new ServedCursor(new LeasedCursor(cursor, lastingLeases(), { kind: 'iterator' }));
+  const served = new ServedCursor(new PinnedCursor(cursor, lastingPins(), { kind: 'iterator' }));
   const keysOf = async (count: number, target: string | null = null): Promise<string> => {
     const page = await served.next(count, target === null ? null : Buffer.from(target));
     if (page === undefined) return '';

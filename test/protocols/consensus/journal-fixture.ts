@@ -15,7 +15,7 @@ import {
   type Membership,
 } from '../../../src/protocols/consensus/index.js';
 import { encodeMembership } from '../../../src/protocols/consensus/membership-codec.js';
-import { SessionTable } from '../../../src/protocols/consensus/session-table.js';
+import { WriteSessionTable } from '../../../src/protocols/consensus/session-table.js';
 import type { RandomStream } from '../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
 
@@ -280,7 +280,7 @@ export class JournalMaker {
 export const sessionsMaxInTests = 3;
 
 export function sessionsAt(log: Log, index: number): Uint8Array {
-  const table = new SessionTable(sessionsMaxInTests);
+  const table = new WriteSessionTable(sessionsMaxInTests);
   for (const block of log.slice(0, index)) for (const entry of block.entries()) table.step(entry);
   return table.encode(portableKernel);
 }

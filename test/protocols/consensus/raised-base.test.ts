@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { blockOf, entryKinds, logStart } from '../../../src/protocols/consensus/index.js';
 import { encodeMembership } from '../../../src/protocols/consensus/membership-codec.js';
 import { RaisedBase } from '../../../src/protocols/consensus/raised-base.js';
-import { SessionTable } from '../../../src/protocols/consensus/session-table.js';
+import { WriteSessionTable } from '../../../src/protocols/consensus/session-table.js';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
 import { hasCode } from '../../fixtures/failures.js';
 import { baseOf } from './journal-fixture.js';
@@ -49,7 +49,7 @@ test('memberships, sessions and the name of the last entry move along', () => {
       sessions: null,
     },
   );
-  const sessions = SessionTable.decode(record.sessions, portableKernel);
+  const sessions = WriteSessionTable.decode(record.sessions, portableKernel);
   assert.equal(sessions.get(1), { sequence: 4, index: 2 });
 });
 

@@ -5,7 +5,7 @@ import {
   blockOf,
   entryKinds,
   logStart,
-  SessionTable,
+  WriteSessionTable,
 } from '../../../src/protocols/consensus/index.js';
 import { viewOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
@@ -19,11 +19,11 @@ const start = (index: number) => {
 const command = (index: number, client: number, clientSequence: number) => {
   return { index, kind: entryKinds.command, client, clientSequence };
 };
-const reopen = (table: SessionTable, max?: number) =>
-  SessionTable.decode(table.encode(portableKernel), portableKernel, max);
+const reopen = (table: WriteSessionTable, max?: number) =>
+  WriteSessionTable.decode(table.encode(portableKernel), portableKernel, max);
 
 test('the newest number of a session counts, whatever comes again', () => {
-  const table = new SessionTable();
+  const table = new WriteSessionTable();
   table.step(start(7));
   assert.equal(table.get(7), { sequence: 0, index: 7 });
   table.step(command(8, 7, 1));
@@ -36,14 +36,14 @@ test('the newest number of a session counts, whatever comes again', () => {
 });
 
 test('entries without a session, and of one that was never opened, change nothing', () => {
-  const table = new SessionTable();
+  const table = new WriteSessionTable();
   table.step(command(1, 0, 0));
   table.step(command(2, 1, 1));
   assert.is(table.size, 0);
 });
 
 test('a new session evicts the one that was used least recently; a retry is a use', () => {
-  const table = new SessionTable(2);
+  const table = new WriteSessionTable(2);
   table.step(start(1));
   table.step(start(2));
   table.step(command(3, 1, 1));
@@ -56,7 +56,7 @@ test('a new session evicts the one that was used least recently; a retry is a us
 
 test('blocks are the same as their entries one by one, also when some come again (seed 12)', () => {
   const random = seededRandom(12).stream('sessions');
-  let [byEntry, byBlock] = [new SessionTable(4), new SessionTable(4)];
+  let [byEntry, byBlock] = [new WriteSessionTable(4), new WriteSessionTable(4)];
   const newest = new Map<number, number>();
   let last = logStart;
   let before = null;
@@ -90,26 +90,26 @@ test('blocks are the same as their entries one by one, also when some come again
 });
 
 test('a table that is damaged anywhere is refused; none at all is empty', () => {
-  const table = new SessionTable();
+  const table = new WriteSessionTable();
   for (let index = 1; index < 6; index++) table.step(start(index));
   const bytes = table.encode(portableKernel);
   const isRefused = hasCode('THEMIS_MESSAGE_INVALID');
   for (let at = 0; at < bytes.length; at++) {
     const bad = bytes.slice();
     bad[at] = (bad[at] ?? 0) ^ (1 << (at % 8));
-    assert.throws(() => SessionTable.decode(bad, portableKernel), isRefused);
+    assert.throws(() => WriteSessionTable.decode(bad, portableKernel), isRefused);
     if (at === 0) continue;
-    assert.throws(() => SessionTable.decode(bytes.slice(0, at), portableKernel), isRefused);
+    assert.throws(() => WriteSessionTable.decode(bytes.slice(0, at), portableKernel), isRefused);
   }
   const twice = bytes.slice();
   viewOf(twice).setUint32(16, 2, true);
   viewOf(twice).setUint32(0, portableKernel.crc32c(twice, 4, twice.length - 4, 0), true);
-  assert.throws(() => SessionTable.decode(twice, portableKernel), isRefused);
-  assert.is(SessionTable.decode(new Uint8Array(0), portableKernel).size, 0);
+  assert.throws(() => WriteSessionTable.decode(twice, portableKernel), isRefused);
+  assert.is(WriteSessionTable.decode(new Uint8Array(0), portableKernel).size, 0);
 });
 
 test('the fullest table fits the limit of its bytes', () => {
-  const table = new SessionTable();
+  const table = new WriteSessionTable();
   for (let index = 1; index <= limits.sessionsMax + 1; index++) table.step(start(index));
   assert.is(table.size, limits.sessionsMax);
   assert.ok(table.encode(portableKernel).length <= limits.sessionsBytesMax);

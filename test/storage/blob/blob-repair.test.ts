@@ -1,4 +1,6 @@
-/** One repair on devices, call by call: no copy is deleted before the one that stays is verified. */
+/**
+ * One repair on devices, call by call: no copy is deleted before the one that stays is verified.
+ */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
@@ -7,7 +9,7 @@ import { seededRandom } from '../../../src/runtime/io/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 import { repairStripes } from '../../../src/storage/blob/blob-repair.js';
 import type { BlobCompute } from '../../../src/storage/blob/blob-tasks.js';
-import { DevicePlaces } from '../../../src/storage/blob/device-places.js';
+import { DeviceFragmentHosts } from '../../../src/storage/blob/device-fragment-hosts.js';
 import type { Manifest } from '../../../src/storage/blob/manifest.js';
 import type { FragmentFinding } from '../../../src/storage/blob/read-pieces.js';
 import type {
@@ -16,7 +18,7 @@ import type {
 } from '../../../src/storage/blob/rebuild-stripes.js';
 import { defineRepairMetrics } from '../../../src/storage/blob/repair-metrics.js';
 import type { RepairDevices, RepairDeviceView } from '../../../src/storage/blob/repair-ports.js';
-import type { FragmentName, FragmentPlace } from '../../../src/storage/device/index.js';
+import type { FragmentLocation, FragmentName } from '../../../src/storage/device/index.js';
 
 const manifest: Manifest = {
   blob: 7,
@@ -53,9 +55,9 @@ interface Plan {
 
 function played(plan: Plan) {
   const heard: string[] = [];
-  const stored = new Map<number, FragmentPlace[]>();
+  const stored = new Map<number, FragmentLocation[]>();
   let offset = 0;
-  const place = (device: number): FragmentPlace => {
+  const place = (device: number): FragmentLocation => {
     offset += 4096;
     return { device, volume: 1, offset, bytes: 8192, digest: 0 };
   };
@@ -119,7 +121,7 @@ function played(plan: Plan) {
       return [{ kind: 'rebuilt', findings: [], bytes: 1 }];
     },
   } as BlobCompute;
-  const places = new DevicePlaces({
+  const places = new DeviceFragmentHosts({
     devices: devices as RepairDevices,
     compute,
     random: seededRandom(1).stream('slab'),

@@ -118,7 +118,7 @@ test('a value longer than any blob is refused before anything is done', async ()
     get: (target, name) => (name === 'length' ? length : Reflect.get(target, name)),
   });
   assert.is(await codeOfFailure(store.write(key, monster)), 'THEMIS_VALUE_TOO_LARGE');
-  assert.is(devices.sessions, 0);
+  assert.is(devices.generations, 0);
 });
 
 test.run();

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { codeOfCluster } from '../../../src/cluster/replica/values/cluster-code.js';
 import { groupBy, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { DeviceChoice } from '../../../src/storage/blob/device-choice.js';
-import type { FragmentCopy } from '../../../src/storage/blob/fragment-places.js';
+import type { FragmentCopy } from '../../../src/storage/blob/fragment-hosts.js';
 import type { Manifest } from '../../../src/storage/blob/manifest.js';
 import { chooseTargets, planValue } from '../../../src/storage/blob/stripe-plan.js';
 import { type StripeDeps, StripeWrite } from '../../../src/storage/blob/stripe-write.js';

@@ -8,7 +8,7 @@ import {
   portableCoding,
   Slab,
 } from '../../../src/runtime/kernel/index.js';
-import { stripeToCheck } from '../../../src/storage/blob/device-places.js';
+import { stripeToCheck } from '../../../src/storage/blob/device-fragment-hosts.js';
 import type { Manifest } from '../../../src/storage/blob/index.js';
 import {
   type PlannedStripe,
@@ -63,7 +63,9 @@ async function stored() {
   return { devices, manifests, slab, posted, setting, fileSystem, planned, rebuild, made };
 }
 
-/** Equal but for the place in a volume and the checksum of the header, which come with the write. */
+/**
+ * Equal but for the place in a volume and the checksum of the header, which come with the write.
+ */
 function sameBut(made: Uint8Array, written: Uint8Array): boolean {
   const blank = (bytes: Uint8Array): Buffer => {
     const copy = Buffer.from(bytes);

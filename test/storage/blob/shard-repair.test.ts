@@ -1,4 +1,6 @@
-/** The repair that devices and nodes share, over places in memory: order, races, retries, reports. */
+/**
+ * The repair that devices and nodes share, over places in memory: order, races, retries, reports.
+ */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
@@ -9,7 +11,7 @@ import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 import {
   defineRepairMetrics,
-  type FragmentPlaces,
+  type FragmentHosts,
   ShardRepair,
   SharedSlab,
 } from '../../../src/storage/blob/index.js';
@@ -28,7 +30,7 @@ function shardOf(count: number) {
     onLocate: (): unknown => undefined,
     onVerify: (): unknown => undefined,
   };
-  const places: FragmentPlaces = {
+  const places: FragmentHosts = {
     slab: new SharedSlab(seededRandom(1).stream('slab'), 64 * limits.blockBytes),
     valuesAtOnce: 1,
     stripesAtOnce: 1,

@@ -8,9 +8,9 @@ import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
 import type { BlobDevices, BlobDeviceView } from '../../../src/storage/blob/blob-ports.js';
 import { fragmentHeaderBytes, placeFragment } from '../../../src/storage/device/fragment.js';
 import type {
+  FragmentLocation,
   FragmentMemory,
   FragmentName,
-  FragmentPlace,
 } from '../../../src/storage/device/index.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 
@@ -33,8 +33,8 @@ export class TwinDevices implements BlobDevices {
   readonly faults: { device: number; error: unknown }[] = [];
   readonly readFailures: { device: number; code: string }[] = [];
   readonly #twins: Twin[];
-  readonly #index = new Map<number, Map<string, FragmentPlace>>();
-  sessions = 0;
+  readonly #index = new Map<number, Map<string, FragmentLocation>>();
+  generations = 0;
   /** Appends that devices were asked for. */
   appends = 0;
 
@@ -52,9 +52,12 @@ export class TwinDevices implements BlobDevices {
     });
   }
 
-  async startSession(knownBlobMax: number) {
-    this.sessions = Math.max(this.sessions, Math.floor(knownBlobMax / 2 ** 32)) + 1;
-    return { session: this.sessions, nonce: Uint8Array.of(9, 8, 7, 6, 5, 4, 3, this.sessions) };
+  async startGeneration(knownBlobMax: number) {
+    this.generations = Math.max(this.generations, Math.floor(knownBlobMax / 2 ** 32)) + 1;
+    return {
+      generation: this.generations,
+      nonce: Uint8Array.of(9, 8, 7, 6, 5, 4, 3, this.generations),
+    };
   }
 
   append(
@@ -73,12 +76,12 @@ export class TwinDevices implements BlobDevices {
     else queueMicrotask(answer);
   }
 
-  locate(blob: number, stripe: number, number: number): FragmentPlace | null {
+  locate(blob: number, stripe: number, number: number): FragmentLocation | null {
     const place = this.#index.get(blob)?.get(`${stripe}/${number}`);
     return place === undefined || this.twin(place.device).state === 'failed' ? null : place;
   }
 
-  readPlace({ device, offset, bytes }: FragmentPlace) {
+  readPlace({ device, offset, bytes }: FragmentLocation) {
     return { path: this.twin(device).path, offset, bytes };
   }
 
@@ -89,7 +92,7 @@ export class TwinDevices implements BlobDevices {
   visit(
     _cursor: number,
     _entries: number,
-    visit: (name: FragmentName, place: FragmentPlace) => void,
+    visit: (name: FragmentName, place: FragmentLocation) => void,
   ): number | null {
     for (const [blob, fragments] of [...this.#index]) {
       for (const [name, place] of [...fragments]) {
@@ -209,7 +212,7 @@ export class TwinDevices implements BlobDevices {
     done(null);
   }
 
-  #note({ blob, stripe, number }: FragmentName, place: FragmentPlace): void {
+  #note({ blob, stripe, number }: FragmentName, place: FragmentLocation): void {
     let fragments = this.#index.get(blob);
     if (fragments === undefined) {
       fragments = new Map();

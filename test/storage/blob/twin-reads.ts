@@ -7,7 +7,7 @@ import {
   fragmentRowNumbers,
   portableKernel as kernel,
 } from '../../../src/runtime/kernel/index.js';
-import { FragmentReader, type ReadPlace } from '../../../src/storage/device/index.js';
+import { FragmentReader, type VolumeExtent } from '../../../src/storage/device/index.js';
 import type { ExpectedFragment } from '../../../src/storage/device/judge-fragment.js';
 
 export interface TwinRead {
@@ -17,7 +17,7 @@ export interface TwinRead {
 }
 
 interface Row {
-  readonly place: ReadPlace;
+  readonly place: VolumeExtent;
   readonly target: number;
   readonly at: number;
   readonly bytes: number;

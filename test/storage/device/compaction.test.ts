@@ -14,7 +14,7 @@ const nameOf = (counter: number) => ({ blob: 2 ** 32 + counter, stripe: 0, numbe
 /** `count` fragments on device 0. */
 async function filled(fs: FileSystem, count: number): Promise<Opened> {
   const opened = await openSet(fs);
-  await opened.set.startSession(0);
+  await opened.set.startGeneration(0);
   for (let i = 0; i < count; i++) {
     assert.is(await append(opened.set, 0, nameOf(i), bytes), null);
   }

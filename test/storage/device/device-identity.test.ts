@@ -16,7 +16,7 @@ const identity: DeviceIdentity = {
   clusterId,
   nodeId,
   deviceId: new Uint8Array(16).fill(3),
-  session: 2 ** 21 - 1,
+  generation: 2 ** 21 - 1,
   createdMs: 1_700_000_000_000,
   number: 41,
 };

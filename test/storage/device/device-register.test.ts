@@ -22,7 +22,7 @@ const bytes = 28_000;
 test('a device is added, replaced at another path, given another role, and removed', async () => {
   const fs = disk();
   const { set } = await openSet(fs);
-  await set.startSession(0);
+  await set.startGeneration(0);
   await append(set, 0, name, bytes);
   const seen: string[] = [];
   set.listener = {
@@ -74,7 +74,7 @@ test('one that was replaced is remembered until its folder has another device', 
   const fs = disk();
   const parts = { paths: ['/dev/a', '/dev/b'], spares: ['/dev/c'] };
   const first = await openSet(fs, parts);
-  await first.set.startSession(0);
+  await first.set.startGeneration(0);
   first.set.setRole(2, 'active');
   first.set.setRole(0, 'replaced');
   await first.set.removeDevice(0);
@@ -105,7 +105,7 @@ test('one that was replaced is remembered until its folder has another device', 
 test('only an empty folder is added', async () => {
   const fs = disk();
   const { set } = await openSet(fs);
-  await set.startSession(0);
+  await set.startGeneration(0);
   assert.is(await codeOfFailure(set.addDevice('/dev/a', 'active')), 'THEMIS_DEVICE_DUPLICATE');
   fs.makeDirectory('/dev/full');
   fs.open('/dev/full/file', { access: 'read-write', create: true }).close();
@@ -120,7 +120,7 @@ test('only an empty folder is added', async () => {
 test('a device that failed is remembered as not whole', async () => {
   const fs = disk();
   const first = await openSet(fs);
-  await first.set.startSession(0);
+  await first.set.startGeneration(0);
   await append(first.set, 0, name, bytes);
   first.set.reportFault(0, Object.assign(new RangeError('x'), { code: 'EIO' }));
   await first.set.close();
@@ -139,10 +139,10 @@ test('a session whose table cannot be written is none; the next has a higher num
   const faulty = new FaultyFileSystem(fs);
   const { set } = await openSet(faulty);
   faulty.inject({ operation: 'write', path: '/data/devices', error: 'ENOSPC' });
-  assert.is(await codeOfFailure(set.startSession(0)), 'THEMIS_DISK_FULL');
+  assert.is(await codeOfFailure(set.startGeneration(0)), 'THEMIS_DISK_FULL');
   faulty.inject({ operation: 'write', path: '/data/devices', error: 'EIO' });
-  assert.is(await codeOfFailure(set.startSession(0)), 'THEMIS_DEVICE_FAILED');
-  assert.is((await set.startSession(0)).session, 3);
+  assert.is(await codeOfFailure(set.startGeneration(0)), 'THEMIS_DEVICE_FAILED');
+  assert.is((await set.startGeneration(0)).generation, 3);
   await set.close();
 });
 
@@ -151,7 +151,7 @@ test('a folder on a full drive becomes a device once there is space', async () =
   const faulty = new FaultyFileSystem(fs);
   const { set } = await openSet(faulty);
   faulty.inject({ operation: 'write', path: '/dev/b', error: 'ENOSPC' });
-  await set.startSession(0);
+  await set.startGeneration(0);
   assert.ok(set.devices[1]?.isFull);
   await set.probe();
   await set.idle();
@@ -168,7 +168,7 @@ test('a folder that another engine has is neither added nor a replacement', asyn
   const fs = disk();
   const locks = new FolderLocks();
   const { set } = await openSet(fs, { lockFolder: locks.lock });
-  await set.startSession(0);
+  await set.startGeneration(0);
   fs.makeDirectory('/dev/empty');
   locks.elsewhere.add('/dev/empty');
   assert.is(await codeOfFailure(set.addDevice('/dev/empty', 'active')), 'LEVEL_LOCKED');
@@ -177,7 +177,7 @@ test('a folder that another engine has is neither added nor a replacement', asyn
   // A device of the other engine: nobody is told to empty it.
   const other = await openSet(fs, { directory: '/other', paths: ['/dev/c'] });
   fs.makeDirectory('/other');
-  await other.set.startSession(0);
+  await other.set.startGeneration(0);
   locks.elsewhere.add('/dev/c');
   assert.is(await codeOfFailure(set.addDevice('/dev/c', 'active')), 'LEVEL_LOCKED');
   locks.elsewhere.clear();
@@ -194,7 +194,7 @@ test('locks come and go with their devices', async () => {
   const locks = new FolderLocks();
   const { set } = await openSet(fs, { lockFolder: locks.lock });
   assert.is(locks.taken.size, 0, 'no device was made yet');
-  await set.startSession(0);
+  await set.startGeneration(0);
   assert.equal([...locks.taken], ['/dev/a', '/dev/b']);
   await set.addDevice('/dev/c', 'spare');
   await set.addDevice('/data/device-0', 'spare');
@@ -207,7 +207,7 @@ test('locks come and go with their devices', async () => {
 test('the lock goes with its device, found at an open or not made after all', async () => {
   const fs = disk();
   const first = await openSet(fs);
-  await first.set.startSession(0);
+  await first.set.startGeneration(0);
   await first.set.close();
   const locks = new FolderLocks();
   const faulty = new FaultyFileSystem(fs);
@@ -236,7 +236,7 @@ test('closing waits for a device that is being made, and gives it back after tha
     },
   };
   const { set } = await openSet(fs, { lockFolder: locks.lock, threads: held, paths: ['/dev/a'] });
-  const added = codeOfFailure(set.startSession(0));
+  const added = codeOfFailure(set.startGeneration(0));
   const close = set.close();
   for (let i = 0; i < 100; i++) await Promise.resolve();
   assert.equal([...locks.taken], ['/dev/a'], 'its folder is about to be written');

@@ -1,4 +1,4 @@
-/** The devices of a store as a whole: sessions, appends, deletes, what a reopening finds. */
+/** The devices of a store as a whole: generations, appends, deletes, what a reopening finds. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../../src/runtime/config/index.js';
@@ -7,8 +7,8 @@ import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js'
 import { codeOfFailure } from '../../fixtures/failures.js';
 import { append, disk, FolderLocks, openSet, readBack } from './device-fixture.js';
 
-const nameOf = (session: number, counter: number, stripe = 0, number = 0) => ({
-  blob: session * 2 ** 32 + counter,
+const nameOf = (generation: number, counter: number, stripe = 0, number = 0) => ({
+  blob: generation * 2 ** 32 + counter,
   stripe,
   number,
 });
@@ -25,15 +25,15 @@ test('a store that writes no blob starts no thread and changes no folder', async
 test('what was appended is read back, also after a reopening', async () => {
   const fs = disk();
   const opened = await openSet(fs);
-  const { session } = await opened.set.startSession(0);
-  assert.is(session, 1);
+  const { generation } = await opened.set.startGeneration(0);
+  assert.is(generation, 1);
   const sizes = [1, 4_095, 4_096, 4_097, 65_536, 65_537, 150_000];
   for (const [i, bytes] of sizes.entries()) {
-    assert.is(await append(opened.set, i % 2, nameOf(session, i), bytes), null);
+    assert.is(await append(opened.set, i % 2, nameOf(generation, i), bytes), null);
   }
   const check = (set: typeof opened.set): void => {
     for (const [i, bytes] of sizes.entries()) {
-      assert.is(readBack(fs, set, nameOf(session, i), bytes), 'right');
+      assert.is(readBack(fs, set, nameOf(generation, i), bytes), 'right');
     }
   };
   check(opened.set);
@@ -41,7 +41,7 @@ test('what was appended is read back, also after a reopening', async () => {
   const again = await openSet(fs);
   check(again.set);
   for (const { freeBytes } of again.set.devices) assert.ok(freeBytes > 0, 'room is known at once');
-  assert.is((await again.set.startSession(0)).session, 2);
+  assert.is((await again.set.startGeneration(0)).generation, 2);
   await again.set.close();
 });
 
@@ -55,7 +55,7 @@ function copyFile(fs: MemoryFileSystem, from: string, to: string): void {
 test('a session has a higher number than any table, device, state or fragment knows', async () => {
   const fs = disk();
   const first = await openSet(fs);
-  const both = await Promise.all([first.set.startSession(0), first.set.startSession(0)]);
+  const both = await Promise.all([first.set.startGeneration(0), first.set.startGeneration(0)]);
   assert.is(both[0], both[1], 'one session for an open');
   assert.is(await append(first.set, 0, nameOf(8, 1), 100), null);
   await first.set.close();
@@ -67,8 +67,8 @@ test('a session has a higher number than any table, device, state or fragment kn
   ] as const) {
     change();
     const { set } = await openSet(fs);
-    const { session, nonce } = await set.startSession(known);
-    assert.is(session, expected);
+    const { generation, nonce } = await set.startGeneration(known);
+    assert.is(generation, expected);
     assert.is(nonce.length, 8);
     await set.close();
   }
@@ -76,7 +76,7 @@ test('a session has a higher number than any table, device, state or fragment kn
 
 test('a blob is forgotten with all its fragments, and blobs are listed once', async () => {
   const { set } = await openSet(disk());
-  const { session } = await set.startSession(0);
+  const { generation } = await set.startGeneration(0);
   for (const counter of [1, 2]) {
     for (const [stripe, number] of [
       [0, 0],
@@ -84,7 +84,7 @@ test('a blob is forgotten with all its fragments, and blobs are listed once', as
       [1, 0],
       [1, 1],
     ] as const) {
-      assert.is(await append(set, number, nameOf(session, counter, stripe, number), 500), null);
+      assert.is(await append(set, number, nameOf(generation, counter, stripe, number), 500), null);
     }
   }
   const blobs = (): number[] => {
@@ -93,7 +93,7 @@ test('a blob is forgotten with all its fragments, and blobs are listed once', as
     return [...found].sort();
   };
   assert.equal(blobs(), [1, 2]);
-  set.forgetBlob(nameOf(session, 1).blob, 2, 2);
+  set.forgetBlob(nameOf(generation, 1).blob, 2, 2);
   assert.equal(blobs(), [2]);
   const seen: string[] = [];
   for (let cursor: number | null = 0; cursor !== null; ) {
@@ -109,7 +109,7 @@ test('a blob is forgotten with all its fragments, and blobs are listed once', as
 async function closedStore(): Promise<MemoryFileSystem> {
   const fs = disk();
   const { set } = await openSet(fs);
-  await set.startSession(0);
+  await set.startGeneration(0);
   for (const device of [0, 1]) assert.is(await append(set, device, nameOf(1, device), 500), null);
   await set.close();
   return fs;
@@ -169,7 +169,7 @@ test('a device restored from an older copy is rebuilt', async () => {
   const fs = await closedStore();
   const older = fs.clone();
   const { set } = await openSet(fs);
-  await set.startSession(0);
+  await set.startGeneration(0);
   await set.close();
   for (const name of ['device', 'volumes/00000001.volume']) {
     fs.restoreStale(`/dev/a/${name}`, older);
@@ -183,7 +183,7 @@ test('devices of others, doubled ones, and folders with other things are refused
   assert.is(await codeOfFailure(openSet(fs, { nodeId: other })), 'THEMIS_FOLDER_FOREIGN');
   const alien = disk();
   const { set } = await openSet(alien, { clusterId: other });
-  await set.startSession(0);
+  await set.startGeneration(0);
   await set.close();
   alien.unlink('/data/devices');
   assert.is(await codeOfFailure(openSet(alien)), 'THEMIS_FOLDER_FOREIGN');
@@ -257,13 +257,13 @@ test('a session makes no device of a folder that another engine has', async () =
   const locks = new FolderLocks();
   locks.elsewhere.add('/dev/b');
   const { set } = await openSet(fs, { lockFolder: locks.lock });
-  const { session } = await set.startSession(0);
+  const { generation } = await set.startGeneration(0);
   const [first, second] = set.devices;
   assert.equal([first?.state, second?.state], ['healthy', 'failed']);
   assert.match(second?.why ?? '', 'The device /dev/b is in use');
   assert.equal(fs.list('/dev/b'), []);
-  assert.is(await append(set, 1, nameOf(session, 1), 100), 'THEMIS_DEVICE_FAILED');
-  assert.is(await append(set, 0, nameOf(session, 1), 100), null);
+  assert.is(await append(set, 1, nameOf(generation, 1), 100), 'THEMIS_DEVICE_FAILED');
+  assert.is(await append(set, 0, nameOf(generation, 1), 100), null);
   await set.close();
 });
 

@@ -17,22 +17,22 @@ const row = fc.record({
   number: fc.nat(2 ** 24),
   role: fc.constantFrom('active' as const, 'spare' as const, 'replaced' as const),
   isRebuilding: fc.boolean(),
-  session: fc.maxSafeNat(),
+  generation: fc.maxSafeNat(),
   deviceId: fc.uint8Array({ minLength: 16, maxLength: 16 }),
   path: fc.string({ unit: 'grapheme', maxLength: 300 }).map((name) => `/${name}`),
 });
 const tables = fc
   .record({
-    session: fc.maxSafeNat(),
+    generation: fc.maxSafeNat(),
     nextNumber: fc.nat(2 ** 24),
     redundancy: fc.string(),
     rows: fc.array(row),
   })
-  .map(({ session, nextNumber, redundancy, rows }): DeviceTable => {
+  .map(({ generation, nextNumber, redundancy, rows }): DeviceTable => {
     return {
       clusterId,
       nodeId,
-      session,
+      generation,
       nextNumber,
       redundancy,
       rows: rows.map((one) => ({ ...one })),
@@ -55,7 +55,7 @@ test('devices inside the data folder are found where that is now, others where t
   const row = {
     role: 'active' as const,
     isRebuilding: false,
-    session: 1,
+    generation: 1,
     deviceId: new Uint8Array(16),
   };
   const paths = ['/data/device-0', '/data/a/b', '/database', '/mnt/data/x'];
@@ -63,7 +63,7 @@ test('devices inside the data folder are found where that is now, others where t
   writeTable(fs, '/data', kernel, {
     clusterId,
     nodeId,
-    session: 1,
+    generation: 1,
     nextNumber: 4,
     redundancy: '',
     rows,
@@ -79,12 +79,12 @@ test('devices inside the data folder are found where that is now, others where t
 });
 
 test('the first release reads rebuilding where this one writes it', () => {
-  const row = { role: 'active' as const, isRebuilding: true, session: 1, path: '/mnt/a' };
+  const row = { role: 'active' as const, isRebuilding: true, generation: 1, path: '/mnt/a' };
   const rows = [{ ...row, number: 0, deviceId: new Uint8Array(16) }];
   const copy = encodeTable(kernel, {
     clusterId,
     nodeId,
-    session: 1,
+    generation: 1,
     nextNumber: 1,
     redundancy: '',
     rows,
@@ -97,14 +97,14 @@ test('one bit flipped in any sector is repaired; other lengths are damage', () =
     number,
     role: 'active' as const,
     isRebuilding: false,
-    session: 3,
+    generation: 3,
     deviceId: new Uint8Array(16).fill(number),
     path: `/devices/${'x'.repeat(number)}`,
   }));
   const table: DeviceTable = {
     clusterId,
     nodeId,
-    session: 3,
+    generation: 3,
     nextNumber: 100,
     redundancy: '',
     rows,
@@ -130,7 +130,7 @@ test('a later version is refused', () => {
   const table: DeviceTable = {
     clusterId,
     nodeId,
-    session: 1,
+    generation: 1,
     nextNumber: 1,
     redundancy: '',
     rows: [],

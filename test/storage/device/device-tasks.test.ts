@@ -16,7 +16,7 @@ import {
 } from './device-fixture.js';
 
 const deviceId = new Uint8Array(16).fill(3);
-const identity = { clusterId, nodeId, deviceId, session: 1, createdMs: 5, number: 0 };
+const identity = { clusterId, nodeId, deviceId, generation: 1, createdMs: 5, number: 0 };
 const name = { blob: 2 ** 32 + 1, stripe: 0, number: 0 };
 
 type Run = <T extends keyof DeviceTasks>(
@@ -55,7 +55,7 @@ async function life(run: Run): Promise<unknown[]> {
     (await run('cut-volume', { volume: 1, end: 4_096 })).hasRoom,
     (await run('free-volume', { volume: 1 })).hasRoom,
     await listed(),
-    await run('write-identity', { identity: { ...identity, session: 2 } }),
+    await run('write-identity', { identity: { ...identity, generation: 2 } }),
   );
   const { found, room } = await run('probe', {});
   results.push(found, room?.hasRoom);

@@ -20,7 +20,7 @@ const bytes = 28_000;
 
 async function running(fs: FileSystem): Promise<Opened> {
   const opened = await openSet(fs);
-  await opened.set.startSession(0);
+  await opened.set.startGeneration(0);
   for (const device of [0, 1]) await append(opened.set, device, nameOf(device), bytes);
   return opened;
 }
@@ -66,7 +66,7 @@ test('an empty folder in its place is a drive that is not mounted, and stays emp
   assert.match(opened.set.devices[0]?.why ?? '', 'its folder is empty; mount its drive');
   await opened.set.close();
   const again = await openSet(fs);
-  await again.set.startSession(0);
+  await again.set.startGeneration(0);
   await again.set.probe();
   assert.equal(states(again), ['0 failed', '1 healthy']);
   assert.equal(fs.list('/dev/a'), []);
@@ -119,12 +119,12 @@ test('a device that was missing at the open, and comes back, is taken in', async
   fs.rename('/dev/a', '/away');
   const opened = await openSet(fs);
   assert.equal(states(opened), ['0 failed', '1 healthy']);
-  const { session } = await opened.set.startSession(0);
+  const { generation } = await opened.set.startGeneration(0);
   fs.rename('/away', '/dev/a');
   await opened.set.probe();
   assert.equal(states(opened), ['0 rebuilding', '1 healthy']);
   assert.is(readBack(fs, opened.set, nameOf(0), bytes), 'right');
-  const name = { blob: session * 2 ** 32, stripe: 0, number: 1 };
+  const name = { blob: generation * 2 ** 32, stripe: 0, number: 1 };
   assert.is(await append(opened.set, 0, name, bytes), null);
   await opened.set.close();
 });
@@ -189,7 +189,7 @@ test('a device that comes back is locked anew: its folder may be another', async
       return locks.lock(path);
     },
   });
-  await opened.set.startSession(0);
+  await opened.set.startGeneration(0);
   assert.is(taken, 1);
   fs.rename('/dev/a', '/away');
   await opened.set.probe();
@@ -219,7 +219,7 @@ test('an empty folder that another engine has does not become a device', async (
   const fs = disk();
   const locks = new FolderLocks();
   const opened = await openSet(fs, { lockFolder: locks.lock });
-  await opened.set.startSession(0);
+  await opened.set.startGeneration(0);
   fs.removeTree('/dev/a');
   fs.makeDirectory('/dev/a');
   locks.elsewhere.add('/dev/a');
@@ -251,7 +251,7 @@ test('one look at a time; closing waits for it, and nothing is changed by then',
     },
   };
   const { set } = await openSet(fs, { threads: held, paths: ['/dev/a'] });
-  await set.startSession(0);
+  await set.startGeneration(0);
   fs.removeTree('/dev/a');
   isHeld = true;
   probes = 0;
@@ -275,7 +275,7 @@ test('a look that fails is a fault of its device, and the others are looked at',
   const opened = await openSet(fs, {
     lockFolder: (path) => (fails ? Promise.reject(new RangeError('a defect')) : locks.lock(path)),
   });
-  await opened.set.startSession(0);
+  await opened.set.startGeneration(0);
   fs.rename('/dev/a', '/away');
   await opened.set.probe();
   fs.rename('/away', '/dev/a');

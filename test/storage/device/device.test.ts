@@ -32,7 +32,7 @@ for (const { error, told, state, later } of table) {
     const fs = disk();
     const faulty = new FaultyFileSystem(fs);
     const { set } = await openSet(faulty);
-    await set.startSession(0);
+    await set.startGeneration(0);
     assert.is(await append(set, 0, nameOf(1), bytes), null);
     faulty.inject({ operation: 'write', path: '/dev/a/', error });
     assert.is(await append(set, 0, nameOf(2), bytes), told);
@@ -50,7 +50,7 @@ test('a sync that failed is not tried again: its volume is left, the device fail
   const fs = disk();
   const faulty = new FaultyFileSystem(fs);
   const { set } = await openSet(withoutDirect(faulty));
-  await set.startSession(0);
+  await set.startGeneration(0);
   assert.is(await append(set, 0, nameOf(1), bytes), null);
   faulty.inject({ operation: 'sync', path: '/dev/a/', error: 'EIO' });
   const syncs = (): number =>
@@ -73,7 +73,7 @@ test('a full device takes writes again when something was freed', async () => {
   const fs = disk();
   const faulty = new FaultyFileSystem(fs);
   const { set } = await openSet(faulty);
-  await set.startSession(0);
+  await set.startGeneration(0);
   for (let i = 0; i < 8; i++) await append(set, 0, nameOf(i), bytes);
   faulty.inject({ operation: 'write', path: '/dev/a/', error: 'ENOSPC' });
   assert.is(await append(set, 0, nameOf(9), bytes), 'THEMIS_DEVICE_FULL');
@@ -89,7 +89,7 @@ test('a full device takes writes again when the file system has room', async () 
   const fs = disk();
   const faulty = new FaultyFileSystem(fs);
   const { set } = await openSet(faulty);
-  await set.startSession(0);
+  await set.startGeneration(0);
   faulty.inject({ operation: 'write', path: '/dev/a/', error: 'ENOSPC' });
   assert.is(await append(set, 0, nameOf(1), bytes), 'THEMIS_DEVICE_FULL');
   await set.probe();
@@ -102,7 +102,7 @@ test('on a disk that is full, deletes make room for what comes next', async () =
   // Three volumes and the small files; the other device has none yet.
   const fs = disk(3 * volumeBytes + 150_000);
   const { set } = await openSet(fs);
-  await set.startSession(0);
+  await set.startGeneration(0);
   let written = 0;
   while ((await append(set, 0, nameOf(written), bytes)) === null) written++;
   assert.is(written, 3 * 7);
@@ -121,7 +121,7 @@ test('a device that is full of half-dead volumes helps itself', async () => {
   // Of so many volumes, the room of one is kept free.
   const fs = disk(24 * volumeBytes);
   const { set } = await openSet(fs);
-  await set.startSession(0);
+  await set.startGeneration(0);
   let written = 0;
   while ((await append(set, 0, nameOf(written), bytes)) === null) written++;
   assert.ok(written >= 21 * 7, `${written} fragments`);
@@ -140,7 +140,7 @@ test('a device that is full of half-dead volumes helps itself', async () => {
 test('a device gives back all that is dead when another filled their disk', async () => {
   const fs = disk(24 * volumeBytes);
   const { set } = await openSet(fs);
-  await set.startSession(0);
+  await set.startGeneration(0);
   const others = 10 * 7;
   for (let i = 0; i < others; i++) assert.is(await append(set, 1, nameOf(i), bytes), null);
   for (let i = 0; i < others; i++) if (i % 7 < 2) set.forgetBlob(nameOf(i).blob, 1, 6);
@@ -162,7 +162,7 @@ test('a copy that found no room is tried again when there is more', async () => 
   filler.close();
   const faulty = new FaultyFileSystem(fs);
   const { set } = await openSet(faulty);
-  await set.startSession(0);
+  await set.startGeneration(0);
   let written = 0;
   while ((await append(set, 0, nameOf(written), bytes)) === null) written++;
   await set.probe();
@@ -182,7 +182,7 @@ test('a copy that found no room is tried again when there is more', async () => 
 async function closed(change: (fs: MemoryFileSystem, index: string) => void) {
   const fs = disk();
   const { set } = await openSet(fs);
-  await set.startSession(0);
+  await set.startGeneration(0);
   for (const counter of [1, 2]) await append(set, 0, nameOf(counter), bytes);
   await set.close();
   change(fs, volumePath('/dev/a', 1).replace('.volume', '.index'));
@@ -196,7 +196,7 @@ test('a volume that was closed is appended to again; one without an index is not
     [(fs: MemoryFileSystem, index: string) => fs.flipBit(index, 5_000 - 904, 1), false],
   ] as const) {
     const { fs, set } = await closed(change);
-    await set.startSession(0);
+    await set.startGeneration(0);
     assert.is(await append(set, 0, nameOf(3), bytes), null);
     await set.idle();
     for (const counter of [1, 2, 3]) assert.is(readBack(fs, set, nameOf(counter), bytes), 'right');
@@ -208,7 +208,7 @@ test('a volume that was closed is appended to again; one without an index is not
 
 test('what waits when it is closed is refused, what is in flight ends', async () => {
   const { set } = await openSet(disk());
-  await set.startSession(0);
+  await set.startGeneration(0);
   const first = append(set, 0, nameOf(1), bytes);
   const closing = set.close();
   assert.is(await first, 'THEMIS_CLOSED');

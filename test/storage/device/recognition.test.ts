@@ -15,7 +15,7 @@ const identity = {
   clusterId,
   nodeId,
   deviceId: new Uint8Array(16).fill(3),
-  session: 1,
+  generation: 1,
   createdMs: 5,
   number: 0,
 };

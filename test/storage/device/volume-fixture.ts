@@ -19,7 +19,7 @@ export const indexPath = (number: number): string =>
 
 export function makeDevice(): MemoryFileSystem {
   const fs = new MemoryFileSystem();
-  const identity = { clusterId, nodeId, deviceId, session: 1, createdMs: 5, number: 0 };
+  const identity = { clusterId, nodeId, deviceId, generation: 1, createdMs: 5, number: 0 };
   initializeFolder(fs, '/d', kernel, identity);
   return fs;
 }

@@ -2,7 +2,7 @@
 import { assert, viewOf } from '../../../src/runtime/base/index.js';
 import type { FileSystem } from '../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import type { BatchPlace, BatchSealer } from '../../../src/storage/wal/batch.js';
+import type { BatchLinkage, BatchSealer } from '../../../src/storage/wal/batch.js';
 import { StreamIndexes } from '../../../src/storage/wal/batch.js';
 import {
   LogWriter,
@@ -150,7 +150,7 @@ export function assertContents(records: readonly NamedRecord[]): void {
 export function sealBatch(
   sealer: BatchSealer,
   records: Uint8Array,
-  place: BatchPlace,
+  place: BatchLinkage,
   streams = new StreamIndexes(new Map(), new Map()),
 ): number {
   sealer.begin(place);

@@ -8,7 +8,7 @@ import {
   prepareFile,
 } from '../../../src/storage/wal/preparation.js';
 import { logControlWords, logPhases, logWords } from '../../../src/storage/wal/ring.js';
-import { SpareMaker } from '../../../src/storage/wal/spare-maker.js';
+import { SegmentPreallocator } from '../../../src/storage/wal/segment-preallocator.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import { dir, folder } from './log-fixture.js';
 
@@ -28,7 +28,11 @@ test('the spare that is asked for is zero and durable under its name', () => {
   const fs = folder();
   prepareFile(fs, { preparation: spare, control: running, isPaced: false });
   const state = fs.crash('drop-unsynced');
-  const maker = new SpareMaker({ fileSystem: state, directory: dir, segmentBytes: 2 * MiB });
+  const maker = new SegmentPreallocator({
+    fileSystem: state,
+    directory: dir,
+    segmentBytes: 2 * MiB,
+  });
   assert.equal(maker.numbers('zero'), [4]);
   const bytes = state.bytesOf(maker.path(4, 'zero'));
   assert.ok(bytes.length === 2 * MiB && bytes.every((byte) => byte === 0));
@@ -57,7 +61,11 @@ test('a spare is filled with rests between the pieces, which a log in a hurry en
       Atomics.wait = wait;
     }
     assert.equal([...seen], rests);
-    const maker = new SpareMaker({ fileSystem: fs, directory: dir, segmentBytes: 2 * MiB });
+    const maker = new SegmentPreallocator({
+      fileSystem: fs,
+      directory: dir,
+      segmentBytes: 2 * MiB,
+    });
     assert.is(fs.stat(maker.path(4, 'zero'))?.bytes, 2 * MiB);
   }
 });

@@ -81,7 +81,7 @@ test('a signal ends a backup at whichever read gets no answer, and frees its fol
       return work.then(() => new Promise(() => undefined));
     };
     const silent: CopiedStore = {
-      leases: store.leases,
+      pins: store.pins,
       acquireSnapshot: () => store.acquireSnapshot(),
       releaseSnapshot: (version) => store.releaseSnapshot(version),
       get: (key, snapshot) => late(store.get(key, snapshot)),

@@ -4,12 +4,12 @@ import {
   beginMove,
   type ClusterChange,
   type ClusterDirectory,
-  type FenceRequest,
   foundingTopology,
   type Introduction,
   inState,
   isTakingPart,
   type JoinRequest,
+  type NodeFenceRequest,
   type NodeMembership,
   type NodeRecord,
   newShard,
@@ -89,7 +89,7 @@ export class DirectoryLeader {
     return { ...this.#node.record.membership, phase: 'joining', self };
   }
 
-  change(change: Exclude<ClusterChange, FenceRequest>): Promise<void> {
+  change(change: Exclude<ClusterChange, NodeFenceRequest>): Promise<void> {
     return this.write((known) => {
       if (change.kind === 'split') this.#checkReleases(known);
       return changeOf(known, change);
@@ -217,7 +217,10 @@ function addressesOf(nodes: readonly NodeRecord[]): string[] {
   return nodes.map(({ address }) => address);
 }
 
-function changeOf(known: Topology, change: Exclude<ClusterChange, FenceRequest>): TopologyUpdate {
+function changeOf(
+  known: Topology,
+  change: Exclude<ClusterChange, NodeFenceRequest>,
+): TopologyUpdate {
   const { nodes, shards } = known;
   if (change.kind === 'split') {
     const shard = newShard(known);

@@ -1,8 +1,8 @@
 /** A node's part in failover: it reports its vitals, watches its disk, and fences other nodes. */
 
 import type {
-  FenceRequest,
   Introduction,
+  NodeFenceRequest,
   NodeRecord,
   NodeStart,
   NodeVitals,
@@ -132,7 +132,7 @@ export class Failover {
    * Resolves when the fence is committed, and stored by the nodes that answer. Throws
    * THEMIS_FENCE_REFUSED, THEMIS_CONFIG_INVALID, THEMIS_NOT_LEADER and THEMIS_UNAVAILABLE.
    */
-  async fence(request: FenceRequest): Promise<void> {
+  async fence(request: NodeFenceRequest): Promise<void> {
     const { record } = this.#node;
     const { node, isDryRun } = request;
     const before = await this.#directory.read();

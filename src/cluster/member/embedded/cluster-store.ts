@@ -7,12 +7,12 @@ import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtim
 import type { CallMeter, Measurements, SloQuestion } from '../../../runtime/slo/index.js';
 import type { Scrape } from '../../../runtime/telemetry/index.js';
 import {
-  type ArchiveSlot,
+  type ArchiveBinding,
   caveatsOf,
   type Health,
   judge,
   type RecoveryReport,
-  type SnapshotLeases,
+  type SnapshotPins,
   type StoreStatus,
 } from '../../../store/contract/index.js';
 import { type Backend, inWords, type Metrics } from '../../../store/core/index.js';
@@ -30,11 +30,11 @@ export interface ClusterStoreDeps {
   readonly clusterId: string;
   /** Constant: only clusters of separate processes split shards. */
   readonly slots: SlotMap;
-  readonly leases: SnapshotLeases;
+  readonly pins: SnapshotPins;
   readonly sagaMeter: SagaMeter;
   readonly conflicted: () => void;
   readonly metrics: Metrics;
-  readonly archive: ArchiveSlot;
+  readonly archive: ArchiveBinding;
   readonly recovery: RecoveryReport;
   readonly findings: readonly StartFinding[];
   /** Closes the nodes and their shared resources. */
@@ -43,11 +43,11 @@ export interface ClusterStoreDeps {
 
 export class ClusterStore extends RoutedStore {
   readonly cluster: Cluster;
-  readonly archive: ArchiveSlot;
+  readonly archive: ArchiveBinding;
   readonly #deps: ClusterStoreDeps;
 
   constructor(deps: ClusterStoreDeps) {
-    const { cluster, backend, slots, leases, sagaMeter, conflicted } = deps;
+    const { cluster, backend, slots, pins, sagaMeter, conflicted } = deps;
     super({
       form: 'embedded',
       kernel: backend.kernel.kernel,
@@ -57,7 +57,7 @@ export class ClusterStore extends RoutedStore {
       services: (shard) => cluster.servicesOf(shard),
       source: { slots, refresh: async () => undefined },
       clusterId: deps.clusterId,
-      leases,
+      pins,
       sagaMeter,
       conflicted,
       inlineBytesMax: deps.options.inlineBytesMax,
@@ -92,7 +92,7 @@ export class ClusterStore extends RoutedStore {
       ringBytes: options.ringBytes,
       // A snapshot over several shards counts at each of them, so a sum would be too high.
       liveSnapshots: Math.max(0, ...leaders.map(({ liveSnapshots }) => liveSnapshots)),
-      oldestSnapshot: this.leases.oldest,
+      oldestSnapshot: this.pins.oldest,
       snapshotIndex: Math.min(...leaders.map(({ checkpoint }) => checkpoint.index), Infinity),
       stateRebuilds: 0,
       recovery,

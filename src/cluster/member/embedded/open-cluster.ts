@@ -15,7 +15,7 @@ import {
   type Timers,
 } from '../../../runtime/io/index.js';
 import { identityBytes } from '../../../storage/wal/index.js';
-import { ArchiveSlot, createLeases, type RecoveryReport } from '../../../store/contract/index.js';
+import { ArchiveBinding, createPins, type RecoveryReport } from '../../../store/contract/index.js';
 import {
   type Backend,
   type ClusterBackends,
@@ -82,11 +82,11 @@ async function openAll(
   const deps = { options, backend, machine, network, telemetry, cluster, manifest, findings };
   const start = new ClusterStart(deps);
   await start.run();
-  const leases = createLeases(backend, options, telemetry.metrics);
+  const pins = createPins(backend, options, telemetry.metrics);
   let store: ClusterStore | null = null;
   const nodes = () => cluster.nodes.filter((node) => node !== null);
   const health = () => store?.health() ?? null;
-  const archive = new ArchiveSlot(backend.events);
+  const archive = new ArchiveBinding(backend.events);
   const metrics = observeNodes({
     node: 0,
     nodes,
@@ -95,7 +95,7 @@ async function openAll(
     backend,
     options,
     telemetry,
-    leases,
+    pins,
   });
   metrics.monitor.start();
   undo.add(() => metrics.close());
@@ -110,7 +110,7 @@ async function openAll(
     cluster,
     clusterId: manifest.clusterId,
     slots: SlotMap.initial(cluster.numbers.slice(1)),
-    leases,
+    pins,
     sagaMeter,
     conflicted: transactions.percolator.conflicted,
     metrics,

@@ -253,7 +253,7 @@ export class NodeObserver {
       groups: this.#replicaReports(groups),
       outgoing: this.#replicaReports(engine?.openGroups().filter((one) => !isPlaced(one)) ?? []),
       shards: engine?.valueReports ?? [],
-      oldestSnapshot: engine?.leases.oldest ?? null,
+      oldestSnapshot: engine?.pins.oldest ?? null,
       notStoring: engine?.node.replicaNode?.fitness.finding(clock.monotonicMs()) ?? undefined,
       isExpired: links.isExpired?.() === true,
       ...(owner === undefined && { hears: numbers.filter((node) => engine?.hears(node)) }),

@@ -40,7 +40,7 @@ export class NodeStore extends RoutedStore {
       hold: heldByServer,
       policy: deps.policy,
       clusterId: membership().clusterId,
-      leases: engine.leases,
+      pins: engine.pins,
       services: (shard) => {
         const { shards, nodes } = membership();
         const record = shards.find((one) => one.shard === groupOf(shard));

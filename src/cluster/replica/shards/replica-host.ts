@@ -15,9 +15,9 @@ import {
   type Membership,
   type PaxosGroup,
   type RecoveredGroup,
-  SessionTable,
   type SnapshotPart,
   type SnapshotProgress,
+  WriteSessionTable,
 } from '../../../protocols/consensus/index.js';
 import {
   assert,
@@ -80,7 +80,7 @@ export class ReplicaHost implements GroupListener {
   /** The last commit that the driver has delivered. */
   #committedIndex = 0;
   /** The sessions of all entries up to `#committedIndex`, at least. */
-  #sessions = new SessionTable();
+  #sessions = new WriteSessionTable();
   #isClosed = false;
 
   constructor(options: ReplicaHostOptions, prepared: PreparedReplica | null) {
@@ -183,7 +183,7 @@ export class ReplicaHost implements GroupListener {
   ): Promise<() => void> {
     this.#node = node;
     this.#committedIndex = recovered.baseIndex;
-    this.#sessions = SessionTable.decode(recovered.sessions, this.#kernel);
+    this.#sessions = WriteSessionTable.decode(recovered.sessions, this.#kernel);
     const isEmpty = !hasEntries(recovered) && records.length === 0 && this.appliedIndex === 0;
     if (isEmpty && !isIn(recovered.membership, node.self)) this.#dormancy = 'dormant';
     await this.#changes.take(async () => {
@@ -306,7 +306,7 @@ export class ReplicaHost implements GroupListener {
     const records = [firstRecord(emptied)];
     this.node.addGroup({ group: this.group, recovered: emptied, listener: this, records });
     this.#committedIndex = 0;
-    this.#sessions = new SessionTable();
+    this.#sessions = new WriteSessionTable();
     await this.node.whenJournalled(this.group);
     await this.#closeReplica();
     const why = 'The replica moved to another node.';
@@ -401,7 +401,8 @@ export class ReplicaHost implements GroupListener {
     if (this.#failure.areSnapshotsWrong) throw wrongSnapshotsFirst();
     this.node.stateUsable(this.group, false);
     // A log that extends past the snapshot has newer sessions.
-    if (index > this.#committedIndex) this.#sessions = SessionTable.decode(sessions, this.#kernel);
+    if (index > this.#committedIndex)
+      this.#sessions = WriteSessionTable.decode(sessions, this.#kernel);
     const replica = await this.#reopen(index);
     if (!this.#isClosed && this.node.isRunning) {
       const event = { type: 'snapshotInstalled', index, ...rest } as const;

@@ -39,18 +39,18 @@ import {
   type PendingVersion,
   type RangeRequest,
   type ReadPoint,
-  type RepairPlace,
+  type RepairPosition,
   type RepairStep,
   type RepairStepReport,
   type ReplicaPromise,
   type ScanPoint,
-  type SessionPlace,
   type SessionWrite,
   type ShardService,
   type SlotMoves,
   type StoreSpace,
   type ValueService,
   type ValueStat,
+  type WriteSessionPosition,
 } from '../../../store/contract/index.js';
 import { recordedClear, type Store } from '../../../store/core/index.js';
 import { ReplicaCommits } from './replica-commits.js';
@@ -94,7 +94,7 @@ export class ReplicaService implements ShardService {
     return this.#host.isServing ? (this.#host.replica?.store.committedIndex ?? null) : null;
   }
 
-  attachSession(client: number | null): Promise<SessionPlace> {
+  attachSession(client: number | null): Promise<WriteSessionPosition> {
     return this.#atLeader((replica) => replica.attachSession(client));
   }
 
@@ -266,7 +266,7 @@ export class ReplicaService implements ShardService {
     });
   }
 
-  repairValues(step: RepairStep, at: RepairPlace): Promise<RepairStepReport> {
+  repairValues(step: RepairStep, at: RepairPosition): Promise<RepairStepReport> {
     return this.#atLeader(async (replica) => {
       return replica.valueRepair?.step(step, at) ?? nothingRepaired;
     });

@@ -8,7 +8,7 @@ import {
   type EntryDraft,
   entryKinds,
   type GroupRole,
-  type SessionTable,
+  type WriteSessionTable,
 } from '../../../protocols/consensus/index.js';
 import type { SlotMap } from '../../../protocols/metadata/index.js';
 import {
@@ -37,13 +37,13 @@ import {
 } from '../../../storage/state/index.js';
 import { spaceLevels } from '../../../storage/wal/index.js';
 import {
-  ArchiveSlot,
+  ArchiveBinding,
   notLeader,
-  type SessionPlace,
   type SessionWrite,
-  SnapshotLeases,
+  SnapshotPins,
   ValueWriter,
   type WriteOperation,
+  type WriteSessionPosition,
 } from '../../../store/contract/index.js';
 import {
   type AuditPace,
@@ -103,7 +103,7 @@ export interface ShardReplicaDeps extends HostedDeps {
   /** See StateAuditDeps. */
   readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
   /** The session table as of the group's committed entries. */
-  readonly sessions: SessionTable;
+  readonly sessions: WriteSessionTable;
   readonly checkpoint: (replica: ShardReplica) => Checkpoint;
   /** Called when the replica begins to serve. */
   readonly serves: () => void;
@@ -225,7 +225,7 @@ export class ShardReplica {
       reader,
       state: client,
       liveSnapshots,
-      leases: new SnapshotLeases({ ...backend, secondsMax: 0 }),
+      pins: new SnapshotPins({ ...backend, secondsMax: 0 }),
       committer,
       writer,
       checkpoint,
@@ -239,7 +239,7 @@ export class ShardReplica {
         liveSnapshots,
         checkpoint,
       }),
-      observation: { ...unobserved, archive: new ArchiveSlot(backend.events) },
+      observation: { ...unobserved, archive: new ArchiveBinding(backend.events) },
       measured: null,
       metrics,
       blobs: this.#values,
@@ -354,7 +354,7 @@ export class ShardReplica {
   }
 
   /** See ShardService. */
-  async attachSession(client: number | null): Promise<SessionPlace> {
+  async attachSession(client: number | null): Promise<WriteSessionPosition> {
     const decided = () => this.#committer.whenCommitted(this.log.proposedIndex);
     if (client !== null) return { client, newest: await this.#sessions.attach(client, decided) };
     const opened = await this.#openSession();
@@ -675,10 +675,10 @@ interface Attached {
  */
 export class WriteSessions {
   /** The session table as of the committed entries. */
-  readonly #table: Pick<SessionTable, 'get'>;
+  readonly #table: Pick<WriteSessionTable, 'get'>;
   readonly #attached = new Map<number, Attached>();
 
-  constructor(table: Pick<SessionTable, 'get'>) {
+  constructor(table: Pick<WriteSessionTable, 'get'>) {
     this.#table = table;
   }
 

@@ -39,7 +39,7 @@ import type {
 } from '../../../store/contract/index.js';
 import type { Backend } from '../../../store/core/index.js';
 import { codeOfBegun, codeOfCluster, type Redundancies, redundancyOfKey } from './cluster-code.js';
-import { ClusterPlaces } from './cluster-places.js';
+import { ClusterFragmentHosts } from './cluster-fragment-hosts.js';
 import { countPresent, FragmentSearch } from './fragment-search.js';
 import type { LocalFragments } from './local-fragments.js';
 import { NodesAsDevices } from './nodes-as-devices.js';
@@ -152,7 +152,9 @@ export class ClusterValues implements ValueService {
     return this.#kept.has(value);
   }
 
-  /** True while a client writes the value, or is about to name it: this node keeps its fragments. */
+  /**
+   * True while a client writes the value, or is about to name it: this node keeps its fragments.
+   */
   isNeeded(value: number): boolean {
     return this.isKept(value) || this.#writes.isWriting(value);
   }
@@ -239,12 +241,12 @@ export class ClusterValues implements ValueService {
     }
   }
 
-  places(fence: RepairFence): ClusterPlaces {
+  places(fence: RepairFence): ClusterFragmentHosts {
     const { backend, nodes, zones, options } = this.#deps;
     const { kernel } = backend.kernel;
     const own = { kernel, nodes, zones, search: this.#search, fence, isReadOnly: options.readOnly };
     const wantsParity = options.redundancy?.mode !== 'NONE';
-    return new ClusterPlaces({ ...this.#gathering, ...own, wantsParity });
+    return new ClusterFragmentHosts({ ...this.#gathering, ...own, wantsParity });
   }
 
   /** See FragmentSearch. */

@@ -112,7 +112,7 @@ export class LocalFragments implements FragmentNode {
   async append(name: FragmentName, { memory, offset, bytes }: SealedBytes): Promise<void> {
     const devices = await this.#open();
     this.recent.touch(name.blob);
-    await devices.startSession(0);
+    await devices.startGeneration(0);
     const usable = devices.devices.filter(
       ({ role, isWritable }) => role === 'active' && isWritable,
     );

@@ -26,7 +26,7 @@ export interface GatheringDeps {
   readonly clusterId: Uint8Array;
 }
 
-export interface StripeSlot {
+export interface StripeBuffer {
   readonly manifest: Manifest;
   readonly stripe: number;
   readonly holders: readonly Holder[];
@@ -37,7 +37,7 @@ export interface StripeSlot {
 /** Puts the wanted fragments at their places in the slot. Throws THEMIS_BLOB_LOST. */
 export function gather(
   deps: GatheringDeps,
-  slot: StripeSlot,
+  slot: StripeBuffer,
   wanted: readonly number[],
 ): Promise<void> {
   return new Gathering(deps, slot).run(wanted);
@@ -55,7 +55,7 @@ class Gathering {
   /** Fragments in the slot, and the node that sent each. */
   readonly #fetched = new Map<number, FragmentNode>();
 
-  constructor(deps: GatheringDeps, { manifest, stripe, offset, holders }: StripeSlot) {
+  constructor(deps: GatheringDeps, { manifest, stripe, offset, holders }: StripeBuffer) {
     const { data, parity } = manifest;
     this.#deps = deps;
     this.#manifest = manifest;

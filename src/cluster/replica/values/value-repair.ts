@@ -21,13 +21,13 @@ import {
   nothingRepaired,
   notLeader,
   type RepairFence,
-  type RepairPlace,
+  type RepairPosition,
   type RepairStep,
   type RepairStepReport,
   repairStart,
 } from '../../../store/contract/index.js';
 import type { BlobCatalog } from '../../../store/core/index.js';
-import type { ClusterPlaces } from './cluster-places.js';
+import type { ClusterFragmentHosts } from './cluster-fragment-hosts.js';
 import type { ClusterValues } from './cluster-values.js';
 
 export interface ValueRepairDeps extends Timing {
@@ -44,7 +44,7 @@ export interface ValueRepairDeps extends Timing {
 
 interface RepairTerm {
   readonly repair: ShardRepair;
-  readonly places: ClusterPlaces;
+  readonly places: ClusterFragmentHosts;
   readonly timer: TimerHandle;
   /** `places.membership` at the last poll; null makes the next poll retry. */
   membership: string | null;
@@ -120,7 +120,7 @@ export class ValueRepair {
   }
 
   /** Throws THEMIS_NOT_LEADER and THEMIS_UNAVAILABLE, after which the caller repeats the step. */
-  async step(step: RepairStep, at: RepairPlace): Promise<RepairStepReport> {
+  async step(step: RepairStep, at: RepairPosition): Promise<RepairStepReport> {
     const term = this.#term;
     if (term === null) throw notLeader(null);
     try {
@@ -155,7 +155,7 @@ export class ValueRepair {
   /** Verifies a part of a value, so that a long one shows progress. `next` is null at its end. */
   async #scrub(
     { blob, manifest }: BlobEntry,
-    { after, value, stripes }: RepairPlace,
+    { after, value, stripes }: RepairPosition,
   ): Promise<Pick<RepairStepReport, 'bytes' | 'next'>> {
     const count = stripeCount(decodeManifest(this.#deps.kernel, manifest));
     // The value of the last step may have been deleted.

@@ -3,7 +3,7 @@
  * two connections: heartbeats overtake everything else.
  */
 
-import type { NodePlaces, NodeStart } from '../../../protocols/metadata/index.js';
+import type { NodeAddresses, NodeStart } from '../../../protocols/metadata/index.js';
 import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
@@ -26,7 +26,7 @@ export interface GrpcNetworkOptions {
   readonly client: RpcClient;
   readonly timers: Timers;
   /** Called when this node begins to take part in consensus. */
-  readonly places: () => NodePlaces;
+  readonly places: () => NodeAddresses;
   /**
    * While this node's certificate is expired, all packets are dropped. Otherwise older links could
    * keep it the leader of shards that no client can connect to.
@@ -64,7 +64,7 @@ interface PeerStreams {
 
 class GrpcTransport implements Transport {
   readonly #options: GrpcNetworkOptions;
-  readonly #places: NodePlaces;
+  readonly #places: NodeAddresses;
   readonly #onClose: () => void;
   readonly #unsubscribe: () => void;
   readonly #peers = new Map<number, PeerStreams>();

@@ -23,7 +23,7 @@ import { type Certificates, certifiedPeer, followCertificates, serverTls } from 
 import { statusOf } from '../error-status.js';
 import { BareServerConnection } from './bare-connection.js';
 import { CallRunner, type CallRunnerOptions } from './call-runner.js';
-import { ConnectionPlaces, standingByCall } from './connection-places.js';
+import { ConnectionQuota, standingByCall } from './connection-quota.js';
 import type { GrpcCarrier } from './grpc-carrier.js';
 import { PartialMessages } from './server-call.js';
 import type { ServerConnection, ServerConnectionDeps } from './server-connection.js';
@@ -59,7 +59,7 @@ export class RpcServer {
   readonly #accepted = new Set<AcceptedSocket>();
   /** Sockets in their TLS handshake. */
   readonly #handshakes = new SilentSockets();
-  readonly #places: ConnectionPlaces;
+  readonly #places: ConnectionQuota;
   readonly #looks: TimerHandle;
   readonly #partialMessages = new PartialMessages();
   readonly #unfollow: () => void = () => undefined;
@@ -81,7 +81,7 @@ export class RpcServer {
     const { certificates, timers, serve = serveSockets } = options;
     const { bounds = connectionBoundsOf(Number.POSITIVE_INFINITY), refused } = options;
     this.#options = options;
-    this.#places = new ConnectionPlaces(bounds, () => refused?.());
+    this.#places = new ConnectionQuota(bounds, () => refused?.());
     this.#grpc = grpc;
     this.#runner = new CallRunner(options);
     this.#looks = timers.every(limits.rpcKeepaliveMs / 2, () => {

@@ -36,8 +36,7 @@ import {
 } from '../../../storage/state/index.js';
 import {
   type ChangePage,
-  type ChangePlace,
-  type CutPlace,
+  type FeedPosition,
   type FollowedPage,
   type KeyTotals,
   PageCommands,
@@ -45,6 +44,7 @@ import {
   type ReadPoint,
   type RepairRequest,
   repairSteps,
+  type ShardCut,
   type SlotPage,
   type SpanEdit,
   type WriteOperation,
@@ -322,7 +322,7 @@ export const replicaPromise = fields({ incarnation: varint, ballot: varint });
 export const slotPage = fields<SlotPage>({ upTo: orNull(bytes), entries });
 
 export const cutPlaces = listOf(
-  fields<Omit<CutPlace, 'laterEntries'>>({ shard: varint, version: varint, laterKeys: keys }),
+  fields<Omit<ShardCut, 'laterEntries'>>({ shard: varint, version: varint, laterKeys: keys }),
 );
 
 export const spaceRequest = oneOf(['size', 'compact', 'totals'], 'No call about space.');
@@ -358,7 +358,7 @@ export const followedChanges = answerOf(
   ({ page }) => page.memory.length + pageHeadBytes,
 );
 
-export const changePlace = fields<ChangePlace>({ after: varint, position: varintOrNull });
+export const changePlace = fields<FeedPosition>({ after: varint, position: varintOrNull });
 
 export const spanEdit = fields<SpanEdit>({
   removed: listOf(varint),

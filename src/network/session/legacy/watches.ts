@@ -6,7 +6,7 @@ import {
   type ChangeFeed,
   type ChangeFollower,
   ChangePageBuilder,
-  type ChangePlace,
+  type FeedPosition,
   type FollowedPage,
   type SpanEdit,
   SpanIndex,
@@ -72,7 +72,7 @@ class PollingFollower implements ChangeFollower {
   readonly #spans = new SpanIndex<null>();
   readonly #removals = new Map<number, () => void>();
   /** Null before the first page. */
-  #place: ChangePlace | null = null;
+  #place: FeedPosition | null = null;
   /** The resource of the pending `follow`; closing it ends that call. */
   #waiting: number | null = null;
 

@@ -10,7 +10,7 @@
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import type { ArchivePlace } from '../../../runtime/config/index.js';
+import type { ArchiveLocation } from '../../../runtime/config/index.js';
 import {
   nodeBackgroundFiles,
   type ObjectStore,
@@ -61,7 +61,7 @@ export async function readSecret(keyFile: string | undefined): Promise<Buffer | 
 
 /** Every call rejects when the signal fires, even if the disk or the server hangs. */
 export function accessTo(
-  place: ArchivePlace,
+  place: ArchiveLocation,
   secret: Buffer | null,
   deps: BucketDeps,
 ): ArchiveAccess {

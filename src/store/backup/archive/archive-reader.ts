@@ -1,6 +1,6 @@
 /** An archive as restores and commands read it. */
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { archivePlaceOf } from '../../../runtime/config/index.js';
+import { archiveLocationOf } from '../../../runtime/config/index.js';
 import { nodeTimers, systemRandom } from '../../../runtime/io/index.js';
 import type { KeyRange } from '../../../storage/state/index.js';
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
@@ -19,7 +19,7 @@ export async function openArchive(
   location: string,
   { keyFile, signal = new AbortController().signal }: ArchiveReading = {},
 ): Promise<ArchiveObjects> {
-  const place = archivePlaceOf(location);
+  const place = archiveLocationOf(location);
   const deps = { timers: nodeTimers(), random: systemRandom().stream('archive'), signal };
   const archive = await ArchiveObjects.find(accessTo(place, await readSecret(keyFile), deps));
   if (archive === null) throw noArchive(place.location, 'has no archive');

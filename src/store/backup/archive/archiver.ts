@@ -12,8 +12,8 @@ import {
   ThemisError,
 } from '../../../runtime/base/index.js';
 import {
-  type ArchivePlace,
-  archivePlaceOf,
+  type ArchiveLocation,
+  archiveLocationOf,
   limits,
   type ThemisOptions,
 } from '../../../runtime/config/index.js';
@@ -406,13 +406,13 @@ function isPermanent(error: unknown): boolean {
   return isThemisError(error) && permanentCodes.includes(error.code);
 }
 
-function placeOf(folder: string, options: ArchiveOptions): ArchivePlace | null {
+function placeOf(folder: string, options: ArchiveOptions): ArchiveLocation | null {
   const invalid = (message: string) => new ThemisError('THEMIS_CONFIG_INVALID', message);
   if (options.archive === undefined) {
     if ((options.archiveKeyFile ?? options.archiveRetentionSeconds) === undefined) return null;
     throw invalid('archiveKeyFile or archiveRetentionSeconds is given without archive.');
   }
-  const place = archivePlaceOf(options.archive);
+  const place = archiveLocationOf(options.archive);
   const [own, other] = [`${wholePath(folder)}/`, `${place.location}/`];
   const isNested = [own, `${resolve(folder)}/`].some(
     (one) => one.startsWith(other) || other.startsWith(one),

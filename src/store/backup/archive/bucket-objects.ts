@@ -1,7 +1,7 @@
 /** Objects in an S3 bucket. The signer is loaded with the first request. */
 import { createHash } from 'node:crypto';
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
-import type { BucketPlace } from '../../../runtime/config/index.js';
+import type { BucketLocation } from '../../../runtime/config/index.js';
 import {
   type ObjectStore,
   pause,
@@ -44,11 +44,11 @@ const transient: ReadonlySet<number> = new Set([408, 409, 429, 500, 502, 503, 50
 const transientCode = /<Code>(RequestTimeout|IncompleteBody|SlowDown|\w*Throttl)/;
 
 export class BucketObjects implements ObjectStore {
-  readonly #place: BucketPlace;
+  readonly #place: BucketLocation;
   readonly #deps: BucketDeps;
   readonly #signingKeys = new Map<string, ArrayBuffer>();
 
-  constructor(place: BucketPlace, deps: BucketDeps) {
+  constructor(place: BucketLocation, deps: BucketDeps) {
     this.#place = place;
     this.#deps = deps;
   }

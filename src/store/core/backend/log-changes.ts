@@ -13,11 +13,11 @@ import {
 } from '../../../storage/wal/index.js';
 import { type ChangePage, ChangePageBuilder, changesGone } from '../../contract/index.js';
 import type { LogFiles } from './log-service.js';
-import type { LogPlace } from './state-reader.js';
+import type { LogLocation } from './state-reader.js';
 
 /** Plain data, sent between threads. */
 export interface ChangeQuery {
-  readonly log: LogPlace;
+  readonly log: LogLocation;
   readonly stream: number;
   readonly range: KeyRange;
   /** The page has the changes after this version. */
@@ -86,7 +86,7 @@ function unbrokenSequences(sortedNames: readonly string[]): number[] {
 }
 
 /** A reader that also finds retired segments. */
-export function readerAt(position: number, log: LogPlace, deps: LogFiles): LogReader {
+export function readerAt(position: number, log: LogLocation, deps: LogFiles): LogReader {
   return new LogReader({ ...deps, ...log, readAheadBytes, readsHistory: true }, position);
 }
 

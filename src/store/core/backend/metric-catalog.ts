@@ -24,8 +24,8 @@ import type { ReadCacheMeter } from '../../../storage/state/index.js';
 import {
   type Health,
   type LeaseKind,
-  leaseKinds,
-  type SnapshotLeases,
+  pinKinds,
+  type SnapshotPins,
   verdictCodes,
 } from '../../contract/index.js';
 
@@ -58,7 +58,7 @@ export interface EngineMetrics {
   readonly recoveryRecords: Gauge;
   readonly recoveryCutBytes: Gauge;
   /** Updates the age gauges of open snapshots, iterators and streams. */
-  showLeases(leases: Pick<SnapshotLeases, 'agesMs'>): void;
+  showPins(pins: Pick<SnapshotPins, 'agesMs'>): void;
   readonly showHealth: ShowHealth;
   readonly snapshotsTaken: Counter;
   readonly stateRebuilds: Counter;
@@ -129,7 +129,7 @@ export function defineMetrics(
       'themis_recovery_cut_bytes',
       'Bytes of a torn tail that the last recovery cut and kept aside.',
     ),
-    showLeases: defineLeases(arena),
+    showPins: definePins(arena),
     showHealth: defineHealthGauges(arena),
     snapshotsTaken: counter('themis_snapshot_taken_total', 'Snapshots of the state written.'),
     stateRebuilds: counter(
@@ -195,12 +195,12 @@ function defineOperations(arena: MetricsArena): Record<OperationKind, Counter> {
   };
 }
 
-function defineLeases(arena: MetricsArena): EngineMetrics['showLeases'] {
+function definePins(arena: MetricsArena): EngineMetrics['showPins'] {
   const help = 'Age of the oldest open one of a kind; what was replaced since stays on disk.';
   const define = (kind: LeaseKind) => {
     return [kind, arena.gauge('themis_oldest_snapshot_age_seconds', help, { kind })] as const;
   };
-  const gauges = leaseKinds.map(define);
+  const gauges = pinKinds.map(define);
   return ({ agesMs }) => {
     for (const [kind, gauge] of gauges) gauge.set(agesMs[kind] / 1_000);
   };

@@ -26,7 +26,7 @@ import {
   type MetricsArena,
   type Scrape,
 } from '../../../runtime/telemetry/index.js';
-import type { ArchiveSlot } from '../../contract/index.js';
+import type { ArchiveBinding } from '../../contract/index.js';
 import type { Backend } from './backend.js';
 import type { DelaySample, EventLoopDelay } from './event-loop-delay.js';
 import { nextTick, scrapeOf, scrapeText } from './metric-export.js';
@@ -38,7 +38,7 @@ export interface MetricsOptions {
   /** Called before each scrape: sets the gauges of numbers that are kept elsewhere. */
   readonly sample: () => void;
   /** Its metrics follow those of the arena. */
-  readonly archive?: ArchiveSlot | undefined;
+  readonly archive?: ArchiveBinding | undefined;
   /** Metric families whose set of series changes at run time. */
   readonly families?: () => readonly MetricFamily[];
 }

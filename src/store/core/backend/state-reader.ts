@@ -10,7 +10,7 @@ import { bufferOf } from '../../../runtime/base/index.js';
 import {
   Backlog,
   type BacklogData,
-  type BacklogPlace,
+  type BacklogPosition,
   BlobReference,
   far,
   type HasExpired,
@@ -28,7 +28,7 @@ import type { LogFiles } from './log-service.js';
 import { noSpaceForState } from './state-client.js';
 
 /** The location of a log; plain data. */
-export interface LogPlace {
+export interface LogLocation {
   readonly directory: string;
   readonly segmentBytes: number;
   /** Log position after the last record of the backlog. */
@@ -37,14 +37,14 @@ export interface LogPlace {
 
 /** Keys to find in the part of the log that the state has not applied. */
 export interface LogQuery {
-  readonly log: LogPlace;
+  readonly log: LogLocation;
   readonly backlog: BacklogData;
   readonly keys: readonly Uint8Array[];
 }
 
 interface KeySearch {
   readonly key: Uint8Array;
-  readonly places: Iterator<BacklogPlace>;
+  readonly places: Iterator<BacklogPosition>;
   found: KeyOperation;
 }
 

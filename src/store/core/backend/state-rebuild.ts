@@ -11,7 +11,7 @@ import { firstIndexIn, sequencesOf } from './log-changes.js';
 import { commandStream, stagingBytes } from './log-service.js';
 import { checkStop, findSnapshots, type StoredSnapshot } from './snapshot-tasks.js';
 import { copyingPath } from './state-copy.js';
-import type { LogPlace } from './state-reader.js';
+import type { LogLocation } from './state-reader.js';
 import { prepareState, type StateDeps } from './state-service.js';
 
 /** Plain data, sent between threads. */
@@ -21,7 +21,7 @@ export interface StateRebuild {
   readonly identity: Identity;
   /** Folder of the new state. */
   readonly to: string;
-  readonly log: LogPlace;
+  readonly log: LogLocation;
   /** The message of the error that found the damage. */
   readonly damage: string;
   /** The last record that the damaged state had applied. */
@@ -132,7 +132,7 @@ async function replay(
 }
 
 /** The possible starts of a replay, newest first, back to the first unreadable segment. */
-function logStarts(log: LogPlace, { fileSystem, kernel }: StateDeps): ReplayStart[] {
+function logStarts(log: LogLocation, { fileSystem, kernel }: StateDeps): ReplayStart[] {
   const query = { log, stream: commandStream };
   const deps = { fileSystem, kernel, staging: alignedBytes(stagingBytes) };
   const starts: ReplayStart[] = [];

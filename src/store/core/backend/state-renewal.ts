@@ -18,7 +18,7 @@ import {
 import type { StateRebuildReport } from '../../contract/index.js';
 import type { Backend, RenewedState } from './backend.js';
 import type { ComputeTarget } from './compute-tasks.js';
-import type { LogPlace } from './state-reader.js';
+import type { LogLocation } from './state-reader.js';
 import { stateDirectory } from './state-service.js';
 
 /** Delay before the second attempt; it doubles up to the maximum. */
@@ -35,7 +35,7 @@ export interface StateRenewalDeps {
   /** Releases the log's reserved space. */
   readonly makeRoom: () => Promise<void>;
   /** Locates the log, including all committed records. */
-  readonly findLog: () => Promise<LogPlace>;
+  readonly findLog: () => Promise<LogLocation>;
   /** Called after each rebuild. */
   readonly rebuilt: () => void;
 }

@@ -8,7 +8,7 @@ import { machineMs, type RandomStream, seededRandom } from '../../../runtime/io/
 import { type Clients, clientHosts } from '../rig/clients.js';
 import { firstShards, founders, type OwnCluster } from '../rig/own-cluster.js';
 import type { Site } from '../rig/site.js';
-import type { WorkloadPlace } from '../workloads/workload.js';
+import type { WorkloadContext } from '../workloads/workload.js';
 import type { WorkloadName } from '../workloads/workload-names.js';
 
 export interface ChaosScenario {
@@ -46,7 +46,7 @@ export interface StageDeps {
   readonly site: Site;
   readonly cluster: OwnCluster;
   readonly clients: Clients;
-  readonly place: WorkloadPlace;
+  readonly place: WorkloadContext;
   readonly seed: number;
   readonly roundMs: number;
   readonly spans: FaultSpan[];

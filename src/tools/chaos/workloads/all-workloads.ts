@@ -7,7 +7,7 @@ import { bank, lists, watch } from './lists-and-bank.js';
 import type { WorkloadKeys } from './reads.js';
 import { registers } from './registers.js';
 import { sagas } from './sagas.js';
-import type { Workload, WorkloadPlace } from './workload.js';
+import type { Workload, WorkloadContext } from './workload.js';
 import type { WorkloadName } from './workload-names.js';
 import { writes } from './writes.js';
 
@@ -21,7 +21,7 @@ export const allWorkloads: Readonly<Record<WorkloadName, Workload<unknown>>> = {
   leases,
 };
 
-export interface SharedPlace {
+export interface WorkloadSettings {
   readonly name: string;
   readonly protocol: ProtocolName;
   /** On the machine's monotonic clock. */
@@ -30,7 +30,10 @@ export interface SharedPlace {
 
 const generationMs = 2_000;
 
-export function placeIn(db: Themis, { name, protocol, originMs }: SharedPlace): WorkloadPlace {
+export function placeIn(
+  db: Themis,
+  { name, protocol, originMs }: WorkloadSettings,
+): WorkloadContext {
   const generation = () => Math.floor((machineMs() - originMs) / generationMs);
   const sublevel = db.sublevel(name);
   const transaction: Themis['transaction'] = (callback, options) =>

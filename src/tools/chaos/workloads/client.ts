@@ -8,7 +8,7 @@ import {
   type Timers,
   writeWhole,
 } from '../../../runtime/io/index.js';
-import { allWorkloads, placeIn, type SharedPlace } from './all-workloads.js';
+import { allWorkloads, placeIn, type WorkloadSettings } from './all-workloads.js';
 import { transferAmongAll } from './api-client.js';
 import { watchLists } from './lists-and-bank.js';
 import { registerCounterSaga } from './sagas.js';
@@ -17,12 +17,12 @@ import {
   outcomeOfCall,
   type RecordSource,
   timed,
+  type WorkloadContext,
   type WorkloadLane,
-  type WorkloadPlace,
 } from './workload.js';
 import type { WorkloadName } from './workload-names.js';
 
-export interface ClientJob extends SharedPlace {
+export interface ClientJob extends WorkloadSettings {
   readonly endpoints: string | readonly string[];
   readonly certificates: string | null;
   readonly workloads: readonly WorkloadName[];
@@ -85,14 +85,14 @@ export async function runChaosClient(job: ClientJob, deps: ChaosClientDeps): Pro
 }
 
 class ChaosClient {
-  readonly place: WorkloadPlace;
+  readonly place: WorkloadContext;
   readonly #job: ClientJob;
   readonly #deps: ChaosClientDeps;
   readonly #append: (bytes: Buffer) => void;
   #isWorking = false;
   #reportsLease = false;
 
-  constructor(job: ClientJob, deps: ChaosClientDeps, place: WorkloadPlace) {
+  constructor(job: ClientJob, deps: ChaosClientDeps, place: WorkloadContext) {
     this.#job = job;
     this.#deps = deps;
     this.place = place;

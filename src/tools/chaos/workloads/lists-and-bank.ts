@@ -20,9 +20,9 @@ import {
 import type {
   CallFault,
   Workload,
+  WorkloadContext,
   WorkloadEnding,
   WorkloadLane,
-  WorkloadPlace,
 } from './workload.js';
 
 export interface WatchedCommit {
@@ -82,7 +82,7 @@ export const watch: Workload<WatchedCommit> = {
 
 /** Resolves when the watch has started; `ended` rejects with its failure. */
 export async function watchLists(
-  { db, name }: WorkloadPlace,
+  { db, name }: WorkloadContext,
   since: string | null,
   record: (commit: WatchedCommit) => void,
 ): Promise<{ readonly ended: Promise<void> }> {

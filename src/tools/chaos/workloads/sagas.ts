@@ -7,7 +7,7 @@ import type { Transaction } from '../../../api/database/index.js';
 import type { SagaContext } from '../../../protocols/saga/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import { rangeOf } from '../../checker/index.js';
-import { timed, type Workload, type WorkloadPlace } from './workload.js';
+import { timed, type Workload, type WorkloadContext } from './workload.js';
 
 interface SagaEntry {
   readonly id: string;
@@ -23,7 +23,7 @@ const stepNames = ['reserve', 'charge'];
 const doomedShare = 0.3;
 
 /** Every client registers the saga, so that it can take over the sagas of a killed client. */
-export function registerCounterSaga({ db, name }: WorkloadPlace): void {
+export function registerCounterSaga({ db, name }: WorkloadContext): void {
   const sublevel = db.sublevel(name);
   const add = (step: string, amount: number) => (context: CounterContext) =>
     context.transaction(async (tx) => {

@@ -27,7 +27,7 @@ export interface CallTiming {
 }
 
 /** The store, as the clients and the judge of a run share it. */
-export interface WorkloadPlace {
+export interface WorkloadContext {
   readonly db: Themis;
   /** The sublevel that holds all keys of the run. */
   readonly keys: WorkloadKeys;
@@ -39,7 +39,7 @@ export interface WorkloadPlace {
 }
 
 /** A lane makes one call at a time. */
-export interface WorkloadLane<Entry> extends WorkloadPlace {
+export interface WorkloadLane<Entry> extends WorkloadContext {
   /** Unique in a run, also over restarts. */
   readonly number: number;
   /** The client process, from 0; a restart keeps it. */
@@ -54,7 +54,7 @@ export interface WorkloadLane<Entry> extends WorkloadPlace {
 }
 
 /** The end of a run: the faults are over, and clients make no more calls. */
-export interface WorkloadEnding extends WorkloadPlace {
+export interface WorkloadEnding extends WorkloadContext {
   readonly records: <Entry>(source: RecordSource) => readonly Entry[];
   /** Polls; false when it did not come true within a minute. */
   readonly comesTrue: (holds: () => boolean | Promise<boolean>) => Promise<boolean>;

@@ -4,14 +4,14 @@
  */
 import { assert, must } from '../../../runtime/base/index.js';
 
-interface EventPlace {
+interface EventOrigin {
   readonly process: number;
   /** Nanoseconds since an arbitrary start that all processes of a history share. */
   readonly time: number;
 }
 
 /** `fail`: certainly no effect. `info`: unknown outcome; its process makes no further calls. */
-export type HistoryEvent<Input, Output> = EventPlace &
+export type HistoryEvent<Input, Output> = EventOrigin &
   (
     | { readonly type: 'invoke'; readonly input: Input }
     | { readonly type: 'ok'; readonly output: Output }

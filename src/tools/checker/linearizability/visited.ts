@@ -6,16 +6,16 @@
 import type { BitSet, BitSetCopy } from './bit-set.js';
 import type { Model } from './model.js';
 
-interface VisitedPlace<State> {
+interface VisitedNode<State> {
   readonly answered: BitSetCopy;
   readonly open: BitSetCopy;
   readonly state: State;
-  readonly next: VisitedPlace<State> | undefined;
+  readonly next: VisitedNode<State> | undefined;
 }
 
 export class Visited<State> {
   readonly #model: Pick<Model<State, never, never>, 'equal' | 'hash'>;
-  readonly #places = new Map<number, VisitedPlace<State>>();
+  readonly #places = new Map<number, VisitedNode<State>>();
 
   constructor(model: Pick<Model<State, never, never>, 'equal' | 'hash'>) {
     this.#model = model;

@@ -9,7 +9,7 @@ import type { PublicStore } from '../../../store/contract/index.js';
 
 const progressKey = Buffer.concat([localKeysStart, Buffer.from('import')]);
 
-interface ImportPlace {
+interface ImportPosition {
   readonly lines: number;
   /** SHA-256, hexadecimal. */
   readonly digest: string;
@@ -20,7 +20,7 @@ export class ImportProgress {
   readonly #hash = createHash('sha256');
   #lines = 0;
   /** Where the earlier import ended; null once the input has reached that position. */
-  #earlier: ImportPlace | null = null;
+  #earlier: ImportPosition | null = null;
 
   constructor(store: PublicStore) {
     this.#store = store;
@@ -32,7 +32,7 @@ export class ImportProgress {
   }
 
   /** The position after the most recently added line. */
-  get #place(): ImportPlace {
+  get #place(): ImportPosition {
     return { lines: this.#lines, digest: this.#hash.copy().digest('hex') };
   }
 
@@ -63,7 +63,7 @@ export class ImportProgress {
   }
 }
 
-function otherInput({ lines }: ImportPlace): ThemisError {
+function otherInput({ lines }: ImportPosition): ThemisError {
   const message =
     `The first ${lines} lines are not those that the interrupted import stored; nothing was ` +
     'written. Import without --resume.';

@@ -15,7 +15,7 @@ import type {
 import { counted } from '../phrases.js';
 import { clusterForecast } from './cluster-forecasts.js';
 import { failureOf } from './failure.js';
-import { newSecret } from './sessions.js';
+import { newSecret } from './logins.js';
 import { storeForecast } from './store-forecasts.js';
 import type { ConsoleTarget } from './target.js';
 

@@ -1,5 +1,5 @@
 /**
- * The routes of the console. All below /api but the first need the secret of a session.
+ * The routes of the console. All below /api but the first need the secret of a login.
  *
  *   GET  /, /page.js, /page.css, /icon.svg   the page, which holds no data
  *   POST /api/session  { token }             signs a browser in
@@ -14,7 +14,7 @@ import type { ConsoleViews } from '../model.js';
 import { actionOf, textIn } from './action-input.js';
 import { ConsoleActions, type ConsoleActionsDeps } from './actions.js';
 import { type ConsoleReply, type ConsoleRequest, jsonReply, listenOnLoopback } from './http.js';
-import { BrowserSessions } from './sessions.js';
+import { BrowserLogins } from './logins.js';
 import { SharedCalls, viewReaders } from './views.js';
 
 export interface ConsoleDeps extends ConsoleActionsDeps {
@@ -51,19 +51,19 @@ async function readAssets(): Promise<ReadonlyMap<string, ConsoleReply>> {
 /** Throws THEMIS_PORT_UNAVAILABLE. */
 export async function serveConsole(deps: ConsoleDeps): Promise<RunningConsole> {
   const assets = await readAssets();
-  const sessions = new BrowserSessions();
+  const logins = new BrowserLogins();
   const actions = new ConsoleActions(deps);
   const views = viewReaders(deps.target, () => actions.jobs);
   const calls = new SharedCalls(deps.timers);
-  const url = (): string => `${listener.origin}/#token=${sessions.token}`;
+  const url = (): string => `${listener.origin}/#token=${logins.token}`;
 
   const answer = async (route: string, request: ConsoleRequest): Promise<unknown> => {
     if (route === 'POST /api/session') {
-      const secret = sessions.signIn(textIn(await request.json(), 'token'));
+      const secret = logins.signIn(textIn(await request.json(), 'token'));
       deps.signedIn(url());
       return { secret };
     }
-    if (request.path.startsWith('/api/')) sessions.check(request.bearer);
+    if (request.path.startsWith('/api/')) logins.check(request.bearer);
     if (route === 'POST /api/run') return actions.run(textIn(await request.json(), 'plan'));
     if (route === 'POST /api/plan') {
       const action = actionOf(await request.json());

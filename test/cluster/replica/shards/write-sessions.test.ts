@@ -2,12 +2,12 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WriteSessions } from '../../../../src/cluster/replica/shards/shard-replica.js';
-import { entryKinds, SessionTable } from '../../../../src/protocols/consensus/index.js';
+import { entryKinds, WriteSessionTable } from '../../../../src/protocols/consensus/index.js';
 import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
 
 /** A log that commits what a test lets it. */
 function world() {
-  const table = new SessionTable(2);
+  const table = new WriteSessionTable(2);
   const sessions = new WriteSessions(table);
   const open: { sequence: number; resolve: () => void; reject: (error: unknown) => void }[] = [];
   let index = 0;

@@ -116,7 +116,7 @@ test('each instrument moves the metric of its name', () => {
   metrics.recoveryRecords.set(9);
   metrics.recoveryCutBytes.set(10);
   const agesMs = { snapshot: 10_500, iterator: 0, stream: 0, transaction: 0, backup: 0 };
-  metrics.showLeases({ agesMs });
+  metrics.showPins({ agesMs });
   metrics.snapshotsTaken.add(11);
   metrics.stateRebuilds.add(12);
   metrics.stateDivergences.add(13);

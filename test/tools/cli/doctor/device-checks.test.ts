@@ -14,8 +14,8 @@ import {
 async function filled(): Promise<MemoryFileSystem> {
   const fs = disk();
   const { set } = await openSet(fs);
-  const { session } = await set.startSession(0);
-  const name = { blob: session * 2 ** 32, stripe: 0, number: 0 };
+  const { generation } = await set.startGeneration(0);
+  const name = { blob: generation * 2 ** 32, stripe: 0, number: 0 };
   assert.is(await append(set, 0, name, 5000), null);
   await set.close();
   return fs;

@@ -32,7 +32,7 @@ export const stepBytes = 1 * MiB;
 /** Aligned for O_DIRECT; shared by all files that a thread fills. */
 const zeros = alignedBytes(stepBytes);
 
-export interface SpareMakerDeps {
+export interface SegmentPreallocatorDeps {
   readonly fileSystem: FileSystem;
   /** The folder of the segments. */
   readonly directory: string;
@@ -49,15 +49,15 @@ interface Filling {
   offset: number;
 }
 
-export class SpareMaker {
+export class SegmentPreallocator {
   /** False when the last attempt to allocate a spare ended in writing zeros. */
   canAllocate = true;
-  readonly #deps: SpareMakerDeps;
+  readonly #deps: SegmentPreallocatorDeps;
   #segmentBytes: number;
   #filling: Filling | null = null;
   #lent: number | null = null;
 
-  constructor(deps: SpareMakerDeps) {
+  constructor(deps: SegmentPreallocatorDeps) {
     this.#deps = deps;
     this.#segmentBytes = deps.segmentBytes;
   }

@@ -19,7 +19,7 @@ import {
 import { acquireFolderLock, type FolderLock, isNameOfData, workFolderOf } from '../core/index.js';
 import { backupName } from './copied-values.js';
 
-export interface PlaceOptions {
+export interface BackupFolderOptions {
   readonly fileSystem: FileSystem;
   /** The folder of the source store; the copy must not be inside it. */
   readonly source: string;
@@ -28,14 +28,14 @@ export interface PlaceOptions {
   readonly replaces: boolean;
 }
 
-export class BackupPlace {
+export class BackupFolder {
   readonly store: string;
-  readonly #options: PlaceOptions;
+  readonly #options: BackupFolderOptions;
   readonly #work: string;
   readonly #earlier: string;
   readonly #locks: FolderLock[] = [];
 
-  private constructor(options: PlaceOptions) {
+  private constructor(options: BackupFolderOptions) {
     this.#options = options;
     this.#work = workFolderOf(options.folder);
     this.store = `${this.#work}/store`;
@@ -46,9 +46,9 @@ export class BackupPlace {
    * Throws THEMIS_FOLDER_INVALID for an unsuitable folder, before anything is written, and
    * LEVEL_LOCKED while another call works there or the backup is open.
    */
-  static async take(options: PlaceOptions): Promise<BackupPlace> {
+  static async take(options: BackupFolderOptions): Promise<BackupFolder> {
     checkFolder(options);
-    const place = new BackupPlace(options);
+    const place = new BackupFolder(options);
     try {
       await place.#take();
       return place;
@@ -133,7 +133,7 @@ function gapBytesOf(name: string): number {
   return name.endsWith('.volume') ? limits.fragmentBytesMax + MiB : Infinity;
 }
 
-function checkFolder({ fileSystem, source, folder, replaces }: PlaceOptions): void {
+function checkFolder({ fileSystem, source, folder, replaces }: BackupFolderOptions): void {
   if (isWithin(source, folder)) throw invalid(folder, `is in the folder of the store, ${source}`);
   if (isWithin(folder, source)) throw invalid(folder, `holds the store, ${source}`);
   const parent = dirname(folder);

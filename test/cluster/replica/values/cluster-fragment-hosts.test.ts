@@ -1,7 +1,7 @@
 /** Repair on nodes, call by call: surplus copies, fences, and nodes that do not answer. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ClusterPlaces } from '../../../../src/cluster/replica/values/cluster-places.js';
+import { ClusterFragmentHosts } from '../../../../src/cluster/replica/values/cluster-fragment-hosts.js';
 import { FragmentSearch } from '../../../../src/cluster/replica/values/fragment-search.js';
 import { codeOf, must, ThemisError } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
@@ -38,7 +38,7 @@ function clusterWith(second: Partial<FragmentNode> = {}) {
     };
     return { ...own, ...(node === 2 ? second : {}) } as FragmentNode;
   });
-  const places = new ClusterPlaces({
+  const places = new ClusterFragmentHosts({
     isReadOnly: false,
     wantsParity: true,
     slab: new SharedSlab(seededRandom(1).stream('slab'), 16 * limits.blockBytes),

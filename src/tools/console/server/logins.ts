@@ -17,7 +17,7 @@ function digestOf(secret: string): string {
   return createHash('sha256').update(secret).digest('hex');
 }
 
-export class BrowserSessions {
+export class BrowserLogins {
   #token = newSecret();
   #digests: string[] = [];
 
@@ -26,7 +26,7 @@ export class BrowserSessions {
     return this.#token;
   }
 
-  /** Returns the secret of a new session. Throws THEMIS_UNAUTHENTICATED. */
+  /** Returns the secret of a new login. Throws THEMIS_UNAUTHENTICATED. */
   signIn(token: string): string {
     if (digestOf(token) !== digestOf(this.#token)) {
       throw new ThemisError('THEMIS_UNAUTHENTICATED', `This token is wrong or used; ${advice}.`);

@@ -1,22 +1,17 @@
-/** FragmentPlaces over the devices of a plain store. All reads run in compute threads. */
+/** FragmentHosts over the devices of a plain store. All reads run in compute threads. */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import type {
+  FragmentLocation,
   FragmentName,
-  FragmentPlace,
   FragmentRead,
-  ReadPlace,
+  VolumeExtent,
   WrittenFragment,
 } from '../device/index.js';
 import type { BlobCompute } from './blob-tasks.js';
 import { DamagedFragments } from './damaged-fragments.js';
-import type {
-  CatalogValue,
-  FragmentCopy,
-  FragmentPlaces,
-  LocatedValue,
-} from './fragment-places.js';
+import type { CatalogValue, FragmentCopy, FragmentHosts, LocatedValue } from './fragment-hosts.js';
 import { digestOf, type Manifest } from './manifest.js';
 import type { FragmentFinding } from './read-pieces.js';
 import { isSamePlace } from './read-triage.js';
@@ -29,7 +24,7 @@ import { SharedSlab } from './shared-slab.js';
 import { slotBytes, stripeLength } from './stripe-layout.js';
 import { TaskBatcher } from './task-batcher.js';
 
-export interface DevicePlacesDeps {
+export interface DeviceFragmentHostsDeps {
   readonly devices: RepairDevices;
   readonly compute: BlobCompute;
   readonly random: RandomStream;
@@ -38,7 +33,7 @@ export interface DevicePlacesDeps {
 }
 
 interface DeviceCopy extends FragmentCopy {
-  readonly spot: FragmentPlace;
+  readonly spot: FragmentLocation;
   /** Written by this repair. */
   readonly isNew?: true;
 }
@@ -51,17 +46,17 @@ export interface ScrubbedStripe {
   readonly parityDiffers: boolean;
 }
 
-export class DevicePlaces implements FragmentPlaces {
+export class DeviceFragmentHosts implements FragmentHosts {
   readonly slab: SharedSlab;
   readonly valuesAtOnce = limits.concurrentRepairsMax;
   readonly stripesAtOnce = limits.stripesAtOnce;
   readonly blocker = null;
   readonly damaged = new DamagedFragments();
-  readonly #deps: DevicePlacesDeps;
+  readonly #deps: DeviceFragmentHostsDeps;
   readonly #rebuilds: TaskBatcher<PlannedStripe, StripeRebuild>;
   readonly #checks: TaskBatcher<WrittenFragment, FragmentRead>;
 
-  constructor(deps: DevicePlacesDeps) {
+  constructor(deps: DeviceFragmentHostsDeps) {
     const { compute, clusterId } = deps;
     this.#deps = deps;
     this.slab = new SharedSlab(deps.random, 2 * limits.blobSlotBytesMax);
@@ -224,7 +219,7 @@ export class DevicePlaces implements FragmentPlaces {
   }
 
   /** Returns false if the copy was moved or deleted during the read, which is not damage. */
-  #record(name: FragmentName, finding: FragmentFinding, read: ReadPlace | null): boolean {
+  #record(name: FragmentName, finding: FragmentFinding, read: VolumeExtent | null): boolean {
     const { devices } = this.#deps;
     const place = devices.places(name).find((one) => {
       const { path, offset } = devices.readPlace(one);
@@ -243,7 +238,7 @@ export function stripeToCheck(
   manifest: Manifest,
   stripe: number,
   offset: number,
-  deps: Pick<DevicePlacesDeps, 'devices' | 'clusterId'> & Pick<FragmentPlaces, 'slab'>,
+  deps: Pick<DeviceFragmentHostsDeps, 'devices' | 'clusterId'> & Pick<FragmentHosts, 'slab'>,
 ): StripeToCheck {
   const { devices, clusterId } = deps;
   const { blob, data, parity } = manifest;

@@ -1,18 +1,18 @@
 /**
- * Leases on old versions, with their age and holder. LevelDB keeps everything that is written while
- * an iterator is open, so a lease expires at a maximum age: its version is released after the reads
+ * Pins on old versions, with their age and holder. LevelDB keeps everything that is written while
+ * an iterator is open, so a pin expires at a maximum age: its version is released after the reads
  * in flight, and later reads fail.
  */
 import { assert, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
 
-/** Values of the label `kind`. A backup's lease does not expire. */
-export const leaseKinds = ['snapshot', 'iterator', 'stream', 'transaction', 'backup'] as const;
+/** Values of the label `kind`. A backup's pin does not expire. */
+export const pinKinds = ['snapshot', 'iterator', 'stream', 'transaction', 'backup'] as const;
 
-export type LeaseKind = (typeof leaseKinds)[number];
+export type LeaseKind = (typeof pinKinds)[number];
 
-export interface LeaseHolder {
+export interface PinHolder {
   readonly kind: LeaseKind;
   /** The caller behind a connection; absent for this process. */
   readonly client?: string | undefined;
@@ -27,33 +27,33 @@ export interface OldestSnapshot {
   readonly ageMs: number;
 }
 
-export interface SnapshotLeasesDeps {
+export interface SnapshotPinsDeps {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly timers: Pick<Timers, 'every' | 'defer'>;
-  /** Age at which a lease expires; 0 for never. */
+  /** Age at which a pin expires; 0 for never. */
   readonly secondsMax: number;
-  /** Called for each lease that expires. */
+  /** Called for each pin that expires. */
   readonly expired?: (error: ThemisError) => void;
 }
 
-/** Invariant: the set has exactly the leases that are neither closed nor expired. */
-export class SnapshotLeases {
-  readonly #deps: SnapshotLeasesDeps;
-  readonly #held = new Set<SnapshotLease>();
+/** Invariant: the set has exactly the pins that are neither closed nor expired. */
+export class SnapshotPins {
+  readonly #deps: SnapshotPinsDeps;
+  readonly #held = new Set<SnapshotPin>();
   #checks: TimerHandle | null = null;
 
-  constructor(deps: SnapshotLeasesDeps) {
+  constructor(deps: SnapshotPinsDeps) {
     this.#deps = deps;
   }
 
-  /** `release` is called once, unless the lease was closed before it expired. */
-  grant(holder: LeaseHolder, release: () => Promise<unknown>): SnapshotLease {
+  /** `release` is called once, unless the pin was closed before it expired. */
+  grant(holder: PinHolder, release: () => Promise<unknown>): SnapshotPin {
     const { clock, timers, secondsMax } = this.#deps;
     const sinceMs = holder.sinceMs ?? clock.monotonicMs();
-    const lease = new SnapshotLease(this.#held, holder, sinceMs, release);
-    this.#held.add(lease);
-    if (secondsMax > 0) this.#checks ??= timers.every(limits.leasePollMs, () => this.expireOld());
-    return lease;
+    const pin = new SnapshotPin(this.#held, holder, sinceMs, release);
+    this.#held.add(pin);
+    if (secondsMax > 0) this.#checks ??= timers.every(limits.pinPollMs, () => this.expireOld());
+    return pin;
   }
 
   /**
@@ -65,9 +65,9 @@ export class SnapshotLeases {
   }
 
   get oldest(): OldestSnapshot | null {
-    let oldest: SnapshotLease | null = null;
-    for (const lease of this.#held) {
-      if (oldest === null || lease.sinceMs < oldest.sinceMs) oldest = lease;
+    let oldest: SnapshotPin | null = null;
+    for (const pin of this.#held) {
+      if (oldest === null || pin.sinceMs < oldest.sinceMs) oldest = pin;
     }
     if (oldest === null) return null;
     const { sinceMs, holder } = oldest;
@@ -76,7 +76,7 @@ export class SnapshotLeases {
     return { kind, ...(client === undefined ? {} : { client }), ageMs };
   }
 
-  /** The age of the oldest lease of each kind, in milliseconds; 0 for none. */
+  /** The age of the oldest pin of each kind, in milliseconds; 0 for none. */
   get agesMs(): Readonly<Record<LeaseKind, number>> {
     const ages = { snapshot: 0, iterator: 0, stream: 0, transaction: 0, backup: 0 };
     const nowMs = this.#deps.clock.monotonicMs();
@@ -86,15 +86,15 @@ export class SnapshotLeases {
     return ages;
   }
 
-  /** Expires the leases that are too old; a timer calls it. */
+  /** Expires the pins that are too old; a timer calls it. */
   expireOld(): void {
     const { clock, secondsMax, expired } = this.#deps;
     const nowMs = clock.monotonicMs();
-    for (const lease of this.#held) {
-      const ageMs = nowMs - lease.sinceMs;
-      if (ageMs < secondsMax * 1_000 || lease.holder.kind === 'backup') continue;
-      const error = expiredError(lease.holder.kind, ageMs, secondsMax);
-      lease.expire(error);
+    for (const pin of this.#held) {
+      const ageMs = nowMs - pin.sinceMs;
+      if (ageMs < secondsMax * 1_000 || pin.holder.kind === 'backup') continue;
+      const error = expiredError(pin.holder.kind, ageMs, secondsMax);
+      pin.expire(error);
       expired?.(error);
     }
     if (this.#held.size > 0) return;
@@ -103,32 +103,32 @@ export class SnapshotLeases {
   }
 }
 
-/** The leases for the callers of a store or of a node. */
-export function createLeases(
-  { clock, timers }: Pick<SnapshotLeasesDeps, 'clock' | 'timers'>,
+/** The pins for the callers of a store or of a node. */
+export function createPins(
+  { clock, timers }: Pick<SnapshotPinsDeps, 'clock' | 'timers'>,
   { snapshotSecondsMax: secondsMax }: Pick<ValidatedOptions, 'snapshotSecondsMax'>,
   { countFailure: expired }: { readonly countFailure: (error: unknown) => void },
-): SnapshotLeases {
-  return new SnapshotLeases({ clock, timers, secondsMax, expired });
+): SnapshotPins {
+  return new SnapshotPins({ clock, timers, secondsMax, expired });
 }
 
 /**
  * Invariant: the version is released once, by the holder or after the last read of an expired
- * lease.
+ * pin.
  */
-export class SnapshotLease {
-  readonly holder: LeaseHolder;
+export class SnapshotPin {
+  readonly holder: PinHolder;
   readonly sinceMs: number;
-  /** The set of open leases, which this lease leaves when it ends. */
-  readonly #held: Set<SnapshotLease>;
+  /** The set of open pins, which this pin leaves when it ends. */
+  readonly #held: Set<SnapshotPin>;
   readonly #release: () => Promise<unknown>;
   #reads = 0;
   #error: ThemisError | null = null;
   #isReleased = false;
 
   constructor(
-    held: Set<SnapshotLease>,
-    holder: LeaseHolder,
+    held: Set<SnapshotPin>,
+    holder: PinHolder,
     sinceMs: number,
     release: () => Promise<unknown>,
   ) {
@@ -197,20 +197,20 @@ function expiredError(kind: LeaseKind, ageMs: number, secondsMax: number): Themi
   return new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message);
 }
 
-/** Yields chunks that are read from an old version, until the lease expires. */
-export async function* leasedChunks<T>(
-  leases: SnapshotLeases,
-  holder: LeaseHolder,
+/** Yields chunks that are read from an old version, until the pin expires. */
+export async function* pinnedChunks<T>(
+  pins: SnapshotPins,
+  holder: PinHolder,
   chunks: AsyncGenerator<T, void, undefined>,
 ): AsyncGenerator<T, void, undefined> {
-  const lease = leases.grant(holder, () => chunks.return());
+  const pin = pins.grant(holder, () => chunks.return());
   try {
     for (;;) {
-      const next = await lease.use(() => chunks.next());
+      const next = await pin.use(() => chunks.next());
       if (next.done === true) return;
       yield next.value;
     }
   } finally {
-    if (lease.close()) await chunks.return();
+    if (pin.close()) await chunks.return();
   }
 }

@@ -9,7 +9,7 @@ import {
   type CatalogValue,
   digestOf,
   type FragmentCopy,
-  type FragmentPlaces,
+  type FragmentHosts,
   fragmentLength,
   isInterruption,
   type LocatedValue,
@@ -26,7 +26,7 @@ import { sendFragment } from './nodes-as-devices.js';
 import { WithSecondCopy } from './second-copy.js';
 import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
 
-export interface ClusterPlacesDeps extends GatheringDeps {
+export interface ClusterFragmentHostsDeps extends GatheringDeps {
   readonly kernel: Kernel;
   readonly nodes: () => readonly FragmentNode[];
   /** The zone of each node, by its number. */
@@ -38,16 +38,16 @@ export interface ClusterPlacesDeps extends GatheringDeps {
   readonly wantsParity: boolean;
 }
 
-export class ClusterPlaces implements FragmentPlaces {
+export class ClusterFragmentHosts implements FragmentHosts {
   readonly slab: SharedSlab;
   /** Repair shares the memory of reads, and a node may lead many shards. */
   readonly valuesAtOnce = 1;
   readonly stripesAtOnce = 1;
-  readonly #deps: ClusterPlacesDeps;
+  readonly #deps: ClusterFragmentHostsDeps;
   /** Nodes whose device refused the last fragment; the next attempt prefers others. */
   readonly #refusing = new Set<number>();
 
-  constructor(deps: ClusterPlacesDeps) {
+  constructor(deps: ClusterFragmentHostsDeps) {
     this.#deps = deps;
     this.slab = deps.slab;
   }
@@ -142,11 +142,11 @@ interface NodeZones extends PlaceZones {
 class ValueOnNodes implements LocatedValue {
   readonly manifest: Manifest;
   readonly zones: NodeZones;
-  readonly #deps: ClusterPlacesDeps;
+  readonly #deps: ClusterFragmentHostsDeps;
   readonly #holders: readonly Holder[];
 
   constructor(
-    deps: ClusterPlacesDeps,
+    deps: ClusterFragmentHostsDeps,
     manifest: Manifest,
     holders: readonly Holder[],
     zones: NodeZones,

@@ -17,7 +17,7 @@ import {
 import { isAdministrative, isForNodes } from '../../security/index.js';
 import { type CallerStanding, type CallHeaders, startHeader } from '../server-stream.js';
 
-export class ConnectionPlaces {
+export class ConnectionQuota {
   readonly #bounds: ConnectionBounds;
   readonly #refused: () => void;
   /** All open TCP sockets; with TLS, the underlying sockets. */

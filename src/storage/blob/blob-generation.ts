@@ -1,6 +1,6 @@
 /**
- * Numbers for new blobs: session x 2^32 + counter. A session is one writable open of the folder. It
- * starts with the first blob, so a store without large values has none.
+ * Numbers for new blobs: generation x 2^32 + counter. A generation is one writable open of the
+ * folder. It starts with the first blob, so a store without large values has none.
  */
 import { assert } from '../../runtime/base/index.js';
 import type { BlobDevices } from './blob-ports.js';
@@ -11,16 +11,16 @@ export interface BlobNames {
   next(): number;
 }
 
-const countersPerSession = 2 ** 32;
+const countersPerGeneration = 2 ** 32;
 
-export class BlobSession {
-  readonly #devices: Pick<BlobDevices, 'startSession'>;
+export class BlobGeneration {
+  readonly #devices: Pick<BlobDevices, 'startGeneration'>;
   readonly #knownBlobMax: () => Promise<number>;
   #names: Promise<BlobNames> | null = null;
   #first: number | null = null;
 
   constructor(
-    devices: Pick<BlobDevices, 'startSession'>,
+    devices: Pick<BlobDevices, 'startGeneration'>,
     /** The highest blob that the state or the log names; 0 for none. */
     knownBlobMax: () => Promise<number>,
   ) {
@@ -28,13 +28,14 @@ export class BlobSession {
     this.#knownBlobMax = knownBlobMax;
   }
 
-  /** True for blobs of earlier sessions. */
+  /** True for blobs of earlier generations. */
   isOlder(blob: number): boolean {
     return this.#first === null || blob < this.#first;
   }
 
   /**
-   * Starts the session on the first call; it is durable on return. The next call retries a failure.
+   * Starts the generation on the first call; it is durable on return. The next call retries a
+   * failure.
    */
   names(): Promise<BlobNames> {
     this.#names ??= this.#start().catch((error: unknown) => {
@@ -45,14 +46,14 @@ export class BlobSession {
   }
 
   async #start(): Promise<BlobNames> {
-    const { session, nonce } = await this.#devices.startSession(await this.#knownBlobMax());
-    const first = session * countersPerSession;
-    assert(Number.isSafeInteger(first + countersPerSession), 'sessions last for a lifetime');
+    const { generation, nonce } = await this.#devices.startGeneration(await this.#knownBlobMax());
+    const first = generation * countersPerGeneration;
+    assert(Number.isSafeInteger(first + countersPerGeneration), 'generations last for a lifetime');
     this.#first = first;
     let counter = 0;
     const next = (): number => {
       counter += 1;
-      assert(counter < countersPerSession, 'a session has names enough');
+      assert(counter < countersPerGeneration, 'a generation has names enough');
       return first + counter;
     };
     return { nonce, next };

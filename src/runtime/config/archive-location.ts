@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { ThemisError } from '../base/index.js';
 
-export interface BucketPlace {
+export interface BucketLocation {
   readonly kind: 'bucket';
   readonly location: string;
   /** Of the bucket, with a `/` at its end. */
@@ -17,7 +17,9 @@ export interface BucketPlace {
   };
 }
 
-export type ArchivePlace = { readonly kind: 'folder'; readonly location: string } | BucketPlace;
+export type ArchiveLocation =
+  | { readonly kind: 'folder'; readonly location: string }
+  | BucketLocation;
 
 export const archiveOptionNames = ['archive', 'archiveKeyFile', 'archiveRetentionSeconds'] as const;
 
@@ -28,7 +30,7 @@ export function isUrl(location: string): boolean {
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */
-export function archivePlaceOf(location: string, env: Variables = process.env): ArchivePlace {
+export function archiveLocationOf(location: string, env: Variables = process.env): ArchiveLocation {
   if (!isUrl(location)) return { kind: 'folder', location: resolve(location) };
   const [, bucket, path = ''] = /^s3:\/\/([\w][\w.-]+)((?:\/[\w.=@-]+)*)\/?$/.exec(location) ?? [];
   if (bucket === undefined || /\/\.\.?(\/|$)/.test(path)) {

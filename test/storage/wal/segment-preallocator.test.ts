@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../../src/runtime/base/index.js';
-import { SpareMaker } from '../../../src/storage/wal/spare-maker.js';
+import { SegmentPreallocator } from '../../../src/storage/wal/segment-preallocator.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import { dir, folder } from './log-fixture.js';
 
@@ -10,7 +10,7 @@ const mib = 1 << 20;
 
 test('a spare takes one step for each MiB, and is zero and durable at the end', () => {
   const fs = folder();
-  const maker = new SpareMaker({ fileSystem: fs, directory: dir, segmentBytes: 3 * mib });
+  const maker = new SegmentPreallocator({ fileSystem: fs, directory: dir, segmentBytes: 3 * mib });
   assert.not(maker.step());
   assert.not(maker.step());
   assert.equal(maker.numbers('zero'), []);
@@ -27,7 +27,7 @@ test('a file system that copies on write gets a hole in place of zeros', () => {
   const fs = new FaultyFileSystem(memory);
   const space = memory.space.bind(memory);
   memory.space = (path) => ({ ...space(path), copiesOnWrite: true });
-  const maker = new SpareMaker({ fileSystem: fs, directory: dir, segmentBytes: 3 * mib });
+  const maker = new SegmentPreallocator({ fileSystem: fs, directory: dir, segmentBytes: 3 * mib });
   const retired = memory.open(maker.nextRawPath(), { access: 'read-write', create: true });
   retired.write(new Uint8Array(8192).fill(9), 0, 8192, 0);
   retired.close();
@@ -41,7 +41,11 @@ test('a file system that copies on write gets a hole in place of zeros', () => {
 test('a retired file is filled first, whatever its length', () => {
   for (const length of [100, 3 * mib]) {
     const fs = folder();
-    const maker = new SpareMaker({ fileSystem: fs, directory: dir, segmentBytes: 2 * mib });
+    const maker = new SegmentPreallocator({
+      fileSystem: fs,
+      directory: dir,
+      segmentBytes: 2 * mib,
+    });
     const path = maker.nextRawPath();
     const handle = fs.open(path, { access: 'read-write', create: true });
     handle.write(new Uint8Array(length).fill(9), 0, length, 0);
@@ -57,11 +61,11 @@ test('a retired file is filled first, whatever its length', () => {
 test('what an earlier process began is begun again, never trusted', () => {
   const fs = folder();
   const options = { fileSystem: fs, directory: dir, segmentBytes: 2 * mib };
-  const first = new SpareMaker(options);
+  const first = new SegmentPreallocator(options);
   first.step();
   first.close();
   fs.overwrite(first.path(1, 'raw'), new Uint8Array([1]), 5);
-  const second = new SpareMaker(options);
+  const second = new SegmentPreallocator(options);
   assert.not(second.step());
   assert.ok(second.step());
   assert.ok(fs.bytesOf(second.path(1, 'zero')).every((byte) => byte === 0));
@@ -70,10 +74,10 @@ test('what an earlier process began is begun again, never trusted', () => {
 test('a file that is lent is left alone, and its number is not given out', () => {
   const fs = folder();
   const options = { fileSystem: fs, directory: dir, segmentBytes: 2 * mib };
-  const maker = new SpareMaker(options);
+  const maker = new SegmentPreallocator(options);
   assert.is(maker.lend(), 1);
   assert.is(maker.lend(), null, 'one at a time');
-  const other = new SpareMaker(options);
+  const other = new SegmentPreallocator(options);
   assert.not(other.step(1));
   assert.is(maker.nextRawPath(), maker.path(2, 'raw'));
   while (!maker.step());
@@ -86,7 +90,7 @@ test('a file that is lent is left alone, and its number is not given out', () =>
 
 test('a file that is begun is lent from its start', () => {
   const fs = folder();
-  const maker = new SpareMaker({ fileSystem: fs, directory: dir, segmentBytes: 2 * mib });
+  const maker = new SegmentPreallocator({ fileSystem: fs, directory: dir, segmentBytes: 2 * mib });
   maker.step();
   assert.is(maker.lend(), 1);
   while (!maker.step());
@@ -96,8 +100,12 @@ test('a file that is begun is lent from its start', () => {
 test('on a full disk, a file that was begun gives way to another, unless it is lent', () => {
   const fs = folder();
   const faulty = new FaultyFileSystem(fs);
-  const maker = new SpareMaker({ fileSystem: faulty, directory: dir, segmentBytes: 2 * mib });
-  const other = new SpareMaker({ fileSystem: fs, directory: dir, segmentBytes: 2 * mib });
+  const maker = new SegmentPreallocator({
+    fileSystem: faulty,
+    directory: dir,
+    segmentBytes: 2 * mib,
+  });
+  const other = new SegmentPreallocator({ fileSystem: fs, directory: dir, segmentBytes: 2 * mib });
   const noSpace = () => faulty.inject({ operation: 'write', error: 'ENOSPC' });
   const isFull = (thrown: unknown) => isThemisError(thrown, 'THEMIS_DISK_FULL');
   assert.is(maker.lend(), 1);
@@ -120,7 +128,7 @@ test('on a full disk, a file that was begun gives way to another, unless it is l
 test('no space is THEMIS_DISK_FULL and can be tried again; other errors are not', () => {
   const fs = folder();
   const faulty = new FaultyFileSystem(fs);
-  const maker = new SpareMaker({ fileSystem: faulty, directory: dir, segmentBytes: mib });
+  const maker = new SegmentPreallocator({ fileSystem: faulty, directory: dir, segmentBytes: mib });
   for (const error of ['ENOSPC', 'EIO'] as const) {
     faulty.inject({ operation: 'write', error });
     assert.throws(

@@ -1,7 +1,7 @@
 /**
- * Places that hold fragments, as repair sees them: the devices of a plain store (device-places.ts)
- * or the nodes of a cluster (replica/values/cluster-places.ts). A place is a failure domain, so
- * each fragment of a stripe belongs on a different place.
+ * Places that hold fragments, as repair sees them: the devices of a plain store
+ * (device-fragment-hosts.ts) or the nodes of a cluster (replica/values/cluster-fragment-hosts.ts).
+ * A place is a failure domain, so each fragment of a stripe belongs on a different place.
  */
 import type { ThemisError } from '../../runtime/base/index.js';
 import type { FragmentName } from '../device/index.js';
@@ -53,7 +53,7 @@ export interface LocatedValue<Copy extends FragmentCopy = FragmentCopy> {
   drop(name: FragmentName, copy: Copy): Promise<void>;
 }
 
-export interface FragmentPlaces {
+export interface FragmentHosts {
   /** Memory for stripes that are being rebuilt. */
   readonly slab: SharedSlab;
   /** Limits on concurrent repair: values at once, and stripes per value. */

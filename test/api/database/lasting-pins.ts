@@ -1,0 +1,8 @@
+/** Pins that never expire, for tests of other things. */
+
+import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
+import { SnapshotPins } from '../../../src/store/contract/snapshot-pins.js';
+
+export function lastingPins(): SnapshotPins {
+  return new SnapshotPins({ clock: nodeClock(), timers: nodeTimers(), secondsMax: 0 });
+}
