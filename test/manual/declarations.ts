@@ -24,6 +24,8 @@ export function readDeclarations(entry: string): Declaration[] {
   const files = new Set([entry]);
   const found: Declaration[] = [];
   for (const file of files) {
+    // The protocol's messages are not public, and some have the names of public types.
+    if (file.includes('/rpc/generated/')) continue;
     const text = readFileSync(file, 'utf8');
     for (const [, module] of text.matchAll(/['"](\.[^'"]*)\.js['"]/g)) {
       files.add(join(dirname(file), `${module}.d.ts`));
