@@ -5,7 +5,6 @@
 import { parseArgs } from 'node:util';
 import { messageOf, ThemisError } from '../src/runtime/base/index.js';
 import type { ClusterOptions } from './cluster/index.js';
-import type { KvSuiteOptions } from './kv/index.js';
 import type { RecoverySuiteOptions } from './recovery/index.js';
 
 export const suiteNames = [
@@ -78,7 +77,6 @@ export interface BenchOptions {
 
 /** Options with every default filled in. */
 export type BenchPlan = ReturnType<typeof planOf> &
-  Pick<KvSuiteOptions, 'writersOf' | 'peerWarmupMs'> &
   Pick<ClusterOptions, 'nodesWarmupMs'> &
   Pick<RecoverySuiteOptions, 'isKilledOnly'>;
 
@@ -97,6 +95,10 @@ const usuals: Partial<Record<SuiteName, typeof quickRun>> = {
   manual: { seconds: 1, rounds: 3 },
 };
 
+const quickStore = { gigabytes: 0.003, minutes: 0.05 };
+const usualStore = { gigabytes: 0.1, minutes: 10 };
+const manualSoak = { gigabytes: 5, minutes: 60 };
+
 export function planOf(options: BenchOptions) {
   const quick = options.quick === true;
   const { suite, writers, valueBytes, keys, peers } = options;
@@ -107,7 +109,8 @@ export function planOf(options: BenchOptions) {
   }
   if (options.keep === true && options.dir === undefined) throw usage('--keep needs --dir');
   if (options.engines?.length === 0) throw usage('--engines takes at least one name');
-  const gigabytes = positive('gigabytes', options.gigabytes ?? (quick ? 0.003 : 0.1));
+  const long = quick ? quickStore : suite === 'manual' ? manualSoak : usualStore;
+  const gigabytes = positive('gigabytes', options.gigabytes ?? long.gigabytes);
   const usual = { seconds: 3, rounds: 5, ...usuals[suite], ...(quick ? quickRun : {}) };
   const seconds = positive('seconds', options.seconds ?? usual.seconds);
   const isOverview = suite === 'overview';
@@ -136,7 +139,7 @@ export function planOf(options: BenchOptions) {
     isSequential: options.sequential === true,
     isIncompressible: options.incompressible === true,
     keptIn: options.keep === true ? (options.dir ?? null) : null,
-    soakMs: positive('minutes', options.minutes ?? (quick ? 0.05 : 10)) * 60_000,
+    soakMs: positive('minutes', options.minutes ?? long.minutes) * 60_000,
     soakRate: positive('rate', options.rate ?? 2_000),
     sync: options.sync ?? 'direct',
     seed: options.seed ?? 1,

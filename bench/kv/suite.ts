@@ -34,10 +34,6 @@ export interface KvSuiteOptions extends SuiteOptions, Timing {
   readonly intervalMs: number;
   /** Null takes each workload's own. */
   readonly writers: readonly number[] | null;
-  /** Takes precedence for the workloads that it names. */
-  readonly writersOf?: Readonly<Record<string, readonly number[]>>;
-  /** Where peers need less warm-up than Themis, which has more code for V8 to compile. */
-  readonly peerWarmupMs?: number;
   readonly valueBytes: readonly number[];
   /** Records of datasets. */
   readonly keys: number;
@@ -81,7 +77,7 @@ function pointsOf(workload: Workload, options: KvSuiteOptions): Point[] {
         ? options.valueBytes
         : options.valueBytes.slice(0, 1);
   const keys = workload.name === 'fill' ? options.fillKeys : options.keys;
-  const asked = options.writersOf?.[workload.name] ?? options.writers ?? workload.writers;
+  const asked = options.writers ?? workload.writers;
   const writers = workload.single === true ? [1] : asked;
   return sizes.flatMap((valueBytes) =>
     writers.map((count) => ({ workload, writers: count, valueBytes, keys })),
@@ -129,7 +125,6 @@ class KvSuite {
   async #run(module: PeerModule, point: Point): Promise<Sample> {
     const { workload } = point;
     const options = this.#options;
-    const { warmupMs, peerWarmupMs = warmupMs } = options;
     const folder = await this.#folderFor(module, point);
     const run: KvRun = {
       kind: 'run',
@@ -139,7 +134,7 @@ class KvSuite {
       keys: point.keys,
       valueBytes: point.valueBytes,
       writers: point.writers,
-      warmupMs: module.name === themisName ? warmupMs : peerWarmupMs,
+      warmupMs: options.warmupMs,
       durationMs: workload.tail === true ? options.tailMs : options.durationMs,
       operationsMax: options.operationsMax,
       intervalMs: options.intervalMs,

@@ -1,15 +1,18 @@
 /**
- * The README's chart: a panel of bars for each rate. It has no background, and its colors have
- * contrast with both white and black.
+ * The README's chart: a panel for each rate, with Themis and its best peer. It has no background,
+ * and its colors have contrast with both white and black.
  */
-import { embedded, type Figure, isRate, nodes, type Table } from './figures.js';
-import { lineOf, type Results, valueText } from './results.js';
+import { cached, type Figure, isRate, large, nodes, type Table, writes } from './figures.js';
+import { lineOf, type Results, standingOf, valueText } from './results.js';
 
 const colors = { text: '#757e8a', subject: '#2f81f7', peer: '#8b949e' };
 const [panelsAcross, panelWidth, lineHeight] = [3, 280, 17];
+const panelHeight = 3 * lineHeight + 10;
 const [labelWidth, barWidthMax] = [92, 96];
 const headings = [
-  [embedded, 'Embedded, beside lmdb and better-sqlite3'],
+  [cached, 'Embedded reads within the cache'],
+  [large, 'Embedded reads of 3,000,000 keys'],
+  [writes, 'Embedded, durable writes'],
   [nodes, 'Three nodes, beside three members of etcd'],
 ] as const;
 
@@ -19,7 +22,6 @@ export function chartOf(results: Results): string {
   for (const [table, heading] of headings) {
     parts.push(text(0, y + 18, heading, 'font-size="16" font-weight="600"'));
     const figures = table.figures.filter(isRate);
-    const panelHeight = (table.peers.length + 2) * lineHeight + 14;
     for (const [at, figure] of figures.entries()) {
       const top = y + 44 + Math.floor(at / panelsAcross) * panelHeight;
       parts.push(panelOf(results, table, figure, (at % panelsAcross) * panelWidth, top));
@@ -37,7 +39,7 @@ export function chartOf(results: Results): string {
 
 function panelOf(results: Results, table: Table, figure: Figure, x: number, y: number): string {
   const line = lineOf(results, figure);
-  const columns = ['Themis', ...table.peers].filter((column) => column in line);
+  const columns = ['Themis', standingOf(results, table, figure).peer].filter((one) => one in line);
   const values = columns.map((column) => line[column]?.[0] ?? 0);
   const bars = columns.map((column, at) => {
     const [value = 0, base] = [values[at], y + (at + 1) * lineHeight + 2];

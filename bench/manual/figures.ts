@@ -1,19 +1,28 @@
 /** The rows of the manual's tables, and the measurement that each one shows. */
 import { ThemisError } from '../../src/runtime/base/index.js';
-import type { Row, Sample } from '../harness/index.js';
+import type { Row } from '../harness/index.js';
 import type { SectionName } from './sections.js';
 
 interface Quantity {
   readonly unit: string;
-  readonly of: (sample: Sample) => number;
+  readonly of: (row: Row) => number;
 }
 
-const rate: Quantity = { unit: '/s', of: ({ perSecond }) => perSecond };
-const p50: Quantity = { unit: ' ms', of: ({ p50Us }) => p50Us / 1000 };
-const p99: Quantity = { unit: ' ms', of: ({ p99Us }) => p99Us / 1000 };
-const cpu: Quantity = { unit: ' µs', of: ({ cpuUsPerOperation }) => cpuUsPerOperation };
-const coreShare: Quantity = { unit: ' %', of: ({ cpuUsPerOperation }) => cpuUsPerOperation / 1e4 };
-const memory: Quantity = { unit: ' MiB', of: ({ rssMiB }) => rssMiB };
+const rate: Quantity = { unit: '/s', of: ({ result }) => result.perSecond };
+const p50: Quantity = { unit: ' ms', of: ({ result }) => result.p50Us / 1000 };
+const p99: Quantity = { unit: ' ms', of: ({ result }) => result.p99Us / 1000 };
+const slowest: Quantity = { unit: ' ms', of: ({ result }) => result.maxUs / 1000 };
+const cpu: Quantity = { unit: ' µs', of: ({ result }) => result.cpuUsPerOperation };
+const coreShare: Quantity = { unit: ' %', of: ({ result }) => result.cpuUsPerOperation / 1e4 };
+const memory: Quantity = { unit: ' MiB', of: ({ result }) => result.rssMiB };
+
+/** An amount or a parameter of a row. */
+function named(name: string, unit: string, factor = 1): Quantity {
+  return {
+    unit,
+    of: (row) => factor * (row.amounts?.[name] ?? row.parameters[name] ?? Number.NaN),
+  };
+}
 
 export interface Figure {
   readonly title: string;
@@ -22,8 +31,10 @@ export interface Figure {
   readonly workload: string;
   /** Null takes the workload's only one. */
   readonly inFlight: number | null;
-  /** Where the table's columns do not name it. */
+  /** Takes the place of the first column's contestants. */
   readonly contestant?: string;
+  /** A peer's column that stays empty, since the peer has no such operation. */
+  readonly without?: string;
 }
 
 export interface Table {
@@ -46,36 +57,125 @@ function of(section: SectionName, ...lines: readonly Line[]): Figure[] {
   });
 }
 
-export const embedded: Table = {
-  name: 'embedded',
+const stores = {
   columns: {
     Themis: ['themis'],
     lmdb: ['lmdb', 'lmdb-blocking'],
     'SQLite, tuned': ['better-sqlite3-tuned'],
     SQLite: ['better-sqlite3', 'better-sqlite3-group'],
+    'classic-level': ['classic-level', 'classic-level-group'],
   },
-  peers: ['lmdb', 'SQLite, tuned', 'SQLite'],
+  peers: ['lmdb', 'SQLite, tuned', 'SQLite', 'classic-level'],
+};
+
+export const cached: Table = {
+  name: 'cached',
+  ...stores,
+  figures: of(
+    'reads',
+    ['`get`, one at a time', rate, 'strings/get', 1],
+    ['`get`, 64 in flight', rate, 'strings/get', 64],
+    ['`getSync`', rate, 'strings/getsync'],
+    ['scans of 100', rate, 'strings/scan-100'],
+    ['scans of 100, `for await`', rate, 'strings/iterate-100'],
+    ['scans of 10', rate, 'strings/scan-10'],
+    ['JSON: `get`, one at a time', rate, 'json/get'],
+    ['JSON: `getSync`', rate, 'json/getsync'],
+    ['JSON: scans of 100', rate, 'json/scan-100'],
+  ),
+};
+
+export const large: Table = {
+  name: 'large',
+  ...stores,
+  figures: of(
+    'large',
+    ['`get`, one at a time', rate, 'large/get', 1],
+    ['`get`, 64 in flight', rate, 'large/get', 64],
+    ['`getSync`', rate, 'large/getsync'],
+    ['scans of 100', rate, 'large/scan-100'],
+  ),
+};
+
+export const writes: Table = {
+  name: 'writes',
+  ...stores,
   figures: [
     ...of(
-      'reads',
-      ['`get`, one at a time', rate, 'readrandom', 1],
-      ['`get`, 64 in flight', rate, 'readrandom', 64],
-      ['`getSync`', rate, 'getsync'],
-      ['scans of 100', rate, 'seekrandom'],
+      'writes',
+      ['puts, one writer', rate, 'writes/put', 1],
+      ['p99 of one writer', p99, 'writes/put', 1],
     ),
+    ...of('writes', ['puts, one writer, `inlineCommit`', rate, 'writes/put', 1]).map((figure) => {
+      return { ...figure, contestant: 'themis-inline' };
+    }),
+    ...of('writes', ['puts, 64 writers', rate, 'writes/put', 64]),
     ...of(
       'transfers',
-      ['transfers, one at a time', rate, 'transfer', 1],
-      ['transfers, 64 in flight', rate, 'transfer', 64],
-    ),
-    ...of(
-      'writes',
-      ['durable puts, one writer', rate, 'fillsync', 1],
-      ['p99 of one writer', p99, 'fillsync', 1],
-      ['durable puts, 64 writers', rate, 'fillsync', 64],
-      ['durable puts, 256 writers', rate, 'fillsync', 256],
-    ),
+      ['transfers, one at a time', rate, 'transfers/transfer', 1],
+      ['transfers, 64 in flight', rate, 'transfers/transfer', 64],
+    ).map((figure) => ({ ...figure, without: 'classic-level' })),
   ],
+};
+
+const disk = named('diskPerByte', '× the data');
+const peakDisk = named('peakPerByte', '× the data');
+const written = named('writtenPerByte', '× the data');
+const opening = named('openMs', ' ms');
+const loadLines: readonly Line[] = [
+  ['open after a close', opening, 'load'],
+  ['read by that open', named('openMB', ' MB'), 'load'],
+  ['open after a kill', named('killedOpenMs', ' ms'), 'load'],
+  ['read by the open after a kill', named('killedOpenMB', ' MB'), 'load'],
+  ['disk', disk, 'load'],
+  ['load: peak of the disk', peakDisk, 'load'],
+  ['load: records', rate, 'load'],
+  ['load: slowest batch', slowest, 'load'],
+  ['load: bytes written', written, 'load'],
+  ['close after the load', named('closeMs', ' ms'), 'load'],
+];
+
+function sizeTable(section: 'size1' | 'size10', ...more: readonly Line[]): Table {
+  return {
+    name: section,
+    columns: {
+      Themis: ['themis'],
+      'Themis, one node': ['themis-node'],
+      'Themis, three replicas': ['themis-replicas'],
+      'classic-level': ['classic-level'],
+    },
+    peers: ['classic-level'],
+    figures: of(section, ...loadLines, ...more),
+  };
+}
+
+/** By the size of their data. */
+export const sizes = {
+  '1 GB': sizeTable(
+    'size1',
+    ['overwritten twice: open after a close', opening, 'overwrite'],
+    ['overwritten twice: disk', disk, 'overwrite'],
+    ['overwrites: peak of the disk', peakDisk, 'overwrite'],
+    ['overwrites: bytes written', written, 'overwrite'],
+  ),
+  '10 GB': sizeTable('size10'),
+};
+
+const soak: Table = {
+  name: 'soak',
+  columns: { 'First third': ['first third'], 'Last third': ['last third'] },
+  peers: [],
+  figures: of(
+    'soak',
+    ['length', named('minutes', ' minutes', 1 / 3), 'soak'],
+    ['data', named('records', ' GB', 1e-6), 'soak'],
+    ['puts, and as many gets', named('rate', '/s'), 'soak'],
+    ['resident memory', named('rssMiB', ' MiB'), 'soak'],
+    ['disk', named('diskMB', ' GB', 1e-3), 'soak'],
+    ['p99 of puts', named('putP99Ms', ' ms'), 'soak'],
+    ['p99 of gets', named('getP99Ms', ' ms'), 'soak'],
+    ['longest lag of the watch', named('watchLagMs', ' ms'), 'soak'],
+  ),
 };
 
 export const nodes: Table = {
@@ -133,7 +233,7 @@ const alone: Table = {
   ],
 };
 
-export const tables = [embedded, nodes, alone];
+export const tables = [cached, large, writes, ...Object.values(sizes), soak, nodes, alone];
 
 /** A median, and half the range of its rounds in percent; 0 where that is not known. */
 export type Cell = readonly [value: number, percent: number];
@@ -155,13 +255,14 @@ export function cellsOf(section: SectionName, rows: readonly Row[]): Cells {
   for (const { columns, peers, figures } of tables) {
     for (const figure of figures.filter((one) => one.section === section)) {
       const line: Record<string, Cell> = {};
-      for (const [column, contestants] of Object.entries(columns)) {
+      for (const [at, [column, usual]] of Object.entries(columns).entries()) {
+        const contestants = at === 0 && figure.contestant ? [figure.contestant] : usual;
         const [best] = rows
           .filter((row) => shows(figure, contestants, row))
           .map((row) => cellOf(figure, row))
           .sort(([a], [b]) => byMerit(figure, a, b));
         if (best !== undefined && Number.isFinite(best[0])) line[column] = best;
-        else if (column === 'Themis' || peers.includes(column)) {
+        else if (at === 0 || (peers.includes(column) && column !== figure.without)) {
           throw new ThemisError('THEMIS_TASK_FAILED', `"${figure.title}" lacks ${column}.`);
         }
       }
@@ -174,10 +275,10 @@ export function cellsOf(section: SectionName, rows: readonly Row[]): Cells {
 function shows(figure: Figure, contestants: readonly string[], row: Row): boolean {
   const { inFlight = row.parameters['writers'] } = row.parameters;
   if (row.workload !== figure.workload || (figure.inFlight ?? inFlight) !== inFlight) return false;
-  return row.contestant === figure.contestant || contestants.includes(row.contestant);
+  return contestants.includes(row.contestant);
 }
 
-function cellOf(figure: Figure, { result, spread }: Row): Cell {
-  const value = Number(figure.quantity.of(result).toPrecision(3));
-  return [value, isRate(figure) ? Math.round(spread * 50) : 0];
+function cellOf(figure: Figure, row: Row): Cell {
+  const value = Number(figure.quantity.of(row).toPrecision(3));
+  return [value, isRate(figure) ? Math.round(row.spread * 50) : 0];
 }

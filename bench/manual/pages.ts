@@ -6,7 +6,17 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { must } from '../../src/runtime/base/index.js';
 import { chartOf } from './chart.js';
-import { byMerit, embedded, isRate, nodes, type Table, tables } from './figures.js';
+import {
+  byMerit,
+  cached,
+  isRate,
+  large,
+  nodes,
+  sizes,
+  type Table,
+  tables,
+  writes,
+} from './figures.js';
 import { lineOf, type Results, ratioText, standingOf, valueText } from './results.js';
 import { sectionNames } from './sections.js';
 
@@ -22,7 +32,7 @@ export function readResults(root: string): Results {
 export function filesOf(root: string, results: Results): Map<string, string> {
   const blocks: Record<string, string[]> = {
     run: [...runLines(results), ...warning(results)],
-    headlines: [...headlines(results), ...warning(results)],
+    headlines: [...headlines(results), '', ...sizeHeadlines(results), ...warning(results)],
     ...Object.fromEntries(tables.map((table) => [table.name, tableLines(results, table)])),
   };
   const pages = ['README.md', 'docs/BENCHMARKS.md'].map((page): [string, string] => {
@@ -76,7 +86,10 @@ function warning(results: Results): string[] {
 }
 
 function tableLines(results: Results, table: Table): string[] {
-  const columns = Object.keys(table.columns);
+  const columns = Object.keys(table.columns).filter((column) => {
+    return table.figures.some((figure) => column in lineOf(results, figure));
+  });
+  if (columns.length === 0) return ['Not measured.'];
   const hasPeers = table.peers.length > 0;
   const rows = table.figures.map((figure) => {
     const line = lineOf(results, figure);
@@ -104,7 +117,7 @@ function headlines(results: Results): string[] {
     ['Slower', (ratio: number) => ratio < 1 - noise],
   ] as const;
   const rows = kinds.map(([kind, isOfKind]) => {
-    const cells = [embedded, nodes].map((table) => {
+    const cells = [cached, large, writes, nodes].map((table) => {
       const items = table.figures.filter(isRate).flatMap((figure) => {
         const { ratio } = standingOf(results, table, figure);
         return isOfKind(Number.parseFloat(ratioText(ratio)))
@@ -117,8 +130,22 @@ function headlines(results: Results): string[] {
   });
   const machines = new Set(Object.values(results).map(({ machine }) => machine.split(',')[0]));
   return [
-    `| On ${[...machines].join(' and ')} | Embedded, against the faster of lmdb and SQLite | Three nodes, against etcd |`,
-    '|---|---|---|',
+    `| On ${[...machines].join(' and ')} | Reads within the cache | Reads of 3,000,000 keys | Durable writes | Three nodes, against etcd |`,
+    '|---|---|---|---|---|',
     ...rows,
   ];
+}
+
+function sizeHeadlines(results: Results): string[] {
+  const titles = ['open after a close', 'open after a kill', 'disk'];
+  const rows = Object.entries(sizes).map(([size, { figures }]) => {
+    const cells = figures
+      .filter(({ title }) => titles.includes(title))
+      .map((figure) => {
+        const { Themis: own, 'classic-level': peer } = lineOf(results, figure);
+        return own && peer ? `${valueText(figure, own[0])} (${valueText(figure, peer[0])})` : '';
+      });
+    return `| ${size} of JSON | ${cells.join(' | ')} |`;
+  });
+  return [`| Themis (classic-level) | ${titles.join(' | ')} |`, '|---|--:|--:|--:|', ...rows];
 }

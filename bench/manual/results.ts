@@ -48,11 +48,13 @@ export function lineOf(results: Results, figure: Figure): Readonly<Record<string
   return results[figure.section]?.cells[figure.title] ?? {};
 }
 
-/** The best peer, and how many times as good Themis is. */
+/** The best peer, and how many times as good Themis is; NaN until the section has run. */
 export function standingOf(results: Results, { peers }: Table, figure: Figure) {
   const line = lineOf(results, figure);
   const valueIn = (column: string): number => line[column]?.[0] ?? Number.NaN;
-  const [peer = ''] = peers.toSorted((a, b) => byMerit(figure, valueIn(a), valueIn(b)));
+  const [peer = ''] = peers
+    .filter((column) => column in line)
+    .toSorted((a, b) => byMerit(figure, valueIn(a), valueIn(b)));
   const ratio = valueIn('Themis') / valueIn(peer);
   return { peer, ratio: isRate(figure) ? ratio : 1 / ratio };
 }
@@ -62,5 +64,6 @@ export function valueText({ quantity }: Figure, value: number): string {
 }
 
 export function ratioText(ratio: number): string {
-  return `${ratio.toPrecision(ratio < 100 ? 2 : 3)}×`;
+  if (Number.isNaN(ratio)) return '';
+  return `${ratio < 99.5 ? ratio.toPrecision(2) : Math.round(ratio)}×`;
 }

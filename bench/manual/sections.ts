@@ -2,41 +2,25 @@
  * Suite `manual`: the runs behind the tables of docs/BENCHMARKS.md. A section is a list of plans
  * for other suites, and can be repeated by itself.
  */
-import { messageOf } from '../../src/runtime/base/index.js';
+import { messageOf, must } from '../../src/runtime/base/index.js';
 import { chosenOf, emptyResult, type SuiteResult } from '../harness/index.js';
 import type { BenchPlan } from '../options.js';
 
 /** Changes to the plan. `windows` is the length of a measurement, in units of `--seconds`. */
 type Step = Partial<BenchPlan> & { readonly windows?: number };
 
-const writing = ['lmdb', 'lmdb-blocking', 'better-sqlite3-tuned'];
-const embedded = { suite: 'kv', keys: 500_000, valueBytes: [100], peerWarmupMs: 400 } as const;
-const grouped = { ...embedded, peers: [...writing, 'better-sqlite3-group'] };
+const embedded = { suite: 'defaults', windows: 0.5 } as const;
+/** A kept store would not be loaded, and the tables show the load. */
+const size = { suite: 'size', keptIn: null } as const;
 
 const sections = {
-  reads: [
-    {
-      ...embedded,
-      workloads: ['readrandom', 'getsync', 'seekrandom'],
-      writersOf: { readrandom: [1, 64] },
-      peers: ['lmdb', 'better-sqlite3', 'better-sqlite3-tuned'],
-      // Until the caches are full.
-      warmupMs: 6_000,
-      peerWarmupMs: 2_000,
-    },
-  ],
-  transfers: [{ ...grouped, workloads: ['transfer'], writers: [1, 64], warmupMs: 2_500 }],
-  writes: [
-    {
-      ...embedded,
-      workloads: ['fillsync'],
-      writers: [1],
-      peers: [...writing, 'better-sqlite3'],
-      warmupMs: 400,
-      windows: 1.5,
-    },
-    { ...grouped, workloads: ['fillsync'], writers: [64, 256], warmupMs: 2_000 },
-  ],
+  reads: [{ ...embedded, workloads: ['strings', 'json'] }],
+  large: [{ ...embedded, workloads: ['large'] }],
+  transfers: [{ ...embedded, workloads: ['transfers'] }],
+  writes: [{ ...embedded, workloads: ['writes'] }],
+  size1: [{ ...size, records: 1_000_000, overwrites: 2 }],
+  size10: [{ ...size, records: 10_000_000 }],
+  soak: [{ suite: 'soak' }],
   calls: [
     {
       suite: 'cluster',
@@ -66,17 +50,31 @@ const sections = {
 export type SectionName = keyof typeof sections;
 export const sectionNames = Object.keys(sections) as SectionName[];
 
+/** The long sections run only when they are named. */
+export function chooseSections(asked: readonly string[]): readonly SectionName[] {
+  const usual = sectionNames.filter((name) => name !== 'size10' && name !== 'soak');
+  return chosenOf(sectionNames, asked, usual);
+}
+
+/** The suite that measures a section, and the records of its store where the section fixes them. */
+export function sourceOf(section: SectionName): { suite: BenchPlan['suite']; records?: number } {
+  return must(sections[section][0], 'a section has a step');
+}
+
 /** A section that fails is a verdict `FAIL`; the others still run. */
 export async function runManualSuite(
   plan: BenchPlan,
   run: (plan: BenchPlan) => Promise<Partial<SuiteResult>>,
 ): Promise<SuiteResult> {
   const result = emptyResult();
-  for (const section of chosenOf(sectionNames, plan.workloads)) {
+  for (const section of chooseSections(plan.workloads)) {
     try {
       for (const step of sections[section]) {
-        const { rows = [], notes = [], versions } = await run(planOfStep(plan, step));
+        const output = await run(planOfStep(plan, step));
+        const { rows = [], verdicts = [], notes = [], versions } = output;
         result.rows.push(...rows);
+        // A soak's verdicts are its result. Other suites judge their own targets.
+        if (section === 'soak') result.verdicts.push(...verdicts);
         result.notes.push(...notes);
         Object.assign(result.versions, versions);
       }
@@ -90,7 +88,7 @@ export async function runManualSuite(
 }
 
 function planOfStep(plan: BenchPlan, { windows = 1, ...step }: Step): BenchPlan {
-  const { keys, warmupMs, durationMs } = plan;
-  const brief = { keys, warmupMs, peerWarmupMs: warmupMs, nodesWarmupMs: warmupMs };
+  const { records, warmupMs, durationMs } = plan;
+  const brief = { records, warmupMs, nodesWarmupMs: warmupMs };
   return { ...plan, ...step, ...(plan.quick ? brief : { durationMs: windows * durationMs }) };
 }

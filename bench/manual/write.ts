@@ -1,37 +1,56 @@
 /**
  * `npm run bench:manual`: runs the sections of the suite `manual`, and writes the results, the
- * tables and the chart after each one. A section that fails keeps its earlier figures.
+ * tables and the chart after each one. A section that fails keeps its earlier figures. With
+ * `--from a.json,b.json` it measures nothing, and takes reports that `themis bench --json` wrote.
  */
 import { messageOf, ThemisError } from '../../src/runtime/base/index.js';
 import { packageFolder } from '../../src/runtime/io/index.js';
-import { chosenOf } from '../harness/index.js';
+import { type BenchReport, median } from '../harness/index.js';
 import { parseBenchArguments, renderReport, runBench } from '../main.js';
 import { planOf } from '../options.js';
 import { readResults, writeFiles } from './pages.js';
 import { resultOf } from './results.js';
-import { type SectionName, sectionNames } from './sections.js';
+import { readSaved } from './saved.js';
+import { chooseSections, type SectionName, sourceOf } from './sections.js';
 
-const { options } = parseBenchArguments(['manual', ...process.argv.slice(2)]);
+const words = process.argv.slice(2);
+const fromAt = words.indexOf('--from');
+const savedFiles = fromAt < 0 ? null : (words.splice(fromAt, 2)[1] ?? '').split(',');
+const { options } = parseBenchArguments(['manual', ...words]);
 const { rounds, durationMs, quick, workloads } = planOf(options);
-const method = `${rounds}, in windows of ${durationMs / 1000} s`;
 const interrupted = new AbortController();
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => interrupted.abort());
 
-async function measure(section: SectionName): Promise<void> {
+async function measure(section: SectionName): Promise<BenchReport> {
   const { signal } = interrupted;
   const report = await runBench({ ...options, workload: [section], signal, progress: console.log });
-  console.log(renderReport(report));
-  if (report.verdicts.length > 0) throw new ThemisError('THEMIS_TASK_FAILED', 'See above.');
-  const result = resultOf(section, report, method);
+  const isFailed = report.verdicts.some(({ grade }) => grade === 'FAIL');
+  console.log(renderReport({ ...report, suite: sourceOf(section).suite }));
+  if (isFailed) throw new ThemisError('THEMIS_TASK_FAILED', 'See above.');
+  return report;
+}
+
+function methodOf({ rows }: BenchReport, section: SectionName): string {
+  const { suite } = sourceOf(section);
+  if (suite === 'size' || suite === 'soak') return '1';
+  if (suite !== 'defaults') return `${rounds}, in windows of ${durationMs / 1000} s`;
+  // A saved report may have other rounds and windows than this command line.
+  const seconds = median(rows.map(({ result }) => result.elapsedMs / 1000));
+  return `${rows[0]?.perSecond.length}, in windows of ${Number(seconds.toFixed(1))} s`;
+}
+
+async function store(section: SectionName): Promise<void> {
+  const report = savedFiles === null ? await measure(section) : readSaved(section, savedFiles);
+  const result = resultOf(section, report, methodOf(report, section));
   if (!quick) writeFiles(packageFolder, { ...readResults(packageFolder), [section]: result });
 }
 
 const failed: string[] = [];
-for (const section of chosenOf(sectionNames, workloads)) {
+for (const section of chooseSections(workloads)) {
   const beganMs = performance.now();
   try {
     interrupted.signal.throwIfAborted();
-    await measure(section);
+    await store(section);
     console.log(`${section}: done after ${Math.round((performance.now() - beganMs) / 1000)} s\n`);
   } catch (error) {
     failed.push(section);

@@ -1,5 +1,5 @@
 /** The figures of the README and of docs/BENCHMARKS.md are those of the stored run. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -7,10 +7,12 @@ import { emptyResult, rowsOf, sampleOfRate } from '../../bench/harness/index.js'
 import { cellsOf, tables } from '../../bench/manual/figures.js';
 import { filesOf, readResults } from '../../bench/manual/pages.js';
 import { lineOf } from '../../bench/manual/results.js';
+import { readSaved } from '../../bench/manual/saved.js';
 import { runManualSuite } from '../../bench/manual/sections.js';
 import { planOf } from '../../bench/options.js';
 import { must } from '../../src/runtime/base/index.js';
 import { hasCode } from '../fixtures/failures.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { pages, root } from './pages.js';
 
 const results = readResults(root);
@@ -22,9 +24,10 @@ test('pages and chart are written from the stored results', () => {
 });
 
 test('every figure is stored and shown, and all are from one machine', () => {
-  for (const { name, figures } of tables) {
+  for (const { name, columns, figures } of tables) {
     assert.match(pages.get('docs/BENCHMARKS.md') ?? '', `<!-- bench:${name} -->`);
-    for (const figure of figures) assert.ok('Themis' in lineOf(results, figure), figure.title);
+    const [subject = ''] = Object.keys(columns);
+    for (const figure of figures) assert.ok(subject in lineOf(results, figure), figure.title);
   }
   assert.is(new Set(Object.values(results).map(({ machine }) => machine)).size, 1);
 });
@@ -33,20 +36,45 @@ function writes(rates: Record<string, number>) {
   const samples = new Map(
     Object.entries(rates).map(([name, rate]) => [name, [sampleOfRate(rate)]]),
   );
-  const rows = [1, 64, 256].flatMap((writers) => {
-    return rowsOf({ workload: 'fillsync', parameters: { writers }, samples, durability: '' });
+  const rows = [1, 64].flatMap((writers) => {
+    return rowsOf({ workload: 'writes/put', parameters: { writers }, samples, durability: '' });
   });
   return cellsOf('writes', rows);
 }
 
 test('a peer counts with its best variant, and a loss is shown as one', () => {
-  const lmdb = { lmdb: 500, 'lmdb-blocking': 4_000 };
-  const cells = writes({ themis: 1_000, ...lmdb, 'better-sqlite3': 9, 'better-sqlite3-tuned': 9 });
-  const files = filesOf(root, { ...results, writes: { ...must(results.writes, 'stored'), cells } });
+  const cells = writes({
+    ...{ themis: 1_000, 'themis-inline': 8_000, lmdb: 500, 'lmdb-blocking': 4_000 },
+    ...{ 'better-sqlite3': 9, 'better-sqlite3-tuned': 9, 'classic-level': 9 },
+  });
+  const files = filesOf(root, { ...results, writes: { ...must(results.calls, 'stored'), cells } });
   const page = files.get('docs/BENCHMARKS.md') ?? '';
-  assert.match(page, '| durable puts, 64 writers | 1,000/s | **4,000/s** | 9/s | 9/s | 0.25× |');
-  assert.match(page, '| p99 of one writer | 1 ms | **0.25 ms** | 111 ms | 111 ms | 0.25× |');
-  assert.match(files.get('README.md') ?? '', /^\| Slower \|[^|]*durable puts, 64 writers: 0.25×/m);
+  assert.match(page, '| puts, 64 writers | 1,000/s | **4,000/s** | 9/s | 9/s | 9/s | 0.25× |');
+  assert.match(page, '`inlineCommit` | **8,000/s** | 4,000/s | 9/s | 9/s | 9/s | 2.0× |');
+  assert.match(
+    page,
+    '| p99 of one writer | 1 ms | **0.25 ms** | 111 ms | 111 ms | 111 ms | 0.25× |',
+  );
+  assert.match(files.get('README.md') ?? '', /^\| Slower \|.*puts, 64 writers: 0.25×/m);
+});
+
+test('saved reports give a section the rows of its size, and a quick run gives none', () => {
+  const folder = temporaryFolder();
+  const save = (engine: string, records: number, notes: string[] = []): string => {
+    const samples = new Map([[engine, [sampleOfRate(1)]]]);
+    const rows = rowsOf({ workload: 'load', parameters: { records }, samples, durability: '' });
+    const file = join(folder, `${engine}-${records}-${notes.length}.json`);
+    writeFileSync(file, JSON.stringify({ format: 1, suite: 'size', rows, notes, versions: {} }));
+    return file;
+  };
+  const files = [save('themis', 1e7), save('themis', 1e6), save('classic-level', 1e7)];
+  assert.equal(
+    readSaved('size10', files).rows.map(({ contestant }) => contestant),
+    ['themis', 'classic-level'],
+  );
+  const quick = save('themis', 1e7, ['quick run: not for quoting']);
+  assert.throws(() => readSaved('size10', [quick]), hasCode('THEMIS_USAGE'));
+  assert.throws(() => readSaved('soak', files), hasCode('THEMIS_USAGE'));
 });
 
 test('a section without one of its peers is not stored', () => {
@@ -56,7 +84,7 @@ test('a section without one of its peers is not stored', () => {
 test('a section that fails leaves the others their results', async () => {
   const plan = planOf({ suite: 'manual', workload: ['reads', 'calls'] });
   const { notes, verdicts } = await runManualSuite(plan, async ({ suite }) => {
-    if (suite === 'kv') throw new RangeError('no space');
+    if (suite === 'defaults') throw new RangeError('no space');
     return { ...emptyResult(), notes: [suite] };
   });
   assert.equal(notes, ['cluster']);

@@ -48,8 +48,8 @@ export const benchCommand: Command = {
     'replicas beside one voter, recovery a restart, cost a store that does little, size disk ' +
     'and open of gigabytes, soak a long load, defaults strings and JSON, rpc calls without a ' +
     'store, cluster three nodes beside etcd, txn transactions, micro the arithmetic, ' +
-    'check a short verdict on this machine, manual all rows of docs/BENCHMARKS.md in a ' +
-    'quarter of an hour. Nothing else should run meanwhile.',
+    'check a short verdict on this machine, manual the rows of docs/BENCHMARKS.md in ' +
+    'twenty minutes. Nothing else should run meanwhile.',
   arguments: [
     {
       name: 'suite',
