@@ -9,6 +9,7 @@ import { chartOf } from './chart.js';
 import {
   byMerit,
   cached,
+  type Figure,
   isRate,
   large,
   nodes,
@@ -81,7 +82,7 @@ function runLines(results: Results): string[] {
 function warning(results: Results): string[] {
   const names = Object.entries(results).flatMap(([name, one]) => (one.isDisturbed ? name : []));
   const during = names.length === sectionNames.length ? 'the run' : names.join(', ');
-  const text = `**Do not quote these figures:** other programs were busy during ${during}.`;
+  const text = `**Other programs were busy during ${during}:** do not quote those times and rates.`;
   return names.length === 0 ? [] : ['', text];
 }
 
@@ -116,8 +117,9 @@ function headlines(results: Results): string[] {
     ['Within a tenth', (ratio: number) => ratio <= 1 + noise && ratio >= 1 - noise],
     ['Slower', (ratio: number) => ratio < 1 - noise],
   ] as const;
+  const compared = [cached, large, writes, nodes];
   const rows = kinds.map(([kind, isOfKind]) => {
-    const cells = [cached, large, writes, nodes].map((table) => {
+    const cells = compared.map((table) => {
       const items = table.figures.filter(isRate).flatMap((figure) => {
         const { ratio } = standingOf(results, table, figure);
         return isOfKind(Number.parseFloat(ratioText(ratio)))
@@ -128,9 +130,9 @@ function headlines(results: Results): string[] {
     });
     return `| ${kind} | ${cells.join(' | ')} |`;
   });
-  const machines = new Set(Object.values(results).map(({ machine }) => machine.split(',')[0]));
+  const shown = compared.flatMap(({ figures }) => figures);
   return [
-    `| On ${[...machines].join(' and ')} | Reads within the cache | Reads of 3,000,000 keys | Durable writes | Three nodes, against etcd |`,
+    `| On ${processorsOf(results, shown)} | Reads within the cache | Reads of 3,000,000 keys | Durable writes | Three nodes, against etcd |`,
     '|---|---|---|---|---|',
     ...rows,
   ];
@@ -145,7 +147,13 @@ function sizeHeadlines(results: Results): string[] {
         const { Themis: own, 'classic-level': peer } = lineOf(results, figure);
         return own && peer ? `${valueText(figure, own[0])} (${valueText(figure, peer[0])})` : '';
       });
-    return `| ${size} of JSON | ${cells.join(' | ')} |`;
+    return `| ${size} of JSON | ${cells.join(' | ')} | ${processorsOf(results, figures)} |`;
   });
-  return [`| Themis (classic-level) | ${titles.join(' | ')} |`, '|---|--:|--:|--:|', ...rows];
+  const head = `| Themis (classic-level) | ${titles.join(' | ')} | on |`;
+  return [head, '|---|--:|--:|--:|---|', ...rows];
+}
+
+function processorsOf(results: Results, figures: readonly Figure[]): string {
+  const machines = figures.flatMap(({ section }) => results[section]?.machine.split(',')[0] ?? []);
+  return [...new Set(machines)].join(' and ');
 }

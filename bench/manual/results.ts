@@ -33,7 +33,7 @@ export function resultOf(section: SectionName, report: BenchReport, method: stri
   const node = ['Node.js', e.node.slice(1), ...e.nodeFlags].join(' ');
   return {
     machine: `${e.cores} cores of ${e.cpu}, ${Math.round(e.memoryGiB)} GiB, ${system}, ${node}`,
-    run: `Themis ${e.themis} at ${e.gitSha} on ${e.startedAt.slice(0, 10)}`,
+    run: `Themis ${e.themis} at ${e.gitSha ?? 'an unknown commit'} on ${e.startedAt.slice(0, 10)}`,
     method,
     isDisturbed: median(rows.flatMap(({ result }) => result.otherCores ?? [])) > otherCoresMax,
     versions: Object.entries(versions)
