@@ -280,7 +280,7 @@ const wrong: [words: string, exit: number, message: RegExp][] = [
   ['cluster status', 2, /--endpoints is needed/],
   ['cluster status --endpoints 127.0.0.1:1', 2, /--certs is needed/],
   ['cluster status --endpoints here --insecure', 2, /"here" in --endpoints is no host:port/],
-  ['cluster status --endpoints 192.0.2.1:7101 --insecure', 2, /needs --certs/],
+  ['cluster status --endpoints 0.0.0.0:1 --insecure', 2, /needs --certs/],
   ['cluster status --endpoints 127.0.0.1:1 --certs c', 1, /CERTIFICATE_INVALID: .*ca\.crt/],
   ['cluster leave x --insecure --endpoints 127.0.0.1:1', 2, /<node> is a number from 1 on/],
   ['shard move 1 2', 2, /missing required argument 'to'/],
