@@ -15,7 +15,7 @@ export function streamedWrite({ calls = unmeasured }: CountingStore, write: Prom
   return calls.count(kinds.write, write);
 }
 
-/** Counts a streamed read when it begins, and its failure at any chunk. It is not timed either. */
+/** Counts a streamed read and its failure. It is not timed, because its reader sets the pace. */
 export async function* streamedRead(
   { calls = unmeasured }: CountingStore,
   chunks: AsyncGenerator<Buffer, void, undefined>,

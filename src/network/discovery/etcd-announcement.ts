@@ -9,7 +9,7 @@ import type { Endpoint } from './endpoint.js';
 import type { EtcdAddress } from './etcd-address.js';
 import { base64, type EtcdDeps, EtcdGateway, member } from './etcd-gateway.js';
 
-/** Three renewals may fail before the lease ends. */
+/** Two renewals in a row may fail before the lease ends. */
 const renewMs = (limits.announcementSeconds * 1000) / 4;
 
 export class EtcdAnnouncement {

@@ -137,7 +137,7 @@ export function issuerText({ issuer }: X509Certificate): string {
   return nameText(issuer);
 }
 
-/** Node returns no name for an empty one, whatever its types say. */
+/** Node.js returns undefined for a certificate's empty name, although its types say string. */
 function nameText(name: string | undefined): string {
   return JSON.stringify(name?.replaceAll('\n', ', ') ?? 'a certificate without a name');
 }

@@ -24,7 +24,7 @@ interface MemoryOptions {
   readonly ringBytes: number;
 }
 
-/** The default of `cacheBytes` beside `memoryBytes`; it may be three times as much. */
+/** The default `cacheBytes` when `memoryBytes` is set. An explicit one may be three times this. */
 export function cacheBytesWithin(memoryBytes: number): number {
   return Math.floor((memoryBytes - limits.runtimeBytes) / 4);
 }

@@ -1,6 +1,6 @@
 /**
- * Every option of the public API in one table, from which validation, the environment's names, the
- * command line's help and the documentation are made.
+ * The options of `open` in one table, from which validation, the environment's names, the command
+ * line's help and the documentation are made. `connect` has its own, in `connect-options.ts`.
  */
 import { GiB, KiB, MiB } from '../base/index.js';
 import { environmentPrefix } from './environment.js';

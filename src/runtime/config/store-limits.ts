@@ -17,7 +17,7 @@ export const commandBytesMax = 17 * MiB;
 
 /** The shared ring between the main loop, the log thread and the state thread. Power of two. */
 export const ringBytes = 64 * MiB;
-/** The most of a ring that records of usual length use; it matters in small containers. */
+/** Only long records go beyond this many bytes of a ring, so the rest takes no memory. */
 export const ringWindowBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 1 * GiB });
 /** A plain store's ring is this many windows. One window bounds what an open replays. */
 export const plainRingWindows = 4;

@@ -69,7 +69,7 @@ class MemoryTransport implements Transport {
   deliver(packet: Uint8Array): void {
     const { queueBytesMax, queuePacketsMax, defer } = this.#options;
     const isFull = this.#waiting.length >= queuePacketsMax;
-    // A packet that is longer than the whole queue has to wait for an empty one.
+    // An empty queue accepts a packet of any length. Otherwise one that does not fit is dropped.
     const isHeavy = this.#waitingBytes > 0 && this.#waitingBytes + packet.length > queueBytesMax;
     if (isFull || isHeavy) return;
     this.#waiting.push(packet);

@@ -17,8 +17,8 @@ const vectors: readonly (readonly [string, number])[] = [
 ];
 
 /**
- * Bytes of `sample` from its second on, and their CRC32C. Short, three streams, folding, folding
- * mixed with streams; each with a remainder.
+ * Pairs of a length and the CRC32C of that many bytes of `sample`, from offset 1. The lengths reach
+ * every code path of the addon's CRC, each with bytes left over.
  */
 const lengths: readonly (readonly [number, number])[] = [
   [0, 0x00000000],

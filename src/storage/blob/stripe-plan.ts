@@ -61,7 +61,7 @@ export function planStripe(value: ValueCopies, stripe: number): StripePlan {
     const kept = usable('sound') ?? null;
     const counting = kept ?? usable('leaving');
     if (counting !== undefined) counted.add(counting.place);
-    // An offline copy costs nothing, and helps if its device returns; only a rebuild replaces it.
+    // An offline copy stays, since its device may return. Without a kept copy, all are surplus.
     const surplus = copies.filter(
       (copy) => kept === null || (copy !== kept && copy.state !== 'offline'),
     );

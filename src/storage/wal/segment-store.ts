@@ -511,7 +511,7 @@ export class SegmentStore {
     return Math.min(smallStateBytes, this.#neededBytes(space), Math.ceil(space.totalBytes / 16));
   }
 
-  /** An open writes LevelDB's logs into tables before it deletes them. */
+  /** Bytes to reserve for the next open, which turns LevelDB's logs into tables. */
   get #reserveWanted(): number {
     if (this.#reserveBytes === undefined || this.#isBallastDue) return 0;
     const space = spaceOf(this.#fileSystem, this.#folder);

@@ -82,7 +82,7 @@ export function withLastBoot(
 export function nextStep(state: HandshakeState): HandshakeStep {
   const { own, damage } = state;
   if (own === null) return firstStep(state);
-  // A node that has just joined was checked before, and stores the leader's segment size.
+  // A joining node's `segmentBytes` was checked before it joined; its record has the leader's.
   const isNew = own.phase === 'joining' || own.phase === 'entering';
   const misfit = isNew ? null : differentSegments(state, [own]);
   if (misfit !== null) return misfit;

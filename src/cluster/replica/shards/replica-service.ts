@@ -506,7 +506,7 @@ async function openRange(replica: ShardReplica, request: RangeRequest): Promise<
   const voters = votersOf(must(node.replica(group), 'a leader has a group').membership);
   if (!request.isAlone) replica.store.transactionShard.recorded.keep(limits.scanRecordedMs);
   const cursor = barriers.isCommittingIn(request.range) ? null : cursorOf(replica, request);
-  // After a refusal, wait for all proposed writes, so that the retry does not meet them again.
+  // A null cursor refuses the scan. Waiting for all proposed writes lets the caller's retry pass.
   const version = cursor === null || request.isAlone ? proposedIndex : committedIndex;
   try {
     const confirmed = request.confirms && cursor !== null ? replica.confirm() : null;

@@ -12,6 +12,8 @@ import {
 } from './folder-kind.js';
 
 /**
+ * The callers that open a folder. Each accepts its own kinds of folder.
+ *
  *   open      `open` without the option `replicas`, and every command with `--dir`
  *   replicas  `open` with that option
  *   node      the start of a node

@@ -170,7 +170,7 @@ function unknownNameIn(folder: FolderListing): string | undefined {
   return folder.names.find((name) => {
     // A node would replace this file, and writes its own only under the lock.
     if (name === eventFileName) return !hasLock;
-    // A rejoin leaves the user's files, and emptied folders on other drives.
+    // After a rejoin, two kinds of entry are expected: the user's files, and empty data folders.
     const isLeftByRejoin = hasRejoined && (!isNameOfData(name) || isEmptyIn(folder, name));
     return !isNameOfNewFolder(name) && !isLeftByRejoin;
   });

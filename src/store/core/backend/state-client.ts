@@ -363,7 +363,7 @@ export class StateClient {
       try {
         return await restart(why, () => !this.#isClosing, this.#canStay);
       } catch (error) {
-        // A copy has the same damage as its source.
+        // Damage in a copy of LevelDB is in the original too, so no later attempt may keep that.
         this.#canStay = false;
         const isNext = isTransient(error) || (isTransient(why) && isStateBroken(error));
         if (this.#isClosing || !isNext) throw error;

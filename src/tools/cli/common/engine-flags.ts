@@ -1,6 +1,6 @@
 /**
  * The engine's options as flags of the commands that open a store, generated from the option table:
- * a new option becomes a flag automatically.
+ * a new option becomes a flag automatically. `themis node` takes those of `nodeOptionNames`.
  */
 import {
   archiveOptionNames,
