@@ -2,8 +2,8 @@
 
 import { etcdAddressOf } from '../../network/discovery/index.js';
 import { hostPortOf, isLoopback, isWildcard, ThemisError } from '../../runtime/base/index.js';
-import { limits, refuseInlineCommit, validateOptions } from '../../runtime/config/index.js';
-import type { FailoverOptions, NodeOptions, NodeStoreOptions } from './node.js';
+import { limits, nodeOptionNames, refuseInlineCommit, validateOptions } from '../../runtime/config/index.js';
+import type { FailoverOptions, NodeOptions } from './node.js';
 
 /** Throws THEMIS_CONFIG_INVALID, which names the option and what it must be. */
 export function validateNodeOptions(options: NodeOptions): NodeOptions {
@@ -109,28 +109,11 @@ const optionNames: readonly (keyof NodeOptions)[] = [
   'onEvent',
   ...failoverOptionNames,
 ];
-const engineNames: readonly (keyof NodeStoreOptions)[] = [
-  'syncMode',
-  'kernel',
-  'memoryBytes',
-  'cacheBytes',
-  'compression',
-  'computeThreads',
-  'segmentBytes',
-  'ringBytes',
-  'snapshotLogBytes',
-  'snapshotSecondsMax',
-  'archive',
-  'archiveKeyFile',
-  'archiveRetentionSeconds',
-  'slo',
-];
-
 /** Checks the types at runtime, for JavaScript callers. */
 function checkShape(options: NodeOptions): void {
   checkNames('options', options, optionNames);
   const { certificates, engine = {}, zone } = options;
-  checkNames('engine', engine, engineNames);
+  checkNames('engine', engine, nodeOptionNames);
   validateOptions('node', engine);
   if (certificates !== null && (typeof certificates !== 'string' || certificates === '')) {
     throw invalid('certificates is missing: give their folder, or null for plaintext on loopback.');

@@ -21,6 +21,7 @@ export { type Option, optionTable, rangeText } from './option-table.js';
 export {
   type EncodingOption,
   type MetricsRegistry,
+  nodeOptionNames,
   refuseInlineCommit,
   resolveOptions,
   type ThemisOptions,

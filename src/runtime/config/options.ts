@@ -368,3 +368,21 @@ export function refuseInlineCommit(options: object): void {
 function invalid(message: string): ThemisError {
   return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
+
+/** The options that a node accepts; the cluster decides the others. */
+export const nodeOptionNames = [
+  'syncMode',
+  'kernel',
+  'memoryBytes',
+  'cacheBytes',
+  'compression',
+  'computeThreads',
+  'segmentBytes',
+  'ringBytes',
+  'snapshotLogBytes',
+  'snapshotSecondsMax',
+  'archive',
+  'archiveKeyFile',
+  'archiveRetentionSeconds',
+  'slo',
+] as const satisfies readonly (keyof ThemisOptions)[];

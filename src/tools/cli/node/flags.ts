@@ -1,31 +1,14 @@
 /** Flags of a node, including the engine options that a cluster lets each node choose. */
 
-import { limits } from '../../../runtime/config/index.js';
+import { limits, nodeOptionNames } from '../../../runtime/config/index.js';
 import { eventLevels } from '../../../runtime/events/index.js';
 import { engineFlags } from '../common/engine-flags.js';
 import type { Flag } from '../common/flag.js';
 import { insecureFlag } from '../common/shared-flags.js';
 import { failoverFlags } from './failover-flags.js';
 
-const decidedByNode: ReadonlySet<string> = new Set([
-  'syncMode',
-  'kernel',
-  'memoryBytes',
-  'cacheBytes',
-  'compression',
-  'computeThreads',
-  'segmentBytes',
-  'ringBytes',
-  'snapshotLogBytes',
-  'snapshotSecondsMax',
-  'archive',
-  'archiveKeyFile',
-  'archiveRetentionSeconds',
-  'slo',
-]);
-
 export const nodeEngineFlags: readonly Flag[] = engineFlags
-  .filter(({ key }) => decidedByNode.has(key))
+  .filter(({ key }) => nodeOptionNames.some((name) => name === key))
   .map((flag) => {
     const isOwn = flag.key === 'snapshotSecondsMax';
     return isOwn ? { ...flag, defaultText: String(limits.nodeSnapshotSeconds) } : flag;
