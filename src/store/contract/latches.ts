@@ -94,8 +94,8 @@ export class Latches {
 
   /** The bytes of a range, and the keys of a commit or retry, must not change afterwards. */
   acquire(mode: LatchMode, scope: LatchScope, startDeadline: StartDeadline | null = null): Latch {
-    const wait = waitFor(this.#find(waitsFor[mode], scope));
-    const latch = new Latch(mode, scope, this.#acquired++, wait, startDeadline, this.#remove);
+    const earlier = this.#find(waitsFor[mode], scope);
+    const latch = new Latch(mode, scope, this.#acquired++, earlier, startDeadline, this.#remove);
     const ofMode = this.#modes[mode];
     ofMode.count++;
     if (ofMode.blocksWrites) this.writeBlockers++;
@@ -123,6 +123,21 @@ export class Latches {
     return waitFor(this.#find([mode], scope, before))?.promise ?? null;
   }
 
+  /** Whether a commit of these keys may be sent at once. */
+  isFreeForCommit(keys: readonly Uint8Array[]): boolean {
+    return this.#writesBeforeCommit(keys).length === 0;
+  }
+
+  /** Resolves when a commit of these keys may be sent; null if it may at once. */
+  whenFreeForCommit(keys: readonly Uint8Array[]): Promise<void> | null {
+    return waitFor(this.#writesBeforeCommit(keys))?.promise ?? null;
+  }
+
+  /** Conditional writes and clears wait for commits, so a commit passes them and their waiters. */
+  #writesBeforeCommit(keys: readonly Uint8Array[]): readonly Latch[] {
+    return this.#find(['write'], keys).filter(({ mayAwaitCommit }) => !mayAwaitCommit);
+  }
+
   #find(
     modes: readonly LatchMode[],
     scope: LatchScope,
@@ -140,7 +155,7 @@ export class Latches {
       }
     }
     if (!mayBeIndexed) return found;
-    const stopsAtWrite = modes.includes('write');
+    const stopsAtWrite = modes === waitsFor.write || modes === waitsFor.conditional;
     for (const name of isKeyList(scope) ? scope.map(nameOf) : this.#namesIn(scope)) {
       for (let link = this.#newest.get(name) ?? null; link !== null; link = link.older) {
         const { mode, number } = link.latch;
@@ -185,6 +200,7 @@ export class Latch {
   /** For the table only. */
   readonly links: KeyLink[] = [];
   readonly #wait: LatchWait | null;
+  readonly #isBehindCommits: boolean;
   readonly #startDeadline: StartDeadline | null;
   readonly #remove: (latch: Latch) => void;
   #state: 'blocking' | 'expired' | 'released' = 'blocking';
@@ -196,14 +212,15 @@ export class Latch {
     mode: LatchMode,
     scope: LatchScope,
     number: number,
-    wait: LatchWait | null,
+    earlier: readonly Latch[],
     startDeadline: StartDeadline | null,
     remove: (latch: Latch) => void,
   ) {
     this.mode = mode;
     this.scope = scope;
     this.number = number;
-    this.#wait = wait;
+    this.#wait = waitFor(earlier);
+    this.#isBehindCommits = earlier.some(({ mayAwaitCommit }) => mayAwaitCommit);
     this.#startDeadline = startDeadline;
     this.#remove = remove;
   }
@@ -215,6 +232,12 @@ export class Latch {
 
   get isGranted(): boolean {
     return this.#wait?.isOver ?? true;
+  }
+
+  /** True for a conditional write, the range of a clear, and a latch that waits for either. */
+  get mayAwaitCommit(): boolean {
+    if (this.mode === 'conditional' || !isKeyList(this.scope)) return true;
+    return this.#isBehindCommits && !this.isGranted;
   }
 
   /** Whether the latch has expired, and a later call that conflicts with it has proceeded. */

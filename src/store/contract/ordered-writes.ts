@@ -84,6 +84,10 @@ export class OrderedWrites {
   readonly #streams = new StreamedValues();
   /** The keys of each commit that a clear has refused, by its error. */
   readonly #refused = new WeakMap<object, readonly Uint8Array[]>();
+  /** The operations of conditional writes. Their commits come back with the same arrays. */
+  readonly #conditional = new WeakSet<Changeset>();
+  /** Streams whose sources have not ended. */
+  #reading = 0;
   /** Writes and streams that are not sent yet, running clears, and the memory of all these. */
   #waiting = 0;
   #waitingBytes = 0;
@@ -105,7 +109,8 @@ export class OrderedWrites {
   write(call: WriteCall, send: SendWrite): Promise<void> {
     const { operations, hooks } = call;
     const keys = keysOf(operations);
-    const isFree = this.#isExempt(call) || this.latches.isFree('write', keys);
+    const { latches } = this;
+    const isFree = call.isCommit ? latches.isFreeForCommit(keys) : latches.isFree('write', keys);
     if (isFree && !hooks?.notBefore) {
       return this.#replacing(call, keys, send(hooks?.beforeSend(operations) ?? operations));
     }
@@ -124,6 +129,7 @@ export class OrderedWrites {
     await this.queue(call, 'conditional', async (queued) => {
       const ready = await queued.ready(call.operations.map(copyOf));
       await this.#deps.flush(keysOf(ready));
+      this.#conditional.add(ready);
       await write(ready);
     });
   }
@@ -149,7 +155,9 @@ export class OrderedWrites {
     const leave = this.reporting(() => this.#admit(key.length));
     const value = this.#streams.begin(key);
     try {
-      const ended = await read();
+      this.#reading++;
+      const ended = await read().finally(() => this.#reading--);
+      this.#onLeft.wake();
       if (ended === null) return;
       for (let later = value.decided(); later !== null; later = value.decided()) await later;
       if (value.isReplaced) return ended.drop();
@@ -224,9 +232,14 @@ export class OrderedWrites {
     this.#onLeft.wake();
   }
 
-  /** Resolves when every write is sent and every clear has ended, or when `drain` has given up. */
+  /**
+   * Resolves when every write is sent and every clear has ended. Once `drain` has given up, the
+   * conditional writes and the calls behind them no longer count.
+   */
   whenSent(): Promise<void> {
-    return this.#until(() => this.#waiting === 0 || this.#isStalled);
+    const isWorking = (): boolean =>
+      this.#reading > 0 || this.latches.isHeld('write', {}) || this.latches.isHeld('clear', {});
+    return this.#until(() => this.#waiting === 0 || (this.#isStalled && !isWorking()));
   }
 
   /** Passes an error of `work` to `rejected`, too. */
@@ -273,8 +286,9 @@ export class OrderedWrites {
     leave: () => void,
   ): LatchedWrite {
     const { hooks } = call;
+    const beforeCommit = call.isCommit === true ? this.latches.whenFreeForCommit(keys) : undefined;
     const latch = this.latches.acquire(mode, keys);
-    const granted = this.#isExempt(call) ? null : latch.granted;
+    const granted = beforeCommit === undefined ? latch.granted : beforeCommit;
     return {
       ready: async (own) => {
         if (granted !== null) await granted;
@@ -288,17 +302,11 @@ export class OrderedWrites {
     };
   }
 
-  /** Conditional writes and clears wait for commits, so no commit may queue behind one of them. */
-  #isExempt({ isCommit }: WriteCall): boolean {
-    return isCommit === true && this.latches.count('conditional') + this.latches.count('clear') > 0;
-  }
-
   /** Lets a write replace the running streams of its keys, if it succeeds. */
   #replacing(call: WriteCall, keys: readonly Uint8Array[], written: Promise<void>): Promise<void> {
     if (this.#streams.isEmpty) return written;
     // A conditional write has registered at its call; its commit may come after later streams.
-    const isRegistered = call.isCommit === true && this.latches.isHeld('conditional', keys);
-    if (!isRegistered) this.#streams.written(keys, written);
+    if (!this.#conditional.has(call.operations)) this.#streams.written(keys, written);
     return written;
   }
 

@@ -24,7 +24,13 @@ import {
 } from './ordered-writes.js';
 import { type FencedStore, RestoreFences } from './restore-fences.js';
 import type { StreamExpiry, StreamSource } from './stream-source.js';
-import { checkKey, checkPieceBytes, copyOf, type WriteOperation } from './write-operation.js';
+import {
+  checkKey,
+  checkPieceBytes,
+  copyOf,
+  keysOf,
+  type WriteOperation,
+} from './write-operation.js';
 
 /** Staged fragments, or the bytes of a value that has to go to the log after all. */
 export type WrittenValue = BlobDraft | { readonly inline: Uint8Array };
@@ -258,6 +264,9 @@ export class ValueWriter {
     let written: Promise<void>;
     try {
       const operations = await ready;
+      // A split may have returned an earlier batch while the devices were at work.
+      const moved = this.order.latches.whenReleased('moved', keysOf(operations));
+      if (moved !== null) await moved;
       written = this.order.reporting(() => this.#toLog(operations, check));
     } catch (error) {
       this.#abandon(drafts);

@@ -1,9 +1,10 @@
 /** Where values go: small ones into the log, large ones to the devices first, then their name. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, type ErrorCode, ThemisError } from '../../../src/runtime/base/index.js';
+import { codeOf, Deferred, type ErrorCode, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { BlobDraft, BlobWriteStream } from '../../../src/storage/blob/index.js';
+import { drainStalledMs } from '../../../src/store/contract/ordered-writes.js';
 import { StreamSource } from '../../../src/store/contract/stream-source.js';
 import { type BlobSink, ValueWriter } from '../../../src/store/contract/value-writer.js';
 import type { WriteOperation } from '../../../src/store/contract/write-operation.js';
@@ -60,6 +61,8 @@ function played(failures: Failures = {}) {
     delete: (at: Uint8Array) => commit([{ type: 'del', key: at }]),
     put: (at: Uint8Array, value: Uint8Array) => commit([{ type: 'put', key: at, value }]),
     write: commit,
+    writeChecked: commit,
+    flush: () => null,
   } as Partial<Committer> as Committer;
   const sink: BlobSink = {
     write: async (at, value) => {
@@ -261,6 +264,93 @@ test('a stream holds back no write; one that succeeds replaces it, a failed one 
     'blob key=manifest 1',
     '1 abandoned',
   ]);
+});
+
+const unchecked = { check: () => undefined };
+const putOf = (value: string, at = key) =>
+  [{ type: 'put', key: at, value: Buffer.from(value) }] as const;
+
+/** Begins a stream of `key`, which ends when the returned function is called. */
+function openStream(writer: ValueWriter): () => Promise<void> {
+  const ended = new Deferred();
+  async function* source() {
+    yield Buffer.from('stream');
+    await ended.promise;
+  }
+  const streamed = writer.putStream(key, new StreamSource(source()));
+  return () => {
+    ended.resolve();
+    return streamed;
+  };
+}
+
+test('a commit replaces a stream, unless it is that of an earlier conditional write', async () => {
+  const other = played();
+  const endStream = openStream(other.writer);
+  const failed = other.writer.order.writeIf({ operations: putOf('if') }, async () => {
+    await other.writer.writeChecked(putOf('commit'), unchecked);
+    throw errorOf('THEMIS_VERSION_CONFLICT');
+  });
+  assert.is(await failed.catch(codeOf), 'THEMIS_VERSION_CONFLICT');
+  await endStream();
+  assert.equal(other.heard, ['put key=commit']);
+
+  const { writer, heard } = played();
+  const written = writer.order.writeIf({ operations: putOf('if') }, (own) =>
+    writer.writeChecked(own, unchecked),
+  );
+  await Promise.all([written, openStream(writer)()]);
+  assert.equal(heard, ['put key=if', 'put key=stream']);
+});
+
+test('a commit follows earlier writes, but none that waits for a conditional write', async () => {
+  const { writer, heard, hold } = played();
+  const [release, decided, other] = [hold('key'), new Deferred(), Buffer.from('other')];
+  const calls = [
+    writer.order.writeIf({ operations: putOf('if', other) }, () => decided.promise),
+    writer.put(key, large),
+    writer.write([...putOf('behind'), ...putOf('behind', other)]),
+  ];
+  const committed = writer.writeChecked(putOf('commit'), unchecked);
+  await turns();
+  release();
+  await committed;
+  decided.resolve();
+  await Promise.all(calls);
+  assert.equal(
+    heard.filter((line) => line.includes('=')),
+    ['blob key=manifest 1', 'put key=commit', 'put key=behind; put other=behind'],
+  );
+});
+
+test('a large value follows a batch that a split returns while the devices work', async () => {
+  const { writer, heard, hold } = played();
+  const release = hold('key');
+  const written = writer.put(key, large);
+  const moved = writer.order.latches.acquire('moved', [key]);
+  release();
+  await turns();
+  assert.equal(heard, ['blob 1 of key: 11 bytes']);
+  moved.release();
+  await written;
+});
+
+test('closing gives up a conditional write, but not the slow write before it', async () => {
+  const { writer, clock, hold } = played();
+  const release = hold('key');
+  const written = writer.put(key, large);
+  void writer.order.writeIf({ operations: putOf('if') }, () => new Promise(() => undefined));
+  void writer.put(key, small);
+  let isClosed = false;
+  const closed = writer.order.drain().then(async () => {
+    await writer.close();
+    isClosed = true;
+  });
+  clock.advance(drainStalledMs);
+  await turns();
+  assert.not(isClosed);
+  release();
+  await Promise.all([written, closed]);
 });
 
 test('closing waits for what was called, but not for a stream that gives nothing', async () => {
