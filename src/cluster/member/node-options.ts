@@ -2,7 +2,12 @@
 
 import { etcdAddressOf } from '../../network/discovery/index.js';
 import { hostPortOf, isLoopback, isWildcard, ThemisError } from '../../runtime/base/index.js';
-import { limits, nodeOptionNames, refuseInlineCommit, validateOptions } from '../../runtime/config/index.js';
+import {
+  limits,
+  nodeOptionNames,
+  refuseInlineCommit,
+  validateOptions,
+} from '../../runtime/config/index.js';
 import type { FailoverOptions, NodeOptions } from './node.js';
 
 /** Throws THEMIS_CONFIG_INVALID, which names the option and what it must be. */
