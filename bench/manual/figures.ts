@@ -224,16 +224,31 @@ const alone: Table = {
       ['memory of an idle node', memory, 'idle', 'three nodes'],
       ['share of a core that an idle node takes', coreShare, 'idle', 'three nodes'],
     ),
-    ...of(
-      'restarts',
-      ['restart of three replicas after 1,000,000 puts', p50, 'cluster', 'killed'],
-      ['restart with a full metadata shard', p50, 'metadata', 'killed'],
-      ['restart with 100,000 open transactions', p50, 'transactions', 'killed'],
-    ),
   ],
 };
 
-export const tables = [cached, large, writes, ...Object.values(sizes), soak, nodes, alone];
+const restarts: Table = {
+  name: 'restarts',
+  columns: { Themis: [] },
+  peers: [],
+  figures: of(
+    'restarts',
+    ['restart of three replicas after 1,000,000 puts', p50, 'cluster', 'killed'],
+    ['restart with a full metadata shard', p50, 'metadata', 'killed'],
+    ['restart with 100,000 open transactions', p50, 'transactions', 'killed'],
+  ),
+};
+
+export const tables = [
+  cached,
+  large,
+  writes,
+  ...Object.values(sizes),
+  soak,
+  nodes,
+  alone,
+  restarts,
+];
 
 /** A median, and half the range of its rounds in percent; 0 where that is not known. */
 export type Cell = readonly [value: number, percent: number];

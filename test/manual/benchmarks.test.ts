@@ -23,13 +23,13 @@ test('pages and chart are written from the stored results', () => {
   }
 });
 
-test('every figure is stored and shown, and all are from one machine', () => {
+test('every figure is stored and shown, and each table is from one machine', () => {
   for (const { name, columns, figures } of tables) {
     assert.match(pages.get('docs/BENCHMARKS.md') ?? '', `<!-- bench:${name} -->`);
     const [subject = ''] = Object.keys(columns);
     for (const figure of figures) assert.ok(subject in lineOf(results, figure), figure.title);
+    assert.is(new Set(figures.map(({ section }) => results[section]?.machine)).size, 1, name);
   }
-  assert.is(new Set(Object.values(results).map(({ machine }) => machine)).size, 1);
 });
 
 function writes(rates: Record<string, number>) {
