@@ -13,7 +13,9 @@
  * cluster id. May import: earlier groups, level, database.
  */
 
+/** @internal For tools. Its types need packages that users do not install. */
 export type { ClusterAccess } from './cluster-access.js';
 export { connect, connectWithin } from './connect.js';
 export { type ConnectOptions, isSourceOfNodes } from './connect-options.js';
+/** @internal For tools, like `ClusterAccess`. */
 export { noAnswer, observeCluster, type ReachedCluster, reachCluster } from './observe-cluster.js';
