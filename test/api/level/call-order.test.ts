@@ -37,7 +37,10 @@ const call: fc.Arbitrary<Call> = fc.oneof(
   fc.record({ kind: fc.constantFrom('write', 'ifAbsent', 'withSignal'), write }),
   fc.record({
     kind: fc.constant('batch'),
-    writes: fc.array(write, { minLength: 2, maxLength: 3 }),
+    // Two large values would exceed the limit of a batch through `connect`.
+    writes: fc
+      .array(write, { minLength: 2, maxLength: 3 })
+      .filter((writes) => writes.filter(({ size }) => size === 'large').length < 2),
   }),
   fc.record({ kind: fc.constant('clear'), from: key, limit: fc.constantFrom(-1, -1, 1) }),
   fc.record({ kind: fc.constant('get'), key }),
@@ -239,7 +242,7 @@ for (const [name, open] of Object.entries(forms)) {
       return new ModelRun(db, `${++runs}/`, largeBytes).run(all);
     });
     try {
-      await fc.assert(property, { numRuns, endOnFailure: true });
+      await fc.assert(property, { numRuns, endOnFailure: true, includeErrorInReport: true });
     } finally {
       await db.close();
       await owner?.close();
