@@ -19,9 +19,9 @@ export const quickFiles: readonly string[] = [
   // The tree and the manual, the places of planted bugs, and the cost of this list.
   ...['tidy/', 'manual/', 'scenario/readme.', 'scenario/reference.', 'scenario/types.'],
   ...['planted/', 'runner/schedule.'],
-  // Seeds of every simulated world.
-  ...['simulation/seeds.', 'simulation/engine/', 'simulation/nodes/', 'simulation/values/'],
-  ...['simulation/sagas/', 'simulation/transactions/'],
+  // The files of a put, and seeds of every simulated world but the slow one of nodes.
+  ...['simulation/seeds.', 'simulation/engine/', 'simulation/values/'],
+  ...['simulation/nodes/put-path.', 'simulation/sagas/', 'simulation/transactions/'],
   // Kills, power cuts, failing calls and damage.
   ...['crash/kill.', 'crash/engine-', 'crash/wal-crashes.', 'crash/device-crashes.'],
 ];

@@ -107,7 +107,7 @@ export class Recorder {
 
 const gives = (answer?: unknown) => async (): Promise<unknown> => answer;
 const ignores = (): void => undefined;
-const leases = () => new SnapshotPins({ clock: nodeClock(), timers, secondsMax: 0 });
+const pins = () => new SnapshotPins({ clock: nodeClock(), timers, secondsMax: 0 });
 const conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'Changed.');
 const commands = PageCommands.of([{ version: 300, end: 3 }]);
 const page = { upTo: 301, position: 9, commands, memory: b('log') };
@@ -244,7 +244,7 @@ function engine(recorder: Recorder): never {
       values: recorder.stub('values', values),
       fragments: recorder.stub('fragments', fragments),
     },
-    leases: leases(),
+    pins: pins(),
     takeSnapshot: gives(),
     monitor: recorder.stub('monitor', { observe, calls }),
     sagaMeter: recorder.stub('sagas', { called: ignores, stopped: ignores }),
@@ -310,7 +310,7 @@ export function stubbedStore(recorder: Recorder): (port: FramePort) => void {
     acquireSnapshot: () => 300,
     releaseSnapshot: ignores,
     metrics: gives('up 1'),
-    leases: leases(),
+    pins: pins(),
     arbitration: arbiter(recorder),
     transactions: recorder.stub('transactions', { run }),
     blobs: recorder.stub('blobs', { inUse: true, devices: [], readStream: chunks, repair }),
