@@ -81,9 +81,11 @@ const sweepsOnDisks = ['power-cuts', 'emptied-disks'];
 
 function sweepParts(): Part[] {
   const inMemory = Object.keys(sweeps).filter((name) => !sweepsOnDisks.includes(name));
-  return inMemory.map((name) =>
-    script(`sweeps/${name}`, 120, ['sweep.js', name], name === 'cluster-lives' ? alone : virtual),
-  );
+  return inMemory.map((name) => {
+    // At the default size of `npm run sweep`, one sweep can outlast a whole CI run.
+    const command = ['sweep.js', name, '--operations', '50'];
+    return script(`sweeps/${name}`, 120, command, name === 'cluster-lives' ? alone : virtual);
+  });
 }
 
 function diskParts(): Part[] {
