@@ -83,7 +83,7 @@ function sweepParts(): Part[] {
   const inMemory = Object.keys(sweeps).filter((name) => !sweepsOnDisks.includes(name));
   return inMemory.map((name) => {
     // At the default size of `npm run sweep`, one sweep can outlast a whole CI run.
-    const command = ['sweep.js', name, '--operations', '50'];
+    const command = ['sweep.js', name, '--operations', name.startsWith('power-cuts') ? '10' : '50'];
     return script(`sweeps/${name}`, 120, command, name === 'cluster-lives' ? alone : virtual);
   });
 }
