@@ -32,7 +32,15 @@ struct Ticket {
   const uint64_t serial;
 };
 
+// So that `top -H` and /proc tell LevelDB's background work from that of Node.js.
+void name_thread() {
+#ifdef __linux__
+  pthread_setname_np(pthread_self(), "themis-tables");
+#endif
+}
+
 void run_job(void* owned) {
+  name_thread();
   const std::unique_ptr<Ticket> ticket(static_cast<Ticket*>(owned));
   Shared& shared = *ticket->shared;
   void (*run)(void*) = nullptr;

@@ -1,5 +1,5 @@
 /** Opens a store, prints the bytes that the open and one get have read, and loads more records. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import type { ThemisOptions } from '../../src/index.js';
 import { keyAt, load, valueAt } from '../crash/large-state.js';
 import { open } from '../fixtures/shipped.js';
@@ -18,14 +18,34 @@ export interface OpenCost {
   readonly hasLast: boolean;
 }
 
-/** By all threads, from the disk or from the system's cache. */
+function bytesReadBy(task: string): number {
+  return Number(/^rchar: (\d+)$/m.exec(readFileSync(`${task}/io`, 'utf8'))?.[1]);
+}
+
+/** Null for a thread that has just ended. */
+function nameOf(task: string): string | null {
+  try {
+    return readFileSync(`${task}/comm`, 'utf8').trim();
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * From the disk or from the system's cache, by all threads but those that compact: the open does
+ * not wait for them, and how much they read beside it depends on how busy the host is.
+ */
 function bytesRead(): number {
-  return Number(/^rchar: (\d+)$/m.exec(readFileSync('/proc/self/io', 'utf8'))?.[1]);
+  const compacting = readdirSync('/proc/self/task')
+    .map((id) => `/proc/self/task/${id}`)
+    .filter((task) => nameOf(task) === 'themis-tables');
+  return compacting.reduce((sum, task) => sum - bytesReadBy(task), bytesReadBy('/proc/self'));
 }
 
 const { folder, options, from, to, end }: OpenCostJob = JSON.parse(process.argv[2] ?? '');
 const before = bytesRead();
-const db = await open(folder, options);
+// The audit, too, runs beside a slow open.
+const db = await open(folder, { ...options, scrubBytesPerSecond: 1 << 20 });
 const hasLast = (await db.get(keyAt(from - 1))) === valueAt(from - 1);
 console.log(JSON.stringify({ bytes: bytesRead() - before, hasLast } satisfies OpenCost));
 await load(db, from, to);
