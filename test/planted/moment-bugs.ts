@@ -47,9 +47,17 @@ export const momentBugs: readonly PlantedBug[] = [
   {
     name: 'a get does not wait for the writes that a cut has',
     file: 'src/cluster/replica/shards/read-barriers.js',
-    find: `this.#pausedVersion = pause.index;`,
+    find: `this.#store.horizon.raise(pause.index);`,
     replace: ``,
     test,
     expects: 'a get does not lack a write that an earlier cut has',
+  },
+  {
+    name: 'a get does not wait for the writes that a transaction over shards has read',
+    file: 'src/protocols/transaction/transaction-attempt.js',
+    find: `begun.raiseHorizon();`,
+    replace: `void begun;`,
+    test,
+    expects: 'no read lacks a proposed write that a read of several shards has seen',
   },
 ];

@@ -1,4 +1,4 @@
-/** Bugs of nodes and clients that the simulator must find in its profile `nodes`, and no other test. */
+/** Bugs of nodes and clients that the simulator must find in its profiles `nodes` and `reads`. */
 import type { SimulatedBug } from './find-by-seeds.js';
 
 export const nodeBugs: readonly SimulatedBug[] = [
@@ -27,6 +27,17 @@ export const nodeBugs: readonly SimulatedBug[] = [
         file: 'src/cluster/member/directory/handshake.js',
         find: `if (twin !== null)
         return twin;`,
+        replace: '',
+      },
+    ],
+  },
+  {
+    name: 'a get misses a proposed write that a read of several shards has seen',
+    profile: 'reads',
+    edits: [
+      {
+        file: 'src/protocols/transaction/remote-reads.js',
+        find: `shard.raiseHorizon(version);`,
         replace: '',
       },
     ],

@@ -180,6 +180,24 @@ export const expiry: Topic = {
     assert.is(after, before);
   },
 
+  'a transaction shows no value beside a write that came after its expiry': async ({
+    db,
+    keys: [a, b],
+  }) => {
+    await db.batch([put(b, 'early'), { ...put(a, 'brief'), expiresMs: Date.now() + hourMs }]);
+    const clock = { offsetMs: 0 };
+    const expire = once(() => {
+      clock.offsetMs = 2 * hourMs;
+      return db.put(b, 'late');
+    });
+    const work = async (tx: Transaction) => {
+      const first = await tx.get(a);
+      await expire();
+      return [first, await tx.get(b)];
+    };
+    assert.equal(await withClock(clock, () => db.transaction(work)), [undefined, 'late']);
+  },
+
   'a transaction that read a value does not commit after it has expired': async ({ db, keys }) => {
     const [a, b] = keys;
     const reads: Record<string, (tx: Transaction) => Promise<unknown>> = {

@@ -63,6 +63,7 @@ const seedsOf: Readonly<Record<Profile, readonly [seeds: number, parts: number]>
   sagas: [40, 1],
   transactions: [40, 1],
   nodes: [15, 6],
+  reads: [15, 1],
 };
 
 function seedParts(): Part[] {

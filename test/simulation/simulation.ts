@@ -139,7 +139,9 @@ export function simulate(options: SimulationOptions): SimulationResult {
     if (options.profile === 'engine' || options.profile === 'percolator') {
       return simulateEngine(options, loaded);
     }
-    if (options.profile === 'nodes') return new NodesSimulation(options, loaded).run();
+    if (options.profile === 'nodes' || options.profile === 'reads') {
+      return new NodesSimulation(options, loaded).run();
+    }
     if (options.profile === 'values') return new ValuesSimulation(options, loaded).run();
     if (options.profile === 'sagas') return simulateSagas(options, loaded);
     if (options.profile === 'transactions') return simulateTransactions(options, loaded);

@@ -44,7 +44,8 @@ export interface Swarm extends NetworkFaults {
 /**
  * Some are simulations of their own: `engine`, a process with a whole cluster in it (engine/),
  * `percolator`, the same with transactions of that protocol, `sagas` and `transactions`, which such
- * a process runs (sagas/, transactions/), and `values`, large values on devices (values/).
+ * a process runs (sagas/, transactions/), `values`, large values on devices (values/), and `nodes`
+ * and `reads`, where each node and client is a process (nodes/).
  */
 export const profiles = [
   'swarm',
@@ -59,6 +60,7 @@ export const profiles = [
   'sagas',
   'transactions',
   'nodes',
+  'reads',
 ] as const;
 export type Profile = (typeof profiles)[number];
 

@@ -103,7 +103,7 @@ export class CutTaker {
     const held =
       this.#form === 'embedded'
         ? holdShards(services, range !== null)
-        : pauseShards(services, pause, only !== null);
+        : pauseShards(services, pause, only !== null, clock);
     return new ShardsCut(held, this.#places);
   }
 

@@ -1,6 +1,6 @@
 /**
  * Writes of committed transactions that a cut must show, although the shard logs them after the
- * cut's version.
+ * cut's version. They expire like the version's own values: by the clock at the time of the read.
  */
 
 import {
@@ -11,8 +11,10 @@ import {
   nameOf,
 } from '../../protocols/transaction/index.js';
 import { compareBytes, ThemisError } from '../../runtime/base/index.js';
+import type { Clock } from '../../runtime/io/index.js';
 import {
   BlobReference,
+  expiredBy,
   filtered,
   type KeyRange,
   type StoreCursor,
@@ -23,8 +25,10 @@ import { ListCursor } from '../../store/contract/index.js';
 export class LaterWrites {
   /** Null for a deletion. */
   readonly #entries = new Map<string, StoreEntry | null>();
+  readonly #clock: Pick<Clock, 'wallMs'>;
 
-  constructor(operations: readonly CommandOperation[]) {
+  constructor(operations: readonly CommandOperation[], clock: Pick<Clock, 'wallMs'>) {
+    this.#clock = clock;
     for (const operation of operations) {
       const { type, key, expiresMs } = operation;
       if (type === 'del') {
@@ -52,10 +56,12 @@ export class LaterWrites {
     keys: readonly Uint8Array[],
     values: readonly (Buffer | undefined)[],
   ): (Buffer | undefined)[] {
+    const hasExpired = expiredBy(this.#clock.wallMs());
     return keys.map((key, at) => {
       const entry = this.#entries.get(nameOf(key));
       if (entry === undefined) return values[at];
-      const [, value] = entry ?? [];
+      const [, value, expiresMs = 0] = entry ?? [];
+      if (hasExpired(expiresMs)) return undefined;
       if (!(value instanceof BlobReference)) return value;
       throw new ThemisError('THEMIS_VALUE_TOO_LARGE', 'The value is read in chunks.');
     });
@@ -68,6 +74,9 @@ export class LaterWrites {
       .flatMap(([name, entry]) => (entry !== null && isInRange(name, range) ? [entry] : []))
       .sort(([a], [b]) => (isReverse ? compareBytes(b, a) : compareBytes(a, b)));
     const rest = filtered(cursor, ([key]) => !this.#entries.has(nameOf(key)));
-    return new MergedCursor([rest, new ListCursor(own, range)], isReverse);
+    const unexpired = filtered(new ListCursor(own, range), ([, , expiresMs = 0]) => {
+      return !expiredBy(this.#clock.wallMs())(expiresMs);
+    });
+    return new MergedCursor([rest, unexpired], isReverse);
   }
 }

@@ -14,6 +14,7 @@
  */
 
 import { committedWrites, recordKeys } from '../../protocols/transaction/index.js';
+import type { Clock } from '../../runtime/io/index.js';
 import {
   type KeyRange,
   pagesOf,
@@ -47,6 +48,7 @@ export function pauseShards(
   services: readonly ShardService[],
   pauseAt: (service: ShardService, at: number) => Promise<PausedShard>,
   isAlone: boolean,
+  clock: Clock,
 ): HeldShards {
   const pauses = services.map(pauseAt);
   const paused = Promise.all(pauses);
@@ -59,7 +61,7 @@ export function pauseShards(
   const later = paused.then((all) => {
     if (!all.some(({ hasTransactions }) => hasTransactions)) return;
     if (isAlone) throw committing();
-    return overlay(shards);
+    return overlay(shards, clock);
   });
   const shards: PausedVersion[] = services.map((service, at) => {
     return new PausedVersion(service, pauses[at] as Promise<PausedShard>, later);
@@ -67,12 +69,12 @@ export function pauseShards(
   return { shards, taken: Promise.all([resumed, later]).then(() => undefined) };
 }
 
-async function overlay(shards: readonly PausedVersion[]): Promise<void> {
+async function overlay(shards: readonly PausedVersion[], clock: Clock): Promise<void> {
   const records = shards.map(async (shard) => [shard.group, await shard.records()] as const);
   const writes = committedWrites(new Map(await Promise.all(records)));
   for (const shard of shards) {
     const own = writes.get(shard.group);
-    if (own !== undefined) shard.later = new LaterWrites(own);
+    if (own !== undefined) shard.later = new LaterWrites(own, clock);
   }
 }
 

@@ -82,8 +82,8 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   #hasHeld = false;
   /** The earliest expiry that each cursor has read; under null, that of the reads of keys. */
   readonly #expiresMsBy = new Map<StoreCursor | null, number>();
-  /** The latest time at which a key was found absent. */
-  #absentMs = 0;
+  /** The reads cannot be of an earlier time: then a shard joined, or a key was found absent. */
+  #wallMs = 0;
 
   constructor(shards: RemoteShards, deps: AttemptDeps) {
     super();
@@ -259,6 +259,11 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     const reads = Array.from(byShard, async ([shard, keys]) => {
       const request = { keys, span: span ?? null, withVersions, keepMs };
       const read = await this.#shards.commitsOf(shard).track(request);
+      // A shard that joins for the commit is not read.
+      const isFirstRead = this.isOpen && !this.#ledgers.has(shard);
+      if (isFirstRead || read.values.some(({ value }) => value === undefined)) {
+        this.#wallMs = Math.max(this.#wallMs, read.wallMs);
+      }
       const ledger = this.#ledgers.get(shard) ?? new ShardLedger(shard, read.point);
       this.#ledgers.set(shard, ledger);
       const names = keys.map(nameOf);
@@ -266,7 +271,6 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       for (const [at, name] of names.entries()) {
         const value = must(read.values[at], 'each key has an answer');
         if (value.expiresMs > 0) this.#noteExpiryBy(name, value.expiresMs, null);
-        if (value.value === undefined) this.#absentMs = Math.max(this.#absentMs, read.wallMs);
         const known = this.#known.get(name);
         if (known === undefined) this.#known.set(name, value);
         else if (known.value !== undefined && known.version === 0 && withVersions) {
@@ -278,8 +282,8 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     });
     try {
       await Promise.all(reads);
-      // An absent key may have expired together with a value that was read before that time.
-      if (this.#absentMs >= this.firstExpiryMs) throw writeConflict();
+      // A value that has expired by then must not be seen beside the writes or expiries after it.
+      if (this.#wallMs >= this.firstExpiryMs) throw writeConflict();
     } catch (error) {
       if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflicted(error);
       throw error;

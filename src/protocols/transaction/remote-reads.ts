@@ -1,6 +1,7 @@
 /** A leader's reads for transactions in other processes, and their validation at the commit. */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import { expiredBy } from '../../storage/state/index.js';
 import { nameOf, rangeOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
 import type { TrackedRead, TrackRequest, VersionedReads } from './participant/shard-commits.js';
@@ -38,6 +39,8 @@ async function readOnce(
   { keys, span, withVersions, keepMs }: TrackRequest,
 ): Promise<TrackedRead | null> {
   const { ballot, recentWrites, wallMs, proposedVersion: version } = shard;
+  // The transaction may read other shards, too.
+  shard.raiseHorizon(version);
   shard.recorded.keep(keepMs);
   const expiries = new Map<string, number>();
   let lapsedMs = 0;
@@ -108,8 +111,7 @@ export async function whileUnchanged(
 }
 
 async function checkVersions(shard: TransactionShard, reads: VersionedReads): Promise<void> {
-  const { wallMs } = shard;
-  const hasExpired = (expiresMs: number) => expiresMs !== 0 && expiresMs <= wallMs;
+  const hasExpired = expiredBy(shard.wallMs);
   const versions = await Promise.all(reads.keys.map(({ key }) => shard.versionOf(key, hasExpired)));
   if (reads.keys.some(({ version }, at) => version !== versions[at])) throw changed();
   for (const { span, version } of reads.ranges) {

@@ -45,6 +45,11 @@ export class ShardReads implements Reads {
     return this.shard.versionOf(keyOf(name), hasExpired);
   }
 
+  /** Makes later reads see everything that the attempt may read; see TransactionShard. */
+  raiseHorizon(dueMs?: number): void {
+    this.shard.raiseHorizon(this.#reader.version, dueMs);
+  }
+
   /** Resolves when the state contains everything that the attempt may read. */
   whenCommitted(): Promise<void> {
     return this.shard.whenCommitted(this.#reader.version);

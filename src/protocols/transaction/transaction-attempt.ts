@@ -253,6 +253,8 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   readonly #hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
     if (expiresMs === 0) return false;
     if (expiresMs <= this.#wallMs) return true;
+    if (expiresMs < this.firstExpiryMs)
+      for (const reads of this.#begun) reads.raiseHorizon(expiresMs);
     this.noteExpiry(nameOf(key), expiresMs);
     return false;
   };
@@ -340,6 +342,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     assert(this.#begunAt(number) === undefined, 'an attempt reads one version of a shard');
     const reads = new ShardReads(number, shard);
     this.#begun.push(reads);
+    if (this.#begun.length > 1) for (const begun of this.#begun) begun.raiseHorizon();
     return reads;
   }
 

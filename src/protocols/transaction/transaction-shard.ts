@@ -21,6 +21,11 @@ export interface TransactionShard {
   /** The newest version, which may not be committed yet. */
   readonly proposedVersion: number;
   /**
+   * Makes later reads see the writes up to `version`: from now on, or from the wall time `dueMs`.
+   * Needed before a transaction orders those writes against another shard or an expiry.
+   */
+  raiseHorizon(version: number, dueMs?: number): void;
+  /**
    * The start of this replica's leadership: a version, and a monotonic time by which that version
    * was committed.
    */

@@ -129,6 +129,7 @@ export {
   BlobReference,
   blobOf,
   blobOffset,
+  expiredBy,
   expiresMsMax,
   expiryBytes,
   type HasExpired,

@@ -43,6 +43,11 @@ export type VersionedEntry = [key: Buffer, value: StoredValue, expiresMs?: numbe
 /** Whether a value with this expiry reads as absent; `expiresMs` is 0 if it never expires. */
 export type HasExpired = (expiresMs: number, key: Uint8Array) => boolean;
 
+/** Judges every value by one reading of the wall clock. */
+export function expiredBy(wallMs: number): (expiresMs: number) => boolean {
+  return (expiresMs) => expiresMs !== 0 && expiresMs <= wallMs;
+}
+
 /** The number of the blob that a manifest names. */
 export function blobOf(manifest: Uint8Array): number {
   return readU64(viewOf(manifest), blobOffset);

@@ -165,6 +165,11 @@ export class Committer {
     return this.#open.size + this.#ahead.size + this.#waiting.size + this.#parked.size;
   }
 
+  /** Whether a proposed write has not settled yet. */
+  get hasProposals(): boolean {
+    return this.#open.size > 0;
+  }
+
   /** Transactions see proposed writes, so this waits for the writes that have no room yet. */
   flush(): Promise<void> | null {
     return this.#waitingBytes > 0 ? this.writeAt(() => []) : null;

@@ -34,15 +34,16 @@ import type { StateClient } from './backend/state-client.js';
 import { noSpaceForState } from './backend/state-client.js';
 import type { StateReader } from './backend/state-reader.js';
 import type { Committer } from './committer.js';
-import { TimedCommits } from './timed-commits.js';
+import type { ReadHorizon } from './read-horizon.js';
 
 interface ReadableStore {
+  readonly horizon: ReadHorizon;
   getMany(
     keys: readonly Uint8Array[],
     version: number,
     hasExpired: HasExpired,
   ): Promise<(Buffer | undefined)[]>;
-  iterate(range: KeyRange, version: undefined, hasExpired: HasExpired): StoreCursor;
+  iterate(range: KeyRange, version: number, hasExpired: HasExpired): StoreCursor;
   changes(range: KeyRange): Promise<ChangeFeed>;
 }
 
@@ -70,7 +71,6 @@ export class StoreShard implements TransactionShard {
   readonly participant: Participant;
   readonly turns: LeaderTurns;
   readonly recorded: RecordedFor;
-  readonly timed: TimedCommits;
   #term: { readonly index: number; readonly sinceMs: number };
   #isOver = false;
   #floor: { ballot: number; writes: number; floor: number } | null = null;
@@ -82,7 +82,6 @@ export class StoreShard implements TransactionShard {
     this.#openedIndex = former?.openedIndex ?? log.committedIndex;
     this.#term = former === undefined ? this.#termFromNow() : former.#term;
     this.turns = former?.turns ?? new LeaderTurns(committer.locks, backend.timers);
-    this.timed = former?.timed ?? new TimedCommits(parts);
     this.recorded =
       former?.recorded ??
       new RecordedFor({
@@ -141,6 +140,10 @@ export class StoreShard implements TransactionShard {
 
   get proposedVersion(): number {
     return this.#deps.log.proposedIndex;
+  }
+
+  raiseHorizon(version: number, dueMs?: number): void {
+    this.#store.horizon.raise(version, dueMs);
   }
 
   get openedIndex(): number {
@@ -234,7 +237,7 @@ export class StoreShard implements TransactionShard {
   }
 
   iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor {
-    const iterate = () => this.#store.iterate(range, undefined, hasExpired);
+    const iterate = () => this.#store.iterate(range, this.#deps.log.committedIndex, hasExpired);
     const locked = this.locks.writesIn(range);
     if (locked.length === 0) return iterate();
     return new WaitingCursor(this.locks.whenReleased(locked).then(iterate));
@@ -242,10 +245,14 @@ export class StoreShard implements TransactionShard {
 
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {
     try {
-      const { writer } = this.#deps;
+      const { writer, log } = this.#deps;
       if (check.expiresMs === undefined) return writer.writeChecked(operations, check);
-      const propose = (timed: WriteCheck) => writer.writeChecked(operations, timed);
-      return this.timed.write(check.expiresMs, check, propose);
+      // The check runs in the tick of the proposal, which gets the next index.
+      const timed = (): void => {
+        check.check();
+        this.raiseHorizon(log.proposedIndex + 1, check.expiresMs);
+      };
+      return writer.writeChecked(operations, { ...check, check: timed });
     } catch (error) {
       // Writes of leases and sagas are internal, and do not count as failed calls.
       throw operations.every(({ key }) => isReserved(key)) ? error : this.#counted(error);

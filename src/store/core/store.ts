@@ -2,8 +2,9 @@
  * The store of one log. Writes go through the committer to the replicated log and nowhere else; the
  * state thread applies committed records; reads check pending writes first, then the state.
  *
- * Invariants: a read without a version sees every acknowledged write; a cursor sees exactly the
- * writes committed when it was created; the ring is freed only up to the applied position.
+ * Invariants: a read without a version follows the rule of read-horizon.ts, so it sees every
+ * acknowledged write; a cursor sees no write that is called after its creation; the ring is freed
+ * only up to the applied position.
  */
 
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
@@ -75,6 +76,7 @@ import { clearEntries, deleteOlder, recordedClear } from './clear-entries.js';
 import type { Committer } from './committer.js';
 import type { ExpirySweeper } from './expiry-sweeper.js';
 import type { Observation } from './observation.js';
+import { ReadHorizon } from './read-horizon.js';
 import type { StateAudit } from './state-audit.js';
 import { type ReadChanges, StoreChanges } from './store-changes.js';
 import { StoreShard } from './store-shard.js';
@@ -119,6 +121,7 @@ export class Store {
   readonly #count: EngineMetrics['operations'];
   readonly feed: StoreChanges;
   readonly watches: Watches;
+  readonly horizon: ReadHorizon;
   readonly #versions: VersionReads;
   /** The store as transactions read and write it. */
   transactionShard: StoreShard;
@@ -135,7 +138,8 @@ export class Store {
     this.#count = deps.metrics.operations;
     this.sagaMeter = deps.metrics.sagas;
     this.pins = deps.pins;
-    this.#versions = new VersionReads(deps);
+    this.horizon = new ReadHorizon(deps);
+    this.#versions = new VersionReads(deps, this.horizon);
     this.feed = new StoreChanges(deps);
     this.watches = new Watches(
       logsOfOne({
@@ -245,7 +249,7 @@ export class Store {
     return this.feed;
   }
 
-  /** The version that reads see by default. */
+  /** The newest version whose writes may have been acknowledged. */
   get committedIndex(): number {
     return this.#deps.log.committedIndex;
   }
@@ -311,7 +315,7 @@ export class Store {
   }
 
   async get(key: Uint8Array, at?: number, hasExpired?: HasExpired): Promise<Buffer | undefined> {
-    if (this.#mayWait(at)) return this.#afterDueCommits((...when) => this.get(key, ...when));
+    if (this.#mayWait(at)) return this.horizon.read([key], (...when) => this.get(key, ...when));
     const version = at ?? this.committedIndex;
     this.#count.get.inc();
     const found = this.#deps.reader.get(key, version, hasExpired);
@@ -359,7 +363,7 @@ export class Store {
     version?: number,
   ): AsyncGenerator<Buffer, void, undefined> {
     this.#count.get.inc();
-    yield* this.#versions.stream(key, range, version ?? this.committedIndex);
+    yield* this.#versions.stream(key, range, version ?? this.horizon.version);
   }
 
   /** The size and layout of a value; undefined if the key has none. */
@@ -386,18 +390,14 @@ export class Store {
 
   #stored(key: Uint8Array, at?: number, hasExpired?: HasExpired): ValueOrPromise {
     if (this.#mayWait(at))
-      return this.#afterDueCommits(async (...when) => this.#stored(key, ...when));
+      return this.horizon.read([key], async (...when) => this.#stored(key, ...when));
     this.#count.get.inc();
     return this.#deps.reader.get(key, at ?? this.committedIndex, hasExpired);
   }
 
-  /** Whether a read of the newest values may have to wait for a commit; see TimedCommits. */
+  /** Whether a read of the newest values may have to wait for a commit; see ReadHorizon. */
   #mayWait(version: number | undefined): boolean {
-    return version === undefined && !this.transactionShard.timed.isEmpty;
-  }
-
-  #afterDueCommits<T>(read: (version: number, hasExpired: HasExpired) => Promise<T>): Promise<T> {
-    return this.transactionShard.timed.read((version) => this.#versions.hold(version), read);
+    return version === undefined && this.horizon.mayBeAhead;
   }
 
   /** Reads large values a few at a time, so that one call cannot overflow the read queue. */
@@ -406,7 +406,7 @@ export class Store {
     at?: number,
     hasExpired?: HasExpired,
   ): Promise<(Buffer | undefined)[]> {
-    if (this.#mayWait(at)) return this.#afterDueCommits((...when) => this.getMany(keys, ...when));
+    if (this.#mayWait(at)) return this.horizon.read(keys, (...when) => this.getMany(keys, ...when));
     const version = at ?? this.committedIndex;
     this.#count.get_many.inc();
     const values = await this.#deps.reader.getMany(keys, version, hasExpired);
@@ -426,7 +426,7 @@ export class Store {
     at?: number,
     hasExpired?: HasExpired,
   ): Promise<boolean[]> {
-    if (this.#mayWait(at)) return this.#afterDueCommits((...when) => this.hasMany(keys, ...when));
+    if (this.#mayWait(at)) return this.horizon.read(keys, (...when) => this.hasMany(keys, ...when));
     this.#count.get_many.inc();
     const values = await this.#deps.reader.getMany(keys, at ?? this.committedIndex, hasExpired);
     return values.map((value) => value !== undefined);
@@ -442,20 +442,27 @@ export class Store {
   }
 
   /**
-   * A cursor at the committed version, or at a snapshot's. It waits until the state has applied
-   * that version, and pins it meanwhile.
+   * A cursor at the horizon, or at a snapshot's version. It waits until the state has applied that
+   * version, and pins it meanwhile.
    */
   iterate(
     range: KeyRange,
-    version = this.#deps.log.committedIndex,
+    at?: number,
     hasExpired?: HasExpired,
-    unchangedSince = version,
+    unchangedSince?: number,
   ): StoreCursor {
+    const version = at ?? this.horizon.version;
+    if (at === undefined && version > this.committedIndex) {
+      const release = this.#versions.hold(version);
+      const readable = this.horizon.whenReadable(version);
+      const opened = readable.then((committed) => this.iterate(range, committed, hasExpired));
+      return new WaitingCursor(opened.finally(release));
+    }
     this.#count.scan.inc();
     return this.#versions.iterate(range, version, hasExpired, unchangedSince);
   }
 
-  /** Pins a version until it is released, and returns it. */
+  /** Pins a version until it is released. The default is committed, as `getSync` cannot wait. */
   acquireSnapshot(version = this.#deps.log.committedIndex): number {
     this.#count.snapshot.inc();
     this.#versions.hold(version);
@@ -593,9 +600,11 @@ function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
  */
 class VersionReads {
   readonly #deps: StoreDeps;
+  readonly #horizon: ReadHorizon;
 
-  constructor(deps: StoreDeps) {
+  constructor(deps: StoreDeps, horizon: ReadHorizon) {
     this.#deps = deps;
+    this.#horizon = horizon;
   }
 
   /**
@@ -628,7 +637,7 @@ class VersionReads {
     const { reader, blobs } = this.#deps;
     const release = this.hold(version);
     try {
-      const value = await reader.get(key, version);
+      const value = await reader.get(key, await this.#horizon.whenReadable(version));
       if (value === undefined) throw notFound(key);
       if (value instanceof BlobReference) yield* chunksOfKey(key, blobs.readStream(value, range));
       else yield value.subarray(range.start, range.end);

@@ -67,7 +67,7 @@ async function inCluster(
 
 /** What a scan of all shards finds under the keys. */
 async function scanned(
-  client: ClientStore,
+  client: Pick<ClientStore, 'iterate'>,
   keys: readonly Placed[],
   snapshot?: number,
 ): Promise<string[]> {
@@ -197,6 +197,42 @@ test('a get does not lack a write that an earlier cut has', () =>
     assert.is(String(await read), 'new');
     await written;
     await client.close();
+  }));
+
+test('no read lacks a proposed write that a read of several shards has seen', () =>
+  inCluster(2, async ({ store, connect }) => {
+    const placed = await apart(store);
+    const [{ key, shard }, other] = placed;
+    const [writer, first, second] = [await connect(), await connect(), await connect()];
+    const leader = must(store.cluster.leaders[shard], 'there is such a shard');
+    const service = await leader.call(async (found) => found);
+    const { log } = must(store.cluster.leaderOf(shard), 'it is led');
+    const forms = { connect: [first, second], replicas: [store, store] } as const;
+    for (const [form, [auditor, reader]] of Object.entries(forms)) {
+      const reads = () =>
+        Promise.all([
+          reader.get(key).then(String),
+          reader.getMany([key, key]).then(([value]) => String(value)),
+          reader.stat(key).then((stat) => (stat?.bytes === 'newer'.length ? 'newer' : 'old')),
+          scanned(reader, placed).then(([value]) => value),
+        ]);
+      await writer.put(key, bytes('old'));
+      // Both find the leaders.
+      await Promise.all([reads(), auditor.getMany([key, other.key])]);
+      // Stands for a slow round of the log.
+      const slow = await service.pause(limits.shardPauseMsMax);
+      const written = writer.put(key, bytes('newer'));
+      while (log.proposedIndex === slow.version) await turn();
+      const audit = auditor.getMany([key, other.key]);
+      for (let turns = 0; turns < 200; turns++) await turn();
+      const later = reads();
+      for (let turns = 0; turns < 200; turns++) await turn();
+      slow.close();
+      assert.is(String((await audit)[0]), 'newer');
+      assert.equal(await later, ['newer', 'newer', 'newer', 'newer'], form);
+      await written;
+    }
+    await Promise.all([writer, first, second].map((client) => client.close()));
   }));
 
 test('the first shard of a transaction logs its decision and its writes as one entry', () =>

@@ -26,6 +26,8 @@ export interface NodesFaultsDeps {
 
 /** A node says so often how far it is, and a bit more. */
 const sayingMs = 2_000;
+/** Time for a transfer of leadership, and for clients to find the new leader. */
+const handOverMs = 50;
 const operations = ['write', 'write', 'sync', 'rename', 'open', 'read'] as const;
 
 export class NodesFaults {
@@ -52,8 +54,8 @@ export class NodesFaults {
     this.#isOver = true;
     const { twin, land, clients, machines } = this.#deps;
     twin.stop();
-    for (const { name } of clients)
-      for (const { address } of machines) land.delay(name, address, 0);
+    const senders = [...clients.map(({ name }) => name), ...machines.map(({ address }) => address)];
+    for (const from of senders) for (const { address } of machines) land.delay(from, address, 0);
   }
 
   #planMachines(): void {
@@ -132,6 +134,32 @@ export class NodesFaults {
       note(this.#part(draw));
       this.#later(300 + draw.below(6_000), () => land.heal());
     });
+    plan.every('lag', swarm.lagMs, (draw) => this.#lag(draw));
+  }
+
+  /**
+   * The proposals of one node reach the others late, and then wait for their disks. Meanwhile other
+   * leaders commit, and the node confirms its leadership, which needs no disk.
+   */
+  #lag(draw: RandomStream): void {
+    const { machines, land, note } = this.#deps;
+    const late = machines[draw.below(machines.length)] as SimMachine;
+    const others = machines.filter((one) => one !== late);
+    // The node must lead one shard and not another, wherever the cluster keeps its leaders.
+    for (const other of others) other.handOver(1, late);
+    late.handOver(2, others[0] as SimMachine);
+    // Shorter than an election.
+    const byMs = 40 + draw.below(140);
+    const set = (lateMs: number, slowness: number): void => {
+      for (const other of others) {
+        land.delay(late.address, other.address, lateMs);
+        other.slowDown(slowness);
+      }
+    };
+    note(`messages of node ${late.number} will be ${byMs} ms late, and then other disks are slow`);
+    this.#later(handOverMs, () => set(byMs, 1));
+    this.#later(handOverMs + byMs, () => set(0, 1 + draw.below(200)));
+    this.#later(handOverMs + 2 * byMs, () => set(0, 1));
   }
 
   #planClients(): void {

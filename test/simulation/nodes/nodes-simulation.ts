@@ -17,11 +17,12 @@ import { checkTwins, scanned, twins } from '../engine/engine-client.js';
 import { location } from '../engine/engine-disk.js';
 import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
 import { SimulationRun } from '../simulation-run.js';
+import { AuditUser } from './audit-user.js';
 import { IsolationHistory } from './isolation-user.js';
 import { NodeTwin } from './node-twin.js';
 import { NodesFaults } from './nodes-faults.js';
 import { NodesOperator } from './nodes-operator.js';
-import { type NodesSwarm, nodesSwarmOf } from './nodes-swarm.js';
+import { type NodesSwarm, nodesSwarmOf, readsSwarmOf } from './nodes-swarm.js';
 import { type NodesUser, type UsersDeps, usersOf } from './nodes-users.js';
 import { SimClientProcess } from './sim-client-process.js';
 import { SimLand } from './sim-land.js';
@@ -63,7 +64,9 @@ export class NodesSimulation {
     const run = new SimulationRun(options);
     this.#run = run;
     const { seed, random, scheduler, trace, plan, note, fail } = run;
-    const swarm = nodesSwarmOf(random.stream('swarm'));
+    const swarm = (options.profile === 'reads' ? readsSwarmOf : nodesSwarmOf)(
+      random.stream('swarm'),
+    );
     this.#swarm = swarm;
     this.#keys = Array.from({ length: swarm.keys }, (_, i) => `k${i}`);
     this.#recorder = new HistoryRecorder(() => Math.round(scheduler.nowMs * 1e6));
@@ -101,6 +104,10 @@ export class NodesSimulation {
       users.push(...own);
       return client;
     });
+    if (swarm.hasAudits) {
+      const audits = { processes: this.#clients, random: random.stream('audits') };
+      users.push(new AuditUser({ ...used, ...audits }));
+    }
     const cluster = { machines: this.#machines, land: this.#land, swarm, scheduler, note };
     const operator = new NodesOperator(cluster);
     this.#operator = operator;

@@ -48,6 +48,8 @@ export interface NodesSwarm {
   readonly clientPauseMs: number;
   /** The messages of a client to one node are late. */
   readonly lateMs: number;
+  /** The messages of a node to the other nodes are late, and then their disks are slow. */
+  readonly lagMs: number;
   readonly diskErrorMs: number;
   readonly fullDiskMs: number;
   /** Syncs take up to 200 times as long. */
@@ -76,6 +78,8 @@ export interface NodesSwarm {
   readonly hasLargeValues: boolean;
   /** One client watches what it writes. */
   readonly hasWatch: boolean;
+  /** Three clients race writes against reads of several shards. */
+  readonly hasAudits: boolean;
   /** Faults happen at this node only, and cost no client an answer; 0: at all. */
   readonly onlyNode: number;
 }
@@ -131,11 +135,13 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
     copyMs: never,
     twinMs: never,
     lateMs: never,
+    lagMs: never,
     splitMs: never,
     protocol: protocols[random.below(protocols.length)] ?? null,
     hasTransactions: has(0.25),
     hasLargeValues: has(0.2),
     hasWatch: has(0.3),
+    hasAudits: false,
     onlyNode: 0,
   };
   const drawn = has(0.4) ? atOneNode(swarm, 1 + random.below(swarm.nodes)) : swarm;
@@ -145,6 +151,25 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
   const twinMs = every(has(0.3) && drawn.leaveMs === never, 500, 3_000);
   const lateMs = every(drawn.hasTransactions && drawn.onlyNode === 0, 200, 800);
   return { ...drawn, splitMs, copyMs, twinMs, lateMs };
+}
+
+/**
+ * The profile `reads`. No process or disk fails, but writes stay proposed for long, so that reads
+ * meet them.
+ */
+export function readsSwarmOf(random: RandomStream): NodesSwarm {
+  return {
+    ...nodesSwarmOf(random),
+    ...{ spares: 0, shards: 3, clients: 3, users: 0, safetyMs: 2_000, onlyNode: 0 },
+    ...{ delayMaxMs: 2, syncMaxMs: 2, computeDeath: 0, foundsInTrouble: false },
+    ...{ hasAudits: true, hasLargeValues: false, hasWatch: false },
+    ...{ killMs: never, powerCutMs: never, partitionMs: never, pauseMs: never, drainMs: never },
+    ...{ clockStepMs: never, vanishMs: never, clientPauseMs: never, slowDiskMs: never },
+    ...{ diskErrorMs: never, fullDiskMs: never, stateFaultMs: never, damageMs: never },
+    ...{ misfortuneMs: never, copyMs: never, twinMs: never, splitMs: never },
+    ...{ joinMs: never, leaveMs: never, moveMs: never },
+    lagMs: 200 + random.below(200),
+  };
 }
 
 /** Without the faults that all nodes have in common. */

@@ -2,8 +2,9 @@
 
 import { GrpcLinks } from '../../../src/api/server/grpc-links.js';
 import type { RunningNode } from '../../../src/cluster/member/index.js';
+import { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
 import { startNodeOn } from '../../../src/cluster/member/start/start-node-on.js';
-import type { NodeMachine } from '../../../src/cluster/replica/index.js';
+import type { NodeEngine, NodeMachine } from '../../../src/cluster/replica/index.js';
 import { validateOptions } from '../../../src/runtime/config/index.js';
 import { EventLog } from '../../../src/runtime/events/index.js';
 import { backgroundFilesOver, type Random, seededRandom } from '../../../src/runtime/io/index.js';
@@ -130,6 +131,18 @@ export class SimMachine {
 
   slowDown(times: number): void {
     if (this.#running !== null) this.#running.backends.slowness = times;
+  }
+
+  /** Transfers the leadership of a group, if this node has it. */
+  handOver(group: number, to: SimMachine): void {
+    const [engine, target] = [this.#engine, to.#engine];
+    if (engine === null || target === null) return;
+    // A transfer may fail; the group then keeps its leader or elects one.
+    engine.handOver(group, target.node.self.node).catch(() => undefined);
+  }
+
+  get #engine(): NodeEngine | null {
+    return this.node instanceof NodeProcess ? this.node.readyEngine : null;
   }
 
   heal(): void {

@@ -1,6 +1,7 @@
 /**
  * Orders the reads of a leader with writes at other shards. A read waits for the locks of
- * cross-shard transactions; a scan of several shards pauses acknowledgements.
+ * cross-shard transactions; a scan of several shards pauses acknowledgements. Beyond that, reads
+ * follow the rule of store/core/read-horizon.ts.
  */
 
 import { nameOf } from '../../../protocols/transaction/index.js';
@@ -12,16 +13,12 @@ import { notLeader } from '../../../store/contract/index.js';
 import type { Committer, Store } from '../../../store/core/index.js';
 import type { ShardLog } from './shard-log.js';
 
-/** Invariant: a read that begins after a pause sees every write of that pause's version. */
+/** Invariant: a version that a cut gets is never above the store's horizon. */
 export class ReadBarriers {
   readonly #log: ShardLog;
   readonly #committer: Committer;
   readonly #store: Store;
   readonly #timers: Timers;
-  /**
-   * The version of the newest pause. Its cut is ordered before later reads, so they must see it.
-   */
-  #pausedVersion = 0;
 
   constructor(log: ShardLog, committer: Committer, store: Store, timers: Timers) {
     this.#log = log;
@@ -36,15 +33,15 @@ export class ReadBarriers {
    * shards. Throws THEMIS_NOT_LEADER while the shards resolve transactions one by one.
    */
   readVersion(): { readonly version: number; readonly committed: Promise<void> | null } {
-    const { locks } = this.#store.transactionShard;
+    const { horizon } = this.#store;
     if (!this.settle()) throw notLeader(null);
-    const { proposedIndex, committedIndex } = this.#log;
-    if ((locks.isEmpty && !this.isBehindCut) || proposedIndex === committedIndex) {
-      return { version: committedIndex, committed: null };
-    }
-    const committed = this.#committer.whenCommitted(proposedIndex);
+    // Other shards may already show a transaction whose write here is only proposed.
+    if (this.hasLocks) horizon.raise(this.#log.proposedIndex);
+    const { version } = horizon;
+    if (version === this.#log.committedIndex) return { version, committed: null };
+    const committed = this.#committer.whenCommitted(version);
     committed.catch(() => undefined); // A clear needs the order only, and a read may fail earlier.
-    return { version: proposedIndex, committed };
+    return { version, committed };
   }
 
   /** False while the shards resolve transactions one by one; see Participant.settle. */
@@ -58,25 +55,13 @@ export class ReadBarriers {
    */
   pause(limitMs: number): { readonly version: number; readonly end: () => boolean } {
     const pause = this.#log.pause();
-    this.#pausedVersion = pause.index;
+    this.#store.horizon.raise(pause.index);
     const deadline = new RunDeadline(this.#timers, limitMs, () => this.#log.resume(pause));
     const end = (): boolean => {
       deadline.cancel();
       return this.#log.resume(pause);
     };
     return { version: pause.index, end };
-  }
-
-  /**
-   * Whether the newest cut (a snapshot across shards) includes writes that are not committed yet.
-   */
-  get isBehindCut(): boolean {
-    return this.#pausedVersion > this.#log.committedIndex;
-  }
-
-  /** Resolves when the newest cut's writes of these keys are committed. */
-  caughtUp(keys: readonly Uint8Array[]): Promise<void> {
-    return this.#store.transactionShard.whenReadCommitted(keys.map(nameOf), this.#pausedVersion);
   }
 
   /** Whether the state may have records of cross-shard transactions. */

@@ -118,7 +118,7 @@ export class ReplicaService implements ShardService {
 
   #getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
     if (at.kind !== 'held') {
-      const read = (store: Store) => valuesOf(store, keys);
+      const read = (store: Store, version?: number) => valuesOf(store, keys, version);
       if (at.kind !== 'newest') return this.#readApplied(at.from, read);
       // A read without keys probes for the leader.
       if (keys.length === 0) return this.#read(read);
@@ -381,17 +381,15 @@ export class ReplicaService implements ShardService {
       this.#check(replica.territory.generation);
       const read = () => Promise.all([work(replica.store), replica.confirm()]);
       const { barriers } = replica;
-      if (barriers.isBehindCut) await barriers.caughtUp(keys);
       const [result] = await (barriers.hasLocks ? barriers.whileUnlocked(keys, read) : read());
       this.#check(replica.territory.generation);
       return result;
     });
   }
 
-  /** Reads committed data after the replica has confirmed its leadership. */
+  /** Reads at the store's horizon after the replica has confirmed its leadership. */
   #read<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[] = []): Promise<T> {
     return this.#atLeader(async (replica) => {
-      if (replica.barriers.isBehindCut) await replica.barriers.caughtUp(keys);
       if (replica.barriers.hasLocks) await replica.barriers.unlocked(keys);
       await replica.confirm();
       if (!replica.barriers.isCommitting(keys)) return work(replica.store);
@@ -403,11 +401,15 @@ export class ReplicaService implements ShardService {
     });
   }
 
-  async #readApplied<T>(from: number, work: (store: Store) => Promise<T>): Promise<T> {
+  /** A read that may be stale ignores the horizon, so it never waits for a commit. */
+  async #readApplied<T>(
+    from: number,
+    work: (store: Store, version: number) => Promise<T>,
+  ): Promise<T> {
     const { replica } = this.#host;
     if (replica?.has(from) !== true) throw lagging(this.#host.leader);
     try {
-      const result = await work(replica.store);
+      const result = await work(replica.store, replica.store.committedIndex);
       // Checked after the read: keys of slots that moved away may have been deleted.
       this.#check(await replica.territory.appliedGeneration());
       return result;
