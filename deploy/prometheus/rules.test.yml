@@ -143,6 +143,21 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisDiskSlow",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisLeadersFlap: with its cause, and not for a rolling restart'
+    interval: 1m
+    input_series:
+      - { series: 'themis_leader_losses_total{job="bad",instance="a",cause="stall"}', values: 0+1x90 }
+      - { series: 'themis_leader_losses_total{job="bad",instance="a",cause="disk"}', values: 0x90 }
+      - { series: 'themis_shard_leader_changes_total{job="bad",instance="a"}', values: 0+2x90 }
+      - { series: 'themis_shard_leader_changes_total{job="old",instance="b"}', values: 0+2x90 }
+      - { series: 'themis_leader_losses_total{job="ok",instance="c",cause="stall"}', values: 0x70 2x20 }
+      - { series: 'themis_shard_leader_changes_total{job="ok",instance="c"}', values: 0x70 10x20 }
+    promql_expr_test:
+      - expr: count by (job, cause) (ALERTS{alertname="ThemisLeadersFlap",alertstate="firing"})
+        eval_time: 75m
+        exp_samples:
+          - { labels: '{job="bad",cause="stall"}', value: 1 }
+          - { labels: '{job="old",cause="unknown"}', value: 1 }
   - name: 'ThemisStateDamaged: within the last hour'
     interval: 1m
     input_series:

@@ -105,6 +105,19 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.instance }} is slow or hangs.'
           runbook: docs/RUNBOOKS.md#themisdiskslow
+      - alert: ThemisLeadersFlap
+        # Only a deposed leader knows the cause. The second part is for crashes and earlier
+        # releases; it counts planned transfers too, so it leaves room for a rolling restart.
+        expr: |
+          sum by (job, cause) (increase(themis_leader_losses_total[15m])) >= 4
+          or on (job) label_replace(
+            max by (job) (increase(themis_shard_leader_changes_total[15m])) >= 20,
+            "cause", "unknown", "", ""
+          )
+        labels: { severity: warning }
+        annotations:
+          summary: 'The shards of {{ $labels.job }} keep losing their leaders; cause: {{ $labels.cause }}.'
+          runbook: docs/RUNBOOKS.md#themisleadersflap
       - alert: ThemisStateDamaged
         expr: |
           increase(themis_state_checksum_failures_total[1h]) > 0

@@ -5,6 +5,7 @@
  */
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../src/index.js';
@@ -117,9 +118,23 @@ async function failCalls(): Promise<void> {
   await db.close();
 }
 
+/** Stops one node after the other for longer than any timeout, until four leaders were deposed. */
+async function stallNodes(): Promise<void> {
+  const stalls = 'sum(increase(themis_leader_losses_total{cause="stall"}[15m])) >= 4';
+  for (let turn = 0; (await site.query(stalls)).length === 0; turn++) {
+    assert.ok(turn < 15, 'a stopped leader is deposed');
+    site.signal(1 + (turn % 3), 'SIGSTOP');
+    await setTimeout(5_000);
+    site.signal(1 + (turn % 3), 'SIGCONT');
+    await setTimeout(3_000);
+  }
+}
+
 const incidents: Record<string, Incident> = {
   // First: after the restarts of the others, it fires for a node that flaps.
   ThemisNodeDown: { cause: () => site.stop(3) },
+  // Before the restarts of the others, which change leaders too.
+  ThemisLeadersFlap: { cause: stallNodes },
   ThemisBudgetBurnsFast: burn,
   ThemisBudgetBurnsSlowly: burn,
   ThemisUnavailable: outage,
@@ -185,7 +200,7 @@ for (const [name, incident] of Object.entries(incidents)) {
       if (at === 0) await incident.mend?.();
     }
     await site.whenHealthy();
-    const looksBack = /Budget|Calls|Damaged|PowerOff|Parked/.test(name);
+    const looksBack = /Budget|Calls|Flap|Damaged|PowerOff|Parked/.test(name);
     if (!looksBack) await eventually(async () => assert.equal(await firing(), [], 'it ends'));
   });
 }

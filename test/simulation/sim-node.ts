@@ -247,10 +247,13 @@ const knownTimes = new Map<number, NodeTimes>();
 function timesAt(pace: number): NodeTimes {
   let times = knownTimes.get(pace);
   if (times === undefined) {
+    // Short timeouts are there to cause elections, so they do not adapt.
+    const { adaptive, ...fixed } = connectivityTiming;
+    const { stallMsMax, ...fixedBounds } = fitnessBounds;
     times = {
-      connectivity: scaled(connectivityTiming, pace),
+      connectivity: pace === 1 ? connectivityTiming : scaled(fixed, pace),
       timing: scaled(consensusTiming, pace),
-      fitness: scaled(fitnessBounds, pace),
+      fitness: pace === 1 ? fitnessBounds : scaled(fixedBounds, pace),
     };
     knownTimes.set(pace, times);
   }

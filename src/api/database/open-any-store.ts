@@ -119,10 +119,12 @@ function checkLocation({ location, replicas, readOnly }: ValidatedOptions): 'pla
   }
 }
 
-export function refuseClusterOptions({ shards, memoryBytes, recovery }: ValidatedOptions): void {
-  const isForced = recovery === 'unsafe-recover';
-  if (shards === undefined && memoryBytes === undefined && !isForced) return;
-  const name = shards === undefined ? 'memoryBytes' : 'shards';
+const clusterOptionNames = ['shards', 'memoryBytes', 'electionTimeoutMs'] as const;
+
+export function refuseClusterOptions(options: ValidatedOptions): void {
+  const isForced = options.recovery === 'unsafe-recover';
+  const name = clusterOptionNames.find((one) => options[one] !== undefined);
+  if (name === undefined && !isForced) return;
   const what = isForced ? 'recovery is "unsafe-recover"' : `${name} is given`;
   const message = `${what} without replicas; only a cluster has that.`;
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);

@@ -11,6 +11,7 @@ import type { ReplicaSummary } from '../replica/index.js';
 /** Engine options that a node accepts; the cluster decides the others. */
 export type NodeStoreOptions = Pick<
   ThemisOptions,
+  | 'electionTimeoutMs'
   | 'syncMode'
   | 'kernel'
   | 'memoryBytes'

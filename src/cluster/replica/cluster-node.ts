@@ -7,6 +7,7 @@ import {
   ConsensusMeter,
   type ConsensusMetrics,
   type ConsensusTiming,
+  connectivityTiming,
   logStart,
   type MemberName,
   type Membership,
@@ -50,6 +51,7 @@ import type { NodeTelemetry } from './node-telemetry.js';
 import { ReplicationMeter } from './replication-meter.js';
 import { portsOf } from './sealed-file.js';
 import { DiskRoom, type PeerDisks } from './shards/disk-room.js';
+import { fitnessBoundsFor } from './shards/fitness.js';
 import type { ReplicaHost } from './shards/replica-host.js';
 import { ReplicaNode } from './shards/replica-node.js';
 import { ReplicaService } from './shards/replica-service.js';
@@ -323,6 +325,8 @@ export class ClusterNode {
     // After an unknown end or a forced log, new records may contradict those in the missing files.
     const failure = this.areEndsKnown && forced.size === 0 ? null : this.giveUpMissing();
     if (failure !== null) throw failure;
+    const { electionTimeoutMs: minMs = limits.heartbeatTimeoutMs } = options;
+    const adaptive = { minMs, maxMs: limits.adaptiveTimeoutMsMax };
     const transport = network.connect(this.self.node);
     this.#transport = transport;
     this.#replicaNode = new ReplicaNode({
@@ -337,6 +341,8 @@ export class ClusterNode {
       random,
       transport,
       timing,
+      connectivity: { ...connectivityTiming, adaptive },
+      fitness: fitnessBoundsFor(minMs),
       room: this.#createRoom(),
       keptBytesMax: keptBytesMaxOf(options),
       blockBytesMax: blockBytesMaxOf(this.report),

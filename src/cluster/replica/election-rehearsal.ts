@@ -40,6 +40,7 @@ export function canElect(
     isFit: (node) => nodes.has(node),
     bootOf: () => 1,
     leaderless: 0,
+    graceMs: 0,
     version: 1,
   };
   const replicas = new Map(

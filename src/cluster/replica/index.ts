@@ -32,6 +32,7 @@ export { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 export { observeNodes } from './observe-nodes.js';
 export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file.js';
 export type { LogState } from './shards/fitness.js';
+export { type LossCause, lossTexts } from './shards/leader-losses.js';
 export { isDamage, ReplicaHost } from './shards/replica-host.js';
 export { ShardReplica } from './shards/shard-replica.js';
 export { tooWideFor } from './values/cluster-code.js';

@@ -43,6 +43,7 @@ import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 import { observeNodes } from './observe-nodes.js';
 import { openClusterNode } from './open-cluster-node.js';
 import type { LogState } from './shards/fitness.js';
+import type { LeaderLosses } from './shards/leader-losses.js';
 import type { ReplicaHost } from './shards/replica-host.js';
 import type { ReplicaNode } from './shards/replica-node.js';
 import type { ForcedGroup } from './unsafe-recover.js';
@@ -330,6 +331,11 @@ export class NodeEngine {
       return [...voters, ...learners].every(({ node }) => node !== self.node);
     });
     await Promise.all(gone.map(({ group, epoch }) => this.node.hosts[group]?.retire(epoch)));
+  }
+
+  /** Null before the start and after the stop. */
+  get losses(): LeaderLosses | null {
+    return this.#running?.losses ?? null;
   }
 
   /** Problems of unhealthy replicas, as sentences. */

@@ -2,6 +2,7 @@
 import type { ValidatedOptions } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
 import { type MonitoredStore, SloMonitor } from '../../runtime/slo/index.js';
+import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.js';
 import { showRedundancy, sumOfReports } from '../../storage/blob/index.js';
 import {
   type ArchiveBinding,
@@ -13,6 +14,7 @@ import { type Backend, type EngineMetrics, Metrics, unjudgedNode } from '../../s
 import type { ClusterNode } from './cluster-node.js';
 import type { NodeTelemetry } from './node-telemetry.js';
 import { replicationFamilies } from './replication-meter.js';
+import { unplannedCauses } from './shards/leader-losses.js';
 
 export interface ObservedNodesDeps {
   /** The node's number; 0 for an embedded cluster. */
@@ -63,9 +65,18 @@ export function observeNodes(deps: ObservedNodesDeps): Metrics {
     },
     families: () => {
       const meters = running().map(({ replication }) => replication);
-      return replicationFamilies(meters, clock.monotonicMs());
+      return [...replicationFamilies(meters, clock.monotonicMs()), lossesFamily(nodes())];
     },
   });
+}
+
+function lossesFamily(nodes: readonly ClusterNode[]): MetricFamily {
+  const series = unplannedCauses.map((cause) => {
+    const counts = nodes.map(({ replicaNode }) => replicaNode?.losses.counts[cause] ?? 0);
+    return [{ cause }, counts.reduce((all, count) => all + count, 0)] as const;
+  });
+  const help = 'Times that this node lost the shards that it led, without a plan.';
+  return familyOf('themis_leader_losses_total', help, series);
 }
 
 /** A shard works while a running replica has a leader. The metadata shard serves no calls. */

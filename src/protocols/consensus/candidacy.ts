@@ -26,7 +26,7 @@ export class Candidacy {
     this.#state = state;
     const highest = Math.max(state.promised, state.highest);
     this.ballot = ballotAbove(highest, state.priority, state.self.node);
-    this.#deadlineMs = nowMs + state.timing.phaseOneMs * state.backoff;
+    this.#deadlineMs = nowMs + state.phaseOneMs;
     this.#askAgainMs = nowMs + state.timing.retryMs;
     this.#phase = new PhaseOne(state.self.node, state.membership);
     state.promise(this.ballot);
@@ -140,8 +140,7 @@ export class Candidacy {
   #entries(from: MemberName, { first, blocks }: Entries): void {
     const asked = this.#phase.answered(from.node, first);
     if (asked === null) return;
-    const { nowMs, timing, backoff } = this.#state;
-    if (blocks.length > 0) this.#deadlineMs = nowMs + timing.phaseOneMs * backoff;
+    if (blocks.length > 0) this.#deadlineMs = this.#state.nowMs + this.#state.phaseOneMs;
     if (asked.forHole) this.#fill(from.node, asked.last, blocks);
     else if (blocks.length === 0) this.outcome = 'failed';
     else {

@@ -17,6 +17,8 @@ export interface ClusterView {
   bootOf(node: number): number;
   /** Groups of this node that have no leader now. */
   readonly leaderless: number;
-  /** Rises whenever any field but `leaderless` changes. */
+  /** How much longer than on a quiet host this node waits for its most punctual peer. */
+  readonly graceMs: number;
+  /** Rises whenever any field but `leaderless` and `graceMs` changes. */
   readonly version: number;
 }

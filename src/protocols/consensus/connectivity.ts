@@ -5,12 +5,14 @@
  * A node counts as *heard* for a timeout after its last heartbeat, and its report about others
  * holds as long. Links may work one way only, so only the reports of others show whether they
  * receive this node. Reordered heartbeats, and those from before the sender's last start, are
- * ignored.
+ * ignored. The timeout follows the gaps between each peer's heartbeats, and a peer that has closed
+ * its connections is not heard from then on.
  *
  * A node *rests* while its groups are idle and its view stays the same: it sends fewer heartbeats,
  * and each of them announces that, so that the receiver waits longer for the next.
  */
 import { limits } from '../../runtime/config/index.js';
+import { AdaptiveTimeout } from './adaptive-timeout.js';
 import type { ClusterView } from './cluster-view.js';
 import type { Heartbeat } from './message.js';
 
@@ -20,6 +22,8 @@ interface BeatTiming {
 }
 
 export interface ConnectivityTiming extends BeatTiming {
+  /** Bounds of the adaptive timeout. Absent: `heartbeatTimeoutMs` is a constant. */
+  readonly adaptive?: { readonly minMs: number; readonly maxMs: number } | undefined;
   /** Absent: the node never rests, like a node of 0.1.0b. */
   readonly resting?: BeatTiming & { readonly afterMs: number };
 }
@@ -27,6 +31,7 @@ export interface ConnectivityTiming extends BeatTiming {
 export const connectivityTiming: ConnectivityTiming = {
   heartbeatMs: limits.heartbeatMs,
   heartbeatTimeoutMs: limits.heartbeatTimeoutMs,
+  adaptive: { minMs: limits.heartbeatTimeoutMs, maxMs: limits.adaptiveTimeoutMsMax },
   resting: {
     heartbeatMs: limits.restingHeartbeatMs,
     heartbeatTimeoutMs: limits.restingTimeoutMs,
@@ -46,7 +51,10 @@ interface PeerState {
   readonly node: number;
   /** A heartbeat arrived within the timeout. */
   fresh: boolean;
+  /** The time from which the timeout runs: `arrivedAtMs`, plus the stalls of this node since. */
   heardAtMs: number;
+  arrivedAtMs: number;
+  readonly timeout: AdaptiveTimeout;
   boot: number;
   sequence: number;
   fit: boolean;
@@ -82,6 +90,7 @@ export class Connectivity implements ClusterView {
   #wasWorking = false;
   #lastMs = Number.NEGATIVE_INFINITY;
   leaderless = 0;
+  graceMs = 0;
 
   constructor({ self, boot, timing = connectivityTiming }: ConnectivityOptions) {
     this.#self = self;
@@ -149,12 +158,15 @@ export class Connectivity implements ClusterView {
       this.#silence(peer);
       this.#peers.delete(node);
     }
+    const { adaptive, heartbeatTimeoutMs } = this.#timing;
     for (const node of nodes) {
       if (node === this.#self || this.#peers.has(node)) continue;
       this.#peers.set(node, {
         node,
         fresh: false,
         heardAtMs: Number.NEGATIVE_INFINITY,
+        arrivedAtMs: Number.NEGATIVE_INFINITY,
+        timeout: new AdaptiveTimeout(adaptive?.minMs ?? heartbeatTimeoutMs, adaptive?.maxMs),
         boot: 0,
         sequence: 0,
         fit: false,
@@ -173,7 +185,12 @@ export class Connectivity implements ClusterView {
     const heard = this.#heardOf(from, heartbeat);
     const before = this.heardBy(from);
     if (boot !== peer.boot || fit !== peer.fit) this.#change(from);
+    if (boot === peer.boot) {
+      const restMs = this.#timingOf(peer).heartbeatMs - this.#timing.heartbeatMs;
+      peer.timeout.observe(nowMs - peer.arrivedAtMs - restMs, nowMs);
+    }
     peer.heardAtMs = nowMs;
+    peer.arrivedAtMs = nowMs;
     peer.boot = boot;
     peer.sequence = sequence;
     peer.fit = fit;
@@ -186,6 +203,14 @@ export class Connectivity implements ClusterView {
     for (const node of heard) if (!before.has(node)) this.#change(node);
     for (const node of before) if (!heard.has(node)) this.#change(node);
     if (heartbeat.pace === 'resting') this.#alignBeat(nowMs);
+  }
+
+  /** The peer has closed its connections. The gap until its next heartbeat is no delay. */
+  disconnected(node: number): void {
+    const peer = this.#peers.get(node);
+    if (peer === undefined) return;
+    peer.arrivedAtMs = Number.NEGATIVE_INFINITY;
+    this.#silence(peer);
   }
 
   /** Expires peers whose heartbeats have stopped. */
@@ -203,6 +228,7 @@ export class Connectivity implements ClusterView {
     this.#lastBeatMs = nowMs;
     this.#nextBeatMs = nowMs + (resting ?? this.#timing).heartbeatMs;
     this.#sequence++;
+    this.#updateGrace();
     const heard = this.#heardList;
     const type = 'heartbeat';
     const boot = this.#boot;
@@ -251,7 +277,20 @@ export class Connectivity implements ClusterView {
   }
 
   #expiryOf(peer: PeerState): number {
-    return peer.heardAtMs + this.#timingOf(peer).heartbeatTimeoutMs;
+    return peer.heardAtMs + this.#timingOf(peer).heartbeatTimeoutMs + this.#graceOf(peer);
+  }
+
+  #graceOf({ timeout }: PeerState): number {
+    return timeout.ms - this.#timing.heartbeatTimeoutMs;
+  }
+
+  /** A stall of this node delays the heartbeats of all peers, and a slow peer only its own. */
+  #updateGrace(): void {
+    let graceMs = Number.POSITIVE_INFINITY;
+    for (const peer of this.#peers.values()) {
+      if (peer.fresh) graceMs = Math.min(graceMs, this.#graceOf(peer));
+    }
+    if (graceMs !== Number.POSITIVE_INFINITY) this.graceMs = graceMs;
   }
 
   /**

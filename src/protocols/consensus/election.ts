@@ -8,7 +8,7 @@ import { nodeOf } from './ballot.js';
 import type { ClusterView } from './cluster-view.js';
 import { isVoter, type MemberName, type Membership, memberOf, quorumsOf } from './membership.js';
 
-/** Times of one group, in milliseconds. */
+/** Times of one group, in milliseconds. A wait for other nodes grows by `ClusterView.graceMs`. */
 export interface ConsensusTiming {
   /** A replica that lost its leader tries to lead after a random delay between these. */
   readonly electionMinMs: number;
@@ -88,18 +88,36 @@ export interface KnownLeader {
   readonly boot: number;
 }
 
+/** Why a replica has left its leader, or has stepped down itself. */
+export type LeaderLoss =
+  /** The leader is connected to no quorum. */
+  | 'silent'
+  | 'restarted'
+  /** Its node may not lead. */
+  | 'unfit'
+  | 'removed'
+  /** Its state cannot serve. */
+  | 'state'
+  | 'transfer'
+  /** A candidate has a higher ballot. */
+  | 'election';
+
 /**
  * A leader is lost when it is connected to fewer than a quorum of the voters, has restarted, may
  * not lead, or is no voter. Being unreachable from this node is not enough: in a partial partition
  * the others may reach it, and takeovers would never end.
  */
-export function isLost(leader: KnownLeader, view: ClusterView, membership: Membership): boolean {
+export function whyLost(
+  leader: KnownLeader,
+  view: ClusterView,
+  membership: Membership,
+): LeaderLoss | null {
   const node = nodeOf(leader.ballot);
-  if (memberOf(membership, node)?.role !== 'voter') return true;
+  if (memberOf(membership, node)?.role !== 'voter') return 'removed';
   const boot = view.bootOf(node);
-  if (leader.boot !== 0 && boot !== 0 && boot !== leader.boot) return true;
+  if (leader.boot !== 0 && boot !== 0 && boot !== leader.boot) return 'restarted';
   const isHeard = view.hears(node);
-  if (isHeard && !view.isFit(node)) return true;
+  if (isHeard && !view.isFit(node)) return 'unfit';
   // For a voter that is unreachable from here, use the leader's report, and vice versa.
   let connected = 0;
   for (const { node: other, role } of membership.members) {
@@ -108,5 +126,5 @@ export function isLost(leader: KnownLeader, view: ClusterView, membership: Membe
     if (hears && (!isHeard || view.heardBy(node).has(other))) connected++;
   }
   const itself = connected > 0 || isHeard ? 1 : 0;
-  return connected + itself < quorumsOf(membership).phaseOne;
+  return connected + itself < quorumsOf(membership).phaseOne ? 'silent' : null;
 }

@@ -214,6 +214,11 @@ export class GroupState {
     return backoffAfter(this.elections);
   }
 
+  /** The time that a candidate gets for one round trip with its syncs. */
+  get phaseOneMs(): number {
+    return (this.timing.phaseOneMs + this.view.graceMs) * this.backoff;
+  }
+
   /** Journals the promise to reject lower ballots. */
   promise(ballot: Ballot): void {
     assert(ballot > this.#promised, 'a promise rises');

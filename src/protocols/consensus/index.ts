@@ -4,12 +4,18 @@
  * commits are in order; a replica sends only durable state. May import: base, config, io,
  * telemetry, kernel.
  */
+export { AdaptiveTimeout } from './adaptive-timeout.js';
 export { type Ballot, ballotAbove, ballotOf, ceilingFor, epochOf, nodeOf } from './ballot.js';
 export type { ClusterView } from './cluster-view.js';
 export { type ConnectivityTiming, connectivityTiming } from './connectivity.js';
 export { ConsensusMeter } from './consensus-meter.js';
 export { type ConsensusMetrics, defineConsensusMetrics } from './consensus-metrics.js';
-export { areConnected, type ConsensusTiming, consensusTiming } from './election.js';
+export {
+  areConnected,
+  type ConsensusTiming,
+  consensusTiming,
+  type LeaderLoss,
+} from './election.js';
 export {
   blockOf,
   type Entry,

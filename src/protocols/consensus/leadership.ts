@@ -7,7 +7,7 @@
 import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Ballot, nodeOf } from './ballot.js';
-import { areConnected, hasQuorum } from './election.js';
+import { areConnected, hasQuorum, type LeaderLoss } from './election.js';
 import { blockOf, type EntryDraft, entryKinds, joined } from './entry-block.js';
 import { FollowerProgress } from './follower-progress.js';
 import type { MembershipChange } from './group-event.js';
@@ -50,7 +50,7 @@ export class Leadership {
   #quorumLostAtMs = never;
   #noticeAtMs = never;
   #viewVersion = -1;
-  #isOver = false;
+  #overBecause: LeaderLoss | null = null;
 
   constructor(state: GroupState, ballot: Ballot, ends: ReadonlyMap<number, PromisedLog>) {
     this.#state = state;
@@ -69,12 +69,17 @@ export class Leadership {
   }
 
   get canPropose(): boolean {
-    return this.#transfer === null && !this.#isOver && this.#state.hasRoom;
+    return this.#transfer === null && !this.isOver && this.#state.hasRoom;
   }
 
   /** This leader must step down. */
   get isOver(): boolean {
-    return this.#isOver;
+    return this.#overBecause !== null;
+  }
+
+  /** Why this leader steps down, if it does so now. */
+  get loss(): LeaderLoss {
+    return this.#overBecause ?? (this.#transfer?.asked === true ? 'transfer' : 'election');
   }
 
   get wakeAtMs(): number {
@@ -111,7 +116,7 @@ export class Leadership {
       state.effects.push({ type: 'transferEnded', done: false });
       return;
     }
-    const deadlineMs = state.nowMs + state.timing.transferMs;
+    const deadlineMs = state.nowMs + state.timing.transferMs + state.view.graceMs;
     this.#transfer = { to, deadlineMs, asked: false };
   }
 
@@ -152,7 +157,7 @@ export class Leadership {
     this.#noticeSoon();
     if (!wasReady) this.#confirm();
     const isOut = !isVoter(state.membership, state.self);
-    if (isOut && state.isMembershipCommitted) this.#isOver = true;
+    if (isOut && state.isMembershipCommitted) this.#overBecause ??= 'removed';
   }
 
   answer(from: MemberName, message: GroupMessage): void {
@@ -202,7 +207,7 @@ export class Leadership {
         this.#sendAccept(progress);
       }
     }
-    if (nowMs >= this.#quorumLostAtMs) this.#isOver = true;
+    if (nowMs >= this.#quorumLostAtMs) this.#overBecause ??= 'silent';
     if (this.#transfer !== null && nowMs >= this.#transfer.deadlineMs) {
       this.#transfer = null;
       state.effects.push({ type: 'transferEnded', done: false });
@@ -212,7 +217,7 @@ export class Leadership {
 
   /** Sends as many entries as the windows allow. */
   pump(): void {
-    if (this.#isOver) return;
+    if (this.isOver) return;
     const state = this.#state;
     if (state.view.version !== this.#viewVersion) this.#applyView();
     const isNoticeDue = state.nowMs >= this.#noticeAtMs;
@@ -359,18 +364,18 @@ export class Leadership {
         view.hears(progress.name.node) && progress.knownCommit < state.commitIndex;
       if (lacksNotice) this.#noticeSoon();
     }
-    if (!view.fit) this.leave();
+    if (!view.fit) this.leave('unfit');
     if (hasQuorum(view, membership, self.node)) this.#quorumLostAtMs = never;
     else if (this.#quorumLostAtMs === never) {
-      this.#quorumLostAtMs = state.nowMs + state.timing.quorumLossMs;
+      this.#quorumLostAtMs = state.nowMs + state.timing.quorumLossMs + view.graceMs;
     }
     if (memberOf(membership, self.node) === undefined && state.isMembershipCommitted) {
-      this.#isOver = true;
+      this.#overBecause ??= 'removed';
     }
   }
 
   /** This node's log or state is unfit: asks the most up-to-date voter to lead. */
-  leave(): void {
+  leave(cause: 'unfit' | 'state'): void {
     const { view, membership, self, group } = this.#state;
     let best: FollowerProgress | null = null;
     for (const { node } of votersOf(membership)) {
@@ -379,7 +384,7 @@ export class Leadership {
       if (!view.hears(node) || !view.isFit(node)) continue;
       if (best === null || progress.matchIndex > best.matchIndex) best = progress;
     }
-    this.#isOver = true;
+    this.#overBecause ??= cause;
     if (best === null) return;
     this.#state.send(best.name.node, { type: 'transfer', group, ballot: this.ballot });
   }

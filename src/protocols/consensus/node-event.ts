@@ -6,6 +6,8 @@ import type { Envelope } from './message.js';
 export type NodeEvent =
   /** A message arrived; its bytes were decoded for this cluster. */
   | { readonly type: 'receive'; readonly envelope: Envelope }
+  /** A node has closed its connections to this one. */
+  | { readonly type: 'disconnected'; readonly node: number }
   /** The time of `wakeAtMs` has come. */
   | { readonly type: 'tick' }
   | { readonly type: 'group'; readonly group: number; readonly event: GroupEvent }

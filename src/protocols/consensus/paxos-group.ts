@@ -7,7 +7,7 @@ import { assert, unreachable } from '../../runtime/base/index.js';
 import { Acceptor } from './acceptor.js';
 import type { Ballot } from './ballot.js';
 import { Candidacy } from './candidacy.js';
-import { electionDelay, isLost, mayLead } from './election.js';
+import { electionDelay, type LeaderLoss, mayLead, whyLost } from './election.js';
 import type { EntryBlock, EntryName } from './entry-block.js';
 import type { GroupEffect, GroupRole } from './group-effect.js';
 import type { GroupEvent, RecoveredGroup } from './group-event.js';
@@ -28,6 +28,7 @@ export class PaxosGroup implements GroupReplica {
   #electionAtMs = never;
   /** Whether the followed leader seems lost. This is reset if its connectivity returns. */
   #isLost = false;
+  #loss: LeaderLoss = 'election';
   /** When this replica, as a candidate, last asked another node to lead. */
   #yieldedAtMs = Number.NEGATIVE_INFINITY;
   /** The first election after a start waits longer: a leader may already exist. */
@@ -61,6 +62,11 @@ export class PaxosGroup implements GroupReplica {
   get leader(): number | null {
     if (this.#leadership !== null) return this.#state.self.node;
     return this.#isLost ? null : (this.#state.leader?.node ?? null);
+  }
+
+  /** Why the last leader was lost; valid in the step that reports the new role. */
+  get loss(): LeaderLoss {
+    return this.#loss;
   }
 
   /** The ballot of the followed leader; 0 without one. */
@@ -217,7 +223,7 @@ export class PaxosGroup implements GroupReplica {
         state.isStateUsable = event.isUsable;
         if (event.isUsable) break;
         this.#candidacy = null;
-        this.#leadership?.leave();
+        this.#leadership?.leave('state');
         break;
       case 'rebase':
         state.rebase(event.bytesMax);
@@ -253,7 +259,7 @@ export class PaxosGroup implements GroupReplica {
     this.#acceptor.question(from, message);
     const hasPromised = state.promiseSequence > promiseSequence;
     // Gives the candidate time to finish.
-    if (message.type === 'prepare' && hasPromised) this.#waitForElection(state.timing.phaseOneMs);
+    if (message.type === 'prepare' && hasPromised) this.#waitForElection(state.phaseOneMs);
   }
 
   #isAnswer(message: GroupMessage): boolean {
@@ -292,7 +298,9 @@ export class PaxosGroup implements GroupReplica {
     if (this.#leadership?.isOver === true) this.#stepDown(0);
     const { leader, view, membership, self } = state;
     const isBusy = this.#leadership !== null || this.#candidacy !== null;
-    this.#isLost = leader !== null && !isBusy && isLost(leader, view, membership);
+    const loss = leader === null || isBusy ? null : whyLost(leader, view, membership);
+    this.#isLost = loss !== null;
+    if (leader !== null && !isBusy) this.#loss = loss ?? 'election';
     const hasLeader = leader !== null && !this.#isLost;
     if (hasLeader) this.#hasWaited = true;
     const isAlone = quorumsOf(membership).voters === 1;
@@ -302,7 +310,8 @@ export class PaxosGroup implements GroupReplica {
       return;
     }
     if (this.#electionAtMs !== never) return;
-    this.#waitForElection(this.#hasWaited ? 0 : state.timing.firstElectionMs);
+    const firstMs = (state.timing.firstElectionMs + view.graceMs) * state.backoff;
+    this.#waitForElection(this.#hasWaited ? 0 : firstMs);
     this.#hasWaited = true;
     // A sole voter that has yielded to a learner would otherwise start elections in a loop.
     if (isAlone) this.#electionAtMs = Math.max(nowMs, this.#yieldedAtMs + state.timing.phaseOneMs);
@@ -312,7 +321,7 @@ export class PaxosGroup implements GroupReplica {
     const { nowMs, timing, random, view, backoff } = this.#state;
     const { leaderless } = view;
     const delayMs = electionDelay(timing, random, { leaderless, backoff });
-    this.#electionAtMs = nowMs + longerMs * backoff + delayMs;
+    this.#electionAtMs = nowMs + longerMs + delayMs;
   }
 
   /**
@@ -321,6 +330,7 @@ export class PaxosGroup implements GroupReplica {
   #takeOver(nowMs: number): void {
     const { isStateUsable, timing } = this.#state;
     if (!isStateUsable || nowMs < this.#yieldedAtMs + timing.phaseOneMs) return;
+    if (this.leader !== null) this.#loss = 'transfer';
     this.#startElection(nowMs);
   }
 
@@ -370,6 +380,7 @@ export class PaxosGroup implements GroupReplica {
     this.#leadership = null;
     if (leadership === null) return;
     this.#state.leader = null;
+    this.#loss = leadership.loss;
     leadership.end(ballot);
   }
 }

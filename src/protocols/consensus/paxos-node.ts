@@ -124,6 +124,9 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
       case 'receive':
         if (!this.#receive(event.envelope, nowMs, effects)) this.#dropped++;
         break;
+      case 'disconnected':
+        this.#connectivity.disconnected(event.node);
+        break;
       case 'tick':
         this.#connectivity.tick(nowMs);
         this.#expireGuests();

@@ -83,8 +83,22 @@ export const groupsSnapshotLogBytes = 256 * MiB;
 export const groupEntriesBytesMax = 64 * MiB;
 /** Interval between heartbeats, in which a node reports the peers that it receives from. */
 export const heartbeatMs = 50;
-/** How long after its last heartbeat a node counts as reachable. */
+/** How long after its last heartbeat a node counts as reachable, on a host without delays. */
 export const heartbeatTimeoutMs = 250;
+/** Delays raise that timeout, `logStallMs` and `loopStallMs` up to this. */
+export const adaptiveTimeoutMsMax = 4_000;
+/** An adaptive timeout rises to this multiple of a delay, and by this factor at most at once. */
+export const timeoutMargin = 3;
+export const timeoutGrowthMax = 4;
+/** It halves after this long without such a delay; the longer time follows a needless expiry. */
+export const timeoutHoldMs = 30_000;
+export const timeoutBackoffHoldMs = 5 * 60_000;
+/** Leaderships that a node loses within this time count as one loss. */
+export const sameLossMs = 1_000;
+/** This many unplanned losses within this time are a finding, until `lossFindingMs` after the last. */
+export const frequentLosses = 4;
+export const frequentLossesMs = 15 * 60_000;
+export const lossFindingMs = 60_000;
 /**
  * Heartbeat interval and timeout of a resting node: its groups are idle, and its peers are stable.
  */

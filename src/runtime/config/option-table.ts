@@ -61,6 +61,11 @@ const rows = {
     default: null,
     help: 'groups that keys are spread over, only with replicas (1 when absent)',
   },
+  electionTimeoutMs: {
+    range: { kind: 'integer', min: limits.heartbeatTimeoutMs, max: limits.adaptiveTimeoutMsMax },
+    default: null,
+    help: `least silence after which a leader is replaced (${limits.heartbeatTimeoutMs} when absent)`,
+  },
   createIfMissing: {
     range: { kind: 'boolean' },
     default: true,

@@ -54,6 +54,11 @@ export interface ThemisOptions {
   readonly replicas?: number | undefined;
   /** Groups that the keys of a cluster are spread over. Default 1; only with `replicas`. */
   readonly shards?: number | undefined;
+  /**
+   * The least silence after which a leader is replaced, in milliseconds. Delays raise it, up to
+   * 4,000. Default 250; only for a node, or with `replicas`.
+   */
+  readonly electionTimeoutMs?: number | undefined;
   /** Create the folder when there is none. Default true. */
   readonly createIfMissing?: boolean | undefined;
   /** Refuse a folder that holds a store already. Default false. */
@@ -164,6 +169,7 @@ type Optional =
   | 'keyEncoding'
   | 'replicas'
   | 'shards'
+  | 'electionTimeoutMs'
   | 'valueEncoding'
   | 'kernel'
   | 'coder'
@@ -371,6 +377,7 @@ function invalid(message: string): ThemisError {
 
 /** The options that a node accepts; the cluster decides the others. */
 export const nodeOptionNames = [
+  'electionTimeoutMs',
   'syncMode',
   'kernel',
   'memoryBytes',

@@ -12,6 +12,8 @@ export interface Transport {
    * Receives packets in a later tick than they were sent; those that arrived together in one call.
    */
   receiver: (packets: readonly Uint8Array[]) => void;
+  /** Called when a node has closed its connections, if the transport has any. It may return. */
+  disconnected?: (node: number) => void;
   /** Stops sending and receiving, and drops queued packets. */
   close(): void;
 }

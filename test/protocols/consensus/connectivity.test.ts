@@ -236,6 +236,22 @@ test('a resting node that fails is missed within the longer timeout, and reporte
   );
 });
 
+test('the timeout follows the delays of a peer, and a closed connection counts at once', () => {
+  const { first, state, run } = pair();
+  const isHeardAfter = (silentMs: number): boolean => {
+    state.isSecondUp = false;
+    run(silentMs);
+    const isHeard = first.hears(2);
+    state.isSecondUp = true;
+    run(100);
+    return isHeard;
+  };
+  assert.is(first.graceMs, 0, 'the gaps of a resting peer are no delays');
+  first.disconnected(2);
+  assert.not.ok(isHeardAfter(1));
+  assert.equal([isHeardAfter(600), isHeardAfter(600), first.graceMs > 0], [false, true, true]);
+});
+
 test('a resting node reports at once that it is unfit', () => {
   const { first, second, run } = pair();
   first.setFit(false);

@@ -7,11 +7,13 @@ import {
   consensusTiming,
   electionDelay,
   hasQuorum,
-  isLost,
   mayLead,
+  whyLost,
 } from '../../../src/protocols/consensus/election.js';
 import type { ClusterView, Membership } from '../../../src/protocols/consensus/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
+
+const isLost = (...given: Parameters<typeof whyLost>) => whyLost(...given) !== null;
 
 /** Node 1's view: links that carry, as `from>to`, with a star for every node. */
 function viewOf(
@@ -25,6 +27,7 @@ function viewOf(
   return {
     fit: change.fit ?? true,
     leaderless: 0,
+    graceMs: 0,
     version: 1,
     hears: (node) => carries(node, 1),
     heardBy: (node) => {
@@ -94,6 +97,16 @@ test('a leader is lost that restarted, is not fit, or is no voter', () => {
   assert.not(isLost(leaderOf(2), viewOf(['*'], { unfit: 3 }), three));
   assert.ok(isLost(leaderOf(2), viewOf(['*']), membershipOf(3, 2)));
   assert.ok(isLost(leaderOf(4), viewOf(['*']), three));
+});
+
+test('a lost leader has a cause', () => {
+  const causes = [
+    whyLost(leaderOf(2), viewOf([]), three),
+    whyLost(leaderOf(2), viewOf(['*'], { boot: 8 }), three),
+    whyLost(leaderOf(2), viewOf(['*'], { unfit: 2 }), three),
+    whyLost(leaderOf(4), viewOf(['*']), three),
+  ];
+  assert.equal(causes, ['silent', 'restarted', 'unfit', 'removed']);
 });
 
 const usual = { leaderless: 0, backoff: 1 };

@@ -26,6 +26,7 @@ export const membership: Membership = {
 export const calmView: ClusterView = {
   fit: true,
   leaderless: 0,
+  graceMs: 0,
   version: 1,
   hears: () => true,
   heardBy: () => new Set([1, 2, 3, 4, 5]),

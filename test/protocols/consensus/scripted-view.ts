@@ -19,6 +19,7 @@ export class ScriptedView implements ClusterView {
   #seen = '';
   version = 0;
   readonly leaderless = 0;
+  readonly graceMs = 0;
 
   constructor(self: number, facts: Facts) {
     this.#self = self;

@@ -1,10 +1,11 @@
 /** A machine with a node on it: its disk outlives the processes that run on it. */
 
 import { GrpcLinks } from '../../../src/api/server/grpc-links.js';
-import type { RunningNode } from '../../../src/cluster/member/index.js';
+import type { NodeStoreOptions, RunningNode } from '../../../src/cluster/member/index.js';
 import { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
 import { startNodeOn } from '../../../src/cluster/member/start/start-node-on.js';
 import type { NodeEngine, NodeMachine } from '../../../src/cluster/replica/index.js';
+import type { ThemisEvent } from '../../../src/runtime/base/index.js';
 import { validateOptions } from '../../../src/runtime/config/index.js';
 import { EventLog } from '../../../src/runtime/events/index.js';
 import { backgroundFilesOver, type Random, seededRandom } from '../../../src/runtime/io/index.js';
@@ -24,6 +25,7 @@ export interface MachineDeps extends Omit<BackendsAround, 'clock' | 'swarm' | 'r
   readonly random: Random;
   /** Its nodes collect each other's reports, as those of a server do. */
   readonly isObserved?: boolean;
+  readonly engine?: NodeStoreOptions;
   readonly note: (what: string) => void;
   /** The process of a node ended: null when it was asked to. */
   readonly ended: (machine: SimMachine, error: unknown) => void;
@@ -33,6 +35,7 @@ export interface MachineDeps extends Omit<BackendsAround, 'clock' | 'swarm' | 'r
 interface Running {
   readonly life: SimLife;
   readonly backends: SimBackends;
+  readonly events: EventLog;
   node: RunningNode | null;
 }
 
@@ -77,6 +80,11 @@ export class SimMachine {
     return this.#running?.node ?? null;
   }
 
+  /** Those of its present process. */
+  get events(): readonly ThemisEvent[] {
+    return this.#running?.events.all ?? [];
+  }
+
   get clock(): SimClock | null {
     return this.#running?.life.clock ?? null;
   }
@@ -103,7 +111,7 @@ export class SimMachine {
     const repaired = (_: string, repair: Repair) => this.healing.repaired(repair);
     const around = { ...this.#deps, clock: life.clock, repaired };
     const backends = new SimBackends(this.disk, around, () => life.isAlive);
-    const running: Running = { life, backends, node: null };
+    const running: Running = { life, backends, events: new EventLog(life.clock), node: null };
     this.#running = running;
     land.lighten(this.address);
     note(`node ${this.number} starts`);
@@ -182,7 +190,7 @@ export class SimMachine {
         clock,
         timers,
         random,
-        events: new EventLog(clock),
+        events: running.events,
         nodeLostMs: swarm.nodeLostMs,
         isObserved: this.#deps.isObserved === true,
       },
@@ -219,7 +227,7 @@ export class SimMachine {
         member: create,
         // Smaller than options may be, so that wrap-around and truncation happen all the time.
         options: {
-          ...validateOptions(directory, {}),
+          ...validateOptions(directory, this.#deps.engine),
           ...{ segmentBytes, ringBytes, snapshotLogBytes },
         },
       }),

@@ -3,7 +3,7 @@
 import type { NodeMembership, NodeRecord, NodeState } from '../../../protocols/metadata/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import { groupName } from '../../../store/contract/index.js';
-import type { ReplicaSummary } from '../../replica/index.js';
+import { type LossCause, lossTexts, type ReplicaSummary } from '../../replica/index.js';
 
 const stateTexts: Readonly<Record<NodeState, string>> = {
   JOINING: 'is joining',
@@ -31,16 +31,16 @@ export class NodeEvents {
     this.#directory = directory;
   }
 
-  /** Records that a leader changed. For the causes, see `src/cluster/README.md`. */
-  leaders(groups: readonly ReplicaSummary[]): void {
+  leaders(groups: readonly ReplicaSummary[], causeOf: (group: number) => LossCause): void {
     for (const { group: shard, role, leader } of groups) {
       const before = this.#leaders.get(shard) ?? null;
       this.#leaders.set(shard, role === 'none' ? null : leader);
       if (role === 'none' || leader === before) continue;
       const name = groupName(shard);
       if (leader === null) {
-        const message = `Node ${before} is no longer known to lead ${name}.`;
-        this.#events.record('info', 'leader lost', message, { shard, leader: before });
+        const cause = causeOf(shard);
+        const message = `Node ${before} is no longer known to lead ${name}: ${lossTexts[cause]}.`;
+        this.#events.record('info', 'leader lost', message, { shard, leader: before, cause });
       } else {
         const message = `Node ${leader} leads ${name}.`;
         this.#events.record('info', 'leader elected', message, { shard, leader });

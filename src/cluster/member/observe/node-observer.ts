@@ -222,6 +222,7 @@ export class NodeObserver {
     const archive = archiver?.status();
     if (owner !== undefined) this.#sampleLags((group) => owner.committed(group));
     const subject = `Node ${this.#self}`;
+    const elections = engine?.losses?.finding(clock.monotonicMs());
     // The nodes of an embedded store serve already before they have read the directory.
     const isStarting = phase === 'starting' && owner === undefined;
     const numbers = record.current?.nodes.map(({ node }) => node) ?? [];
@@ -246,7 +247,7 @@ export class NodeObserver {
             ...this.#slots.findings(),
             ...(this.#isRestoring ? ['A restore is unfinished; wait, or run it again.'] : []),
             ...this.#security().map((one) => `${subject}: ${one}`),
-            ...[archive?.problem, whyNoThreads()].flatMap((one) =>
+            ...[elections, archive?.problem, whyNoThreads()].flatMap((one) =>
               one ? `${subject}: ${one}` : [],
             ),
           ],
@@ -304,10 +305,11 @@ export class NodeObserver {
   /** `only`: the one group that has changed. */
   groupsChanged(only?: number): void {
     if (this.#node.phase === 'stopped') return;
-    const { owner } = this.#node.environment;
+    const { engine, environment } = this.#node;
+    const { owner } = environment;
     const groups = this.#openGroups(only);
     this.#noteLeaders(groups);
-    this.#events.leaders(groups);
+    this.#events.leaders(groups, (group) => engine?.losses?.causeOf(group) ?? 'silent');
     if (owner !== undefined) this.#sampleLags((group) => owner.committed(group));
   }
 

@@ -4,6 +4,7 @@
  * Failure, HotOS '17). Pure: the driver passes in events and the time.
  */
 
+import { AdaptiveTimeout } from '../../../protocols/consensus/index.js';
 import { limits } from '../../../runtime/config/index.js';
 
 export interface FitnessBounds {
@@ -11,6 +12,8 @@ export interface FitnessBounds {
   readonly logStallMs: number;
   /** A timer may come this late, in milliseconds. */
   readonly loopStallMs: number;
+  /** Both bounds follow the delays that were seen, up to this. Absent: they are constants. */
+  readonly stallMsMax?: number;
   /** The node does not lead for this long after a stall, in milliseconds. */
   readonly recoveryMs: number;
 }
@@ -18,10 +21,22 @@ export interface FitnessBounds {
 export const fitnessBounds: FitnessBounds = {
   logStallMs: limits.logStallMs,
   loopStallMs: limits.loopStallMs,
+  stallMsMax: limits.adaptiveTimeoutMsMax,
   recoveryMs: limits.unfitMs,
 };
 
 export type LogState = 'ok' | 'slow' | 'hung' | 'full';
+export type NodeTrouble = 'drain' | 'stall' | 'disk';
+
+/** A timer that is this late may have made other nodes miss this one's heartbeats. */
+const noticedStallMs = limits.heartbeatTimeoutMs - limits.heartbeatMs;
+
+/** The bounds of a node that is given at least `timeoutMs` for each sign of life. */
+export function fitnessBoundsFor(timeoutMs: number): FitnessBounds {
+  const logStallMs = Math.max(fitnessBounds.logStallMs, timeoutMs);
+  const loopStallMs = Math.max(fitnessBounds.loopStallMs, timeoutMs);
+  return { ...fitnessBounds, logStallMs, loopStallMs };
+}
 
 /** Invariant: `isFit` changes only at an event or at `checkAtMs`. */
 export class Fitness {
@@ -29,6 +44,12 @@ export class Fitness {
   hasResigned = false;
   readonly #bounds: FitnessBounds;
   readonly #isDiskFull: () => boolean;
+  readonly #logStall: AdaptiveTimeout;
+  readonly #loopStall: AdaptiveTimeout;
+  /** The longest wait for the log that has ended since the last timer. */
+  #longestWaitMs = 0;
+  /** Until then, a lost leadership is blamed on a stall of the event loop. */
+  #stalledUntilMs = Number.NEGATIVE_INFINITY;
   /** Start of the current wait for the log; null while every record is durable. */
   #waitingSinceMs: number | null = null;
   /**
@@ -47,6 +68,8 @@ export class Fitness {
   constructor(bounds: FitnessBounds, isDiskFull = () => false) {
     this.#isDiskFull = isDiskFull;
     this.#bounds = bounds;
+    this.#logStall = new AdaptiveTimeout(bounds.logStallMs, bounds.stallMsMax);
+    this.#loopStall = new AdaptiveTimeout(bounds.loopStallMs, bounds.stallMsMax);
   }
 
   appended(nowMs: number): void {
@@ -57,6 +80,7 @@ export class Fitness {
   durable(nowMs: number, hasMore: boolean): void {
     if (this.#stalls(nowMs)) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
     if (this.#waitingSinceMs !== null) {
+      this.#longestWaitMs = Math.max(this.#longestWaitMs, nowMs - this.#waitingSinceMs);
       // A busy processor prolongs the wait for a write, and says nothing about the disk.
       const waitMs = Math.max(0, nowMs - this.#waitingSinceMs - this.#lateMs);
       this.#disk.waited(waitMs, this.#wasIdle, nowMs);
@@ -76,7 +100,22 @@ export class Fitness {
   /** A timer fired `byMs` milliseconds late. */
   late(byMs: number, nowMs: number): void {
     if (this.#waitingSinceMs !== null && byMs > 0) this.#lateMs += byMs;
-    if (byMs > this.#bounds.loopStallMs) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
+    if (byMs > this.#loopStall.ms) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
+    if (byMs > noticedStallMs) this.#stalledUntilMs = nowMs + this.#bounds.recoveryMs;
+    this.#loopStall.observe(byMs, nowMs);
+    this.#logStall.observe(this.#longestWaitMs, nowMs);
+    this.#longestWaitMs = 0;
+  }
+
+  /**
+   * The trouble that explains a lost leadership, if any. `overdueMs` is the delay of a timer that
+   * has not fired yet: after a stall, the node may read the new leader's messages first.
+   */
+  trouble(nowMs: number, overdueMs: number): NodeTrouble | null {
+    if (this.hasResigned) return 'drain';
+    if (this.#isLogRefusing) return 'disk';
+    if (overdueMs > noticedStallMs || nowMs < this.#stalledUntilMs) return 'stall';
+    return this.isFit(nowMs) ? null : 'disk';
   }
 
   /** With `isNeeded`, the node stays fit whatever the state of its log. */
@@ -104,7 +143,7 @@ export class Fitness {
   /** The next time at which `isFit` may change without an event. */
   get checkAtMs(): number {
     const waitingSinceMs = this.#hungAtMs === null ? this.#waitingSinceMs : null;
-    const stallAtMs = (waitingSinceMs ?? Number.POSITIVE_INFINITY) + this.#bounds.logStallMs;
+    const stallAtMs = (waitingSinceMs ?? Number.POSITIVE_INFINITY) + this.#logStall.ms;
     return this.#unfitUntilMs === Number.NEGATIVE_INFINITY
       ? stallAtMs
       : Math.min(stallAtMs, this.#unfitUntilMs);
@@ -125,7 +164,7 @@ export class Fitness {
   #stalls(nowMs: number): boolean {
     if (this.#waitingSinceMs === null) return false;
     // The same sum as in checkAtMs: a subtraction could round the other way.
-    return nowMs >= this.#waitingSinceMs + this.#bounds.logStallMs;
+    return nowMs >= this.#waitingSinceMs + this.#logStall.ms;
   }
 }
 

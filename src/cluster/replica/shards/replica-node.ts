@@ -20,6 +20,7 @@ import {
   type GroupEvent,
   type GroupMessage,
   type GroupObserver,
+  type GroupRole,
   type JournalRecord,
   type MemberName,
   type MembershipChange,
@@ -51,6 +52,7 @@ import {
   stopped,
 } from './hosted-replica.js';
 import { JournalQueue } from './journal-queue.js';
+import { LeaderLosses } from './leader-losses.js';
 
 export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'> {
   readonly self: MemberName;
@@ -102,6 +104,7 @@ export class ReplicaNode {
   readonly #outbox: Outbox;
   readonly #pinnedCheck: TimerHandle;
   readonly fitness: Fitness;
+  readonly losses = new LeaderLosses();
   readonly #hosted = new Map<number, HostedReplica>();
   /**
    * Durable records by group. Kept here because a replacement replica assumes that its first
@@ -141,6 +144,7 @@ export class ReplicaNode {
       failed: (error) => this.#fail(error),
     };
     this.#inbox = new Inbox(options, (envelope) => this.#receive(envelope));
+    transport.disconnected = (node) => this.#step({ type: 'disconnected', node });
     this.#pinnedCheck = watchPinnedSegments(options, {
       hosted: (group) => (this.isRunning ? this.#hosted.get(group) : undefined),
       rebase: (group, bytesMax) => this.#stepGroup(group, { type: 'rebase', bytesMax }),
@@ -400,9 +404,19 @@ export class ReplicaNode {
       case 'diverged':
         this.#fail(diverged(group, effect.index, effect.why));
         break;
+      case 'role':
+        this.#noteRole(hosted, effect.role);
+        hosted.deliver(effect);
+        break;
       default:
         hosted.deliver(effect);
     }
+  }
+
+  #noteRole({ group, replica }: HostedReplica, role: GroupRole): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    const trouble = this.fitness.trouble(nowMs, nowMs - (this.#timer?.atMs ?? nowMs));
+    this.losses.changed({ group, role, loss: replica.loss }, trouble, nowMs);
   }
 
   #append(...record: Parameters<JournalQueue['append']>): void {

@@ -37,6 +37,8 @@ export interface GrpcNetworkOptions {
 export class GrpcNetwork implements Network {
   readonly #options: GrpcNetworkOptions;
   #transport: GrpcTransport | null = null;
+  /** Open streams from each node. An old one may end after its replacement has begun. */
+  readonly #streams = new Map<number, number>();
 
   constructor(options: GrpcNetworkOptions) {
     this.#options = options;
@@ -44,7 +46,10 @@ export class GrpcNetwork implements Network {
 
   /** The server methods through which the packets of other nodes arrive. */
   get methods(): Method[] {
-    return consensusService((packets, sender) => this.#transport?.receive(packets, sender));
+    return consensusService(
+      (packets, sender) => this.#transport?.receive(packets, sender),
+      (sender, change) => this.#count(sender.node, change),
+    );
   }
 
   connect(): Transport {
@@ -53,6 +58,12 @@ export class GrpcNetwork implements Network {
       this.#transport = null;
     });
     return this.#transport;
+  }
+
+  #count(node: number, change: 1 | -1): void {
+    const open = (this.#streams.get(node) ?? 0) + change;
+    this.#streams.set(node, open);
+    if (open === 0) this.#transport?.disconnected(node);
   }
 }
 
@@ -70,6 +81,7 @@ class GrpcTransport implements Transport {
   readonly #peers = new Map<number, PeerStreams>();
   #isClosed = false;
   receiver: Transport['receiver'] = () => undefined;
+  disconnected: (node: number) => void = () => undefined;
 
   constructor(options: GrpcNetworkOptions, onClose: () => void) {
     this.#options = options;
@@ -245,10 +257,11 @@ const service = ConsensusServiceDefinition;
  * ConsensusService: packets from other nodes.
  *
  * `receive` gets the packets that arrived together, and the sender's incarnation and boot count, or
- * null if the sender did not identify itself.
+ * null if the sender did not identify itself. `counted` gets the start and the end of each stream.
  */
 export function consensusService(
   receive: (packets: readonly Uint8Array[], sender: NodeStart | null) => void,
+  counted?: (sender: NodeStart, change: 1 | -1) => void,
 ): Method[] {
   return [
     port(
@@ -256,10 +269,13 @@ export function consensusService(
       service.methods.deliver,
       (messages, call) => {
         const sender = startOf(call.start);
+        if (sender !== null) counted?.(sender, 1);
         messages.listener = {
           received: (message) => receive(decodeBytesMessage(ownBytes(message)), sender),
           drained: () => undefined,
-          ended: () => undefined,
+          ended: () => {
+            if (sender !== null) counted?.(sender, -1);
+          },
         };
       },
       limits.transportBytesMax + limits.frameBytesMax,

@@ -183,12 +183,13 @@ export class OwnCluster {
     return groups;
   }
 
-  /** Resolves when the cluster has no finding, and every replica votes. */
+  /** Resolves when every replica votes, and the only findings are of the elections of past faults. */
   async healthy(): Promise<void> {
     const db = await this.operator();
     await this.#site.until('the cluster is healthy', async () => {
       const { verdict, findings } = await db.health();
-      return verdict === 'healthy' || findings.join(' ');
+      const isPast = findings.every((finding) => finding.includes('keeps losing elections'));
+      return (verdict !== 'failed' && isPast) || findings.join(' ');
     });
     await this.until('every replica votes', (groups) =>
       groups.every(({ replicas }) => replicas.every(({ role }) => role !== 'learner')),

@@ -9,6 +9,12 @@ const longStopMs = 12_000;
 /** Stretches a commit over several shards to some tens of milliseconds, so that a kill lands in it. */
 const commitDelayMs = 15;
 
+/** A limit of processor time stops each node for up to this long, and for this share of the time. */
+const throttleMsMax = 400;
+const throttledShare = 0.85;
+/** Leader changes of one shard that throttling may cause, before the timeouts have adapted. */
+const throttledChangesMax = 1;
+
 export function killNode(stage: Stage, { role, host }: StageTarget): Promise<void> {
   return stage.fault(`kill ${role}`, [host], () => killed(stage, [host]));
 }
@@ -51,6 +57,33 @@ function stopped({ cluster }: Stage, hosts: readonly string[]) {
   return () => {
     for (const host of hosts) cluster.signal(host, 'SIGCONT');
   };
+}
+
+/** Stops and continues each node on its own, for a whole round. */
+async function throttleNodes(stage: Stage): Promise<void> {
+  const { cluster, site } = stage;
+  const throttle = async (host: string): Promise<void> => {
+    const { random } = stage.fork(host);
+    for (let spentMs = 0; spentMs < stage.deps.roundMs; ) {
+      const stopMs = 1 + random.below(throttleMsMax);
+      const runMs = Math.ceil(stopMs / throttledShare) - stopMs;
+      await site.sleep(stopMs).finally(stopped(stage, [host]));
+      await site.sleep(runMs);
+      spentMs += stopMs + runMs;
+    }
+  };
+  const seen = cluster.events.length;
+  const plan = `stop each node for up to ${throttleMsMax} ms, again and again`;
+  await stage.act(plan, founders, () => Promise.all(founders.map(throttle)));
+  // Only a deposed leader gives these causes, so each election counts once, and no transfer does.
+  const shards = cluster.events
+    .slice(seen)
+    .filter(({ line }) => /"cause":"(?:stall|disk|network)"/.test(line))
+    .map(({ line }) => /"shard":(\d+)/.exec(line)?.[1]);
+  for (const shard of new Set(shards)) {
+    const changes = shards.filter((one) => one === shard).length;
+    stage.expect(changes <= throttledChangesMax, `Shard ${shard} had ${changes} elections.`);
+  }
 }
 
 /** Kills a process some milliseconds after a client has begun to commit a transfer. */
@@ -163,6 +196,13 @@ export const processScenarios: readonly ChaosScenario[] = [
     summary: 'all nodes stand still, as when their virtual machines are paused',
     round: (stage) =>
       stage.fault('stop all nodes', founders, () => stopped(stage, founders), { blocks: true }),
+  },
+  {
+    name: 'nodes-throttled',
+    summary: 'each node runs 15 % of the time, as under a CPU limit; leaders must stay',
+    round: throttleNodes,
+    roundsMax: 1,
+    isSmooth: true,
   },
   {
     name: 'client-stop',

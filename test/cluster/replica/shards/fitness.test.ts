@@ -78,4 +78,18 @@ test('a process that stood still does not blame its disk, unless the write stays
   assert.equal(diagnosisAt(800), ['hung', true], 'at once, while the loop is on time');
 });
 
+test('a stall that has ended well is outlasted the next time', () => {
+  const fitness = new Fitness({ ...bounds, stallMsMax: 400 });
+  fitness.late(80, 1_000);
+  assert.equal([fitness.isFit(1_000), fitness.trouble(1_000, 300)], [false, 'stall']);
+  fitness.late(80, 2_000);
+  assert.is(fitness.isFit(2_000), true);
+  fitness.appended(3_000);
+  fitness.durable(3_150, false);
+  assert.equal([fitness.isFit(3_150), fitness.trouble(3_150, 0)], [false, 'disk']);
+  fitness.late(0, 3_350);
+  fitness.appended(4_000);
+  assert.equal([fitness.isFit(4_399), fitness.isFit(4_400)], [true, false]);
+});
+
 test.run();

@@ -1,0 +1,47 @@
+/** A timeout rises with delays, backs off after a needless expiry, and falls again. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { AdaptiveTimeout } from '../../../src/protocols/consensus/index.js';
+
+/** Delays with their times in seconds, and the timeout after each. */
+const cases: Record<string, [delayMs: number, atSeconds: number, expectedMs: number][]> = {
+  'usual delays change nothing': [
+    [50, 0, 250],
+    [80, 1, 250],
+  ],
+  'a near miss raises it for half a minute': [
+    [200, 0, 600],
+    [50, 29, 600],
+    [50, 30, 300],
+    [50, 59, 300],
+    [50, 60, 250],
+  ],
+  'delays that half of it would hardly outlast hold it': [
+    [200, 0, 600],
+    [120, 29, 600],
+    [50, 58, 600],
+  ],
+  'a needless expiry raises it fourfold at most, for five minutes': [
+    [3_000, 0, 1_000],
+    [50, 299, 1_000],
+    [50, 300, 500],
+  ],
+  'it has a maximum': [
+    [3_000, 0, 1_000],
+    [3_000, 1, 4_000],
+    [3_900, 2, 4_000],
+  ],
+  'an outage is no delay': [[4_001, 0, 250]],
+};
+
+for (const [name, steps] of Object.entries(cases)) {
+  test(name, () => {
+    const timeout = new AdaptiveTimeout(250, 4_000);
+    for (const [delayMs, atSeconds, expectedMs] of steps) {
+      timeout.observe(delayMs, 1_000 * atSeconds);
+      assert.is(timeout.ms, expectedMs, `after ${delayMs} ms at ${atSeconds} s`);
+    }
+  });
+}
+
+test.run();

@@ -1,0 +1,118 @@
+/** Three healthy nodes and one client in virtual time, for tests that choose their own faults. */
+
+import type { Themis } from '../../../src/index.js';
+import { KiB, must } from '../../../src/runtime/base/index.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.js';
+import { withoutMachine } from '../determinism-guard.js';
+import { atTask } from '../simulation.js';
+import { SimulationRun } from '../simulation-run.js';
+import { publicStoreOf } from './isolation-user.js';
+import { nodesSwarmOf } from './nodes-swarm.js';
+import { SimClientProcess } from './sim-client-process.js';
+import { SimLand } from './sim-land.js';
+import { type MachineDeps, SimMachine } from './sim-machine.js';
+import { whyNotVoters } from './whole-nodes.js';
+
+const healthy = {
+  ...{ nodes: 3, shards: 4, delayMaxMs: 2, syncMaxMs: 2, computeMaxMs: 0.5, computeDeath: 0 },
+  ...{ drift: 0, bufferBytes: 1024 * KiB, snapshotLogBytes: 1024 * KiB, nodeLostMs: 600_000 },
+};
+const livenessMs = 60_000;
+/** Until the nodes have placed their leaders. */
+const settleMs = 6_000;
+const kernel = loadKernel();
+
+export class DirectedCluster {
+  readonly run: SimulationRun;
+  readonly land: SimLand;
+  readonly machines: readonly SimMachine[];
+  readonly client: SimClientProcess;
+  readonly db: Themis;
+
+  /** Runs `script` on a new cluster. Rejects with its failure, or that of a node, and the seed. */
+  static async with(
+    seed: number,
+    script: (cluster: DirectedCluster) => void,
+    engine: MachineDeps['engine'] = {},
+  ): Promise<void> {
+    const run = new SimulationRun({ seed, profile: 'nodes' });
+    const simulate = (): void => {
+      const cluster = new DirectedCluster(run, engine);
+      script(cluster);
+      for (const machine of cluster.machines) machine.end('killed');
+    };
+    await atTask(() => withoutMachine(() => run.guard(simulate)));
+    if (run.failure !== null) throw new Error(`seed ${seed}: ${run.failure}`);
+  }
+
+  private constructor(run: SimulationRun, engine: NonNullable<MachineDeps['engine']>) {
+    const { random, scheduler, trace, note, fail, seed } = run;
+    const swarm = { ...nodesSwarmOf(random.stream('swarm')), ...healthy };
+    this.run = run;
+    this.land = new SimLand({ ...swarm, scheduler, trace, random: random.stream('net') });
+    const shared = { scheduler, land: this.land, note, fail };
+    const ended = (_: SimMachine, error: unknown) => (error === null ? undefined : fail(error));
+    const times = random.stream('times');
+    const deps = { ...shared, swarm, kernel, seed, random, ended, times, engine };
+    this.machines = [1, 2, 3].map((number) => new SimMachine(number, deps));
+    for (const machine of this.machines) machine.start();
+    const places = this.machines.map(({ address }) => address);
+    const own = { name: 'client', places, kernel: kernel.kernel, random: random.stream('client') };
+    this.client = new SimClientProcess({ ...shared, ...own, lost: () => undefined });
+    this.whenWhole();
+    this.pass(settleMs);
+    this.db = this.wait(publicStoreOf(must(this.client.store, 'it is connected'), scheduler));
+  }
+
+  get nowMs(): number {
+    return this.run.scheduler.nowMs;
+  }
+
+  pass(ms: number): void {
+    this.run.scheduler.run(this.nowMs + ms, () => this.run.hasFailed);
+  }
+
+  /** Lets time pass until the promise settles, and returns or throws its result. */
+  wait<T>(work: Promise<T>): T {
+    const ends: (() => T)[] = [];
+    work.then(
+      (value) => ends.push(() => value),
+      (error: unknown) =>
+        ends.push(() => {
+          throw error;
+        }),
+    );
+    this.run.until(livenessMs, 'a call ends', () => (ends.length > 0 ? null : 'it waits'));
+    return must(ends[0], 'no node has failed')();
+  }
+
+  whenWhole(): void {
+    this.run.until(livenessMs, 'all nodes vote', () => whyNotVoters(this.machines));
+  }
+
+  leaderOf(shard: number): SimMachine {
+    const leads = ({ node }: SimMachine) =>
+      node?.status().groups.some(({ group, role }) => group === shard && role === 'leader');
+    this.run.until(livenessMs, 'an election', () => (this.machines.some(leads) ? null : 'none'));
+    return must(this.machines.find(leads), 'a node leads');
+  }
+
+  /** Stops a process, as SIGSTOP does. */
+  pause({ clock }: SimMachine, ms: number): void {
+    must(clock, 'the node runs').pausedUntilMs = this.nowMs + ms;
+  }
+
+  /** Calls `work` in `count` loops. The result ends them, and returns the number of calls. */
+  repeat(count: number, work: (loop: number) => Promise<unknown>): () => number {
+    let [isOver, calls] = [false, 0];
+    const loops = Array.from({ length: count }, async (_, loop) => {
+      for (; !isOver; calls++) await work(loop);
+    });
+    const ended = Promise.all(loops).catch(this.run.fail);
+    return () => {
+      isOver = true;
+      this.wait(ended);
+      return calls;
+    };
+  }
+}
