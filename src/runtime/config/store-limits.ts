@@ -135,6 +135,8 @@ export const plainCacheBytes = shareOfMemory(1 / 64, { least: stateCacheBytes, m
 export const blockCacheBytes = shareOfMemory(1 / 64, { least: 8 * MiB, most: 64 * MiB });
 /** Size of a page of scanned records: a retained value pins up to this much memory. */
 export const rangePageBytes = 8 * KiB;
+/** Scanned values that are decoded at once: a retained string pins up to this much memory. */
+export const pageTextBytes = 1 * KiB;
 /** Initial size of the record cache. */
 export const recordCacheBytesMin = 64 * KiB;
 /** LevelDB's memtable: applied state that is not yet in a table. */

@@ -17,7 +17,7 @@ export const costs = {
 
 /** For copying and decoding a value: a unit for 128 bytes. JSON takes several times as long. */
 export function costOfValue(value: unknown): number {
-  return value instanceof Uint8Array || typeof value === 'string' ? value.length >>> 7 : 0;
+  return typeof value === 'string' || value instanceof Uint8Array ? value.length >>> 7 : 0;
 }
 
 export function costOfPacked(entries: number, bytes: number): number {

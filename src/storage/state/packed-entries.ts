@@ -126,19 +126,22 @@ export function readEntries(packed: Buffer): KeyValueEntry[] {
  */
 export class PackedParts {
   readonly #packed: Buffer;
+  readonly #end: number;
   #part: ArrayBufferLike | null = null;
   /** Added to an offset in the entries, gives the offset of the same byte in the part. */
   #shift = 0;
   #partAt = 0;
   #partEnd = 0;
 
-  constructor(packed: Buffer) {
+  /** No part is copied from beyond `end`. */
+  constructor(packed: Buffer, end = packed.length) {
     this.#packed = packed;
+    this.#end = end;
   }
 
   copy(from: number, to: number): Buffer {
     if (this.#part === null || from < this.#partAt || to > this.#partEnd) {
-      const usualEnd = Math.min(from + limits.rangePageBytes, this.#packed.length);
+      const usualEnd = Math.min(from + limits.rangePageBytes, this.#end);
       this.#partAt = from;
       this.#partEnd = Math.max(to, usualEnd);
       const part = copiedPart(this.#packed, from, this.#partEnd - from);

@@ -7,12 +7,15 @@
  * the pages as they leave the pending index. So once everything up to a version has left the
  * pending index, a page holds exactly the state at that version, unless the page is of a later one.
  */
+import { lowerBound } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { operationHeaderBytes, operationKeyBytes, operationValueBytes } from './command.js';
 import { compareKeys, intervalBetween, type KeyInterval } from './key-interval.js';
 import type { KeyValueEntry } from './key-value-store.js';
+import { latin1Of } from './page-entries.js';
 import { type PageRead, RangePage } from './range-page.js';
 import { type CacheMeter, valueKindOf } from './record-cache.js';
+import { asBytes } from './store-cursor.js';
 
 /** Maximum share of the memory for a page of several records, and for one of a long record. */
 const pageShare = 1 / 16;
@@ -24,6 +27,12 @@ const longPageShare = 1 / 8;
  */
 const creditMax = 1_000;
 const addedWithoutCredit = 1 / 8;
+/**
+ * Adding a range that was peeked costs as much as the peek, and a hit saves only part of one. So it
+ * takes the credit of several hits, and of many if it evicts pages. A refused peek earns a little.
+ */
+const peekedCredit = { withRoom: 4, whenFull: 32, refused: 1 / 32 } as const;
+const fullShare = 7 / 8;
 /**
  * Updating pages can double the cost of a write, and the page of an empty range absorbs every new
  * key. So all pages are dropped after this many writes without a scan, plus about one write per
@@ -37,6 +46,8 @@ export class RangeCache {
   readonly #meter: CacheMeter | undefined;
   /** In the order of their keys. */
   readonly #pages: RangePage[] = [];
+  /** The lower bound of each page. A search of the pages themselves misses the processor's cache. */
+  readonly #names: string[] = [];
   #bytes = 0;
   /** Incremented whenever the underlying state changes. */
   #mark = 0;
@@ -75,7 +86,13 @@ export class RangeCache {
    * Up to `count` entries from the start of an interval (in reverse, its end), perhaps none, and
    * the rest of the interval; null on a miss.
    */
-  read(interval: KeyInterval, isReverse: boolean, version: number, count: number): PageRead | null {
+  read(
+    interval: KeyInterval,
+    isReverse: boolean,
+    version: number,
+    count: number,
+    form = asBytes,
+  ): PageRead | null {
     const page = isReverse ? this.#pageBelow(interval.to) : this.#pageOf(interval.from);
     if (page === undefined || page.version > version) {
       this.#meter?.misses.inc();
@@ -85,7 +102,16 @@ export class RangeCache {
     page.isUsed = true;
     this.#scanned();
     this.#credit = Math.min(creditMax, this.#credit + 1);
-    return page.read(interval, isReverse, count);
+    return page.read(interval, isReverse, count, form);
+  }
+
+  /** Whether to `add` a range that was read on the event loop; charges what `add` does not. */
+  admitsPeeked(): boolean {
+    const { withRoom, whenFull, refused } = peekedCredit;
+    const price = this.#bytes < this.#bytesMax * fullShare ? withRoom : whenFull;
+    const isAdmitted = this.#credit >= price;
+    this.#credit += isAdmitted ? 1 - price : refused;
+    return isAdmitted;
   }
 
   /**
@@ -153,6 +179,7 @@ export class RangeCache {
 
   #empty(): void {
     this.#pages.length = 0;
+    this.#names.length = 0;
     this.#bytes = 0;
   }
 
@@ -191,8 +218,7 @@ export class RangeCache {
   #insert(page: RangePage): void {
     if (page.memoryBytes > this.#bytesMax * longPageShare) return;
     const at = this.#indexOf(page.from) + 1;
-    this.#pages.splice(at, 0, page);
-    this.#bytes += page.memoryBytes;
+    this.#put(at, page);
     this.#join(at);
     this.#join(at - 1);
   }
@@ -219,8 +245,7 @@ export class RangeCache {
       if (page.memoryBytes > this.#bytesMax * longPageShare) this.#drop(at, page);
       return;
     }
-    this.#pages.splice(at + 1, 0, upper);
-    this.#bytes += upper.memoryBytes;
+    this.#put(at + 1, upper);
   }
 
   #makeRoom(): void {
@@ -234,8 +259,15 @@ export class RangeCache {
     }
   }
 
+  #put(at: number, page: RangePage): void {
+    this.#pages.splice(at, 0, page);
+    this.#names.splice(at, 0, latin1Of(page.from));
+    this.#bytes += page.memoryBytes;
+  }
+
   #drop(at: number, page: RangePage): void {
     this.#pages.splice(at, 1);
+    this.#names.splice(at, 1);
     this.#bytes -= page.memoryBytes;
   }
 
@@ -261,14 +293,9 @@ export class RangeCache {
 
   /** Index of the last page that begins at or below the key, or -1. */
   #indexOf(key: Uint8Array): number {
-    let low = 0;
-    let high = this.#pages.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compareKeys((this.#pages[middle] as RangePage).from, key) <= 0) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1;
+    const name = latin1Of(key);
+    const names = this.#names;
+    return lowerBound(0, names.length, (at) => (names[at] as string) <= name) - 1;
   }
 }
 

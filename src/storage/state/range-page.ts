@@ -9,11 +9,12 @@
  * A write of the interval changes the page in place, so that it never has to be read again.
  */
 
-import { lowerBound } from '../../runtime/base/index.js';
-import { intervalBetween, type KeyInterval } from './key-interval.js';
+import { copyBytes, lowerBound } from '../../runtime/base/index.js';
+import { compareKeys, intervalBetween, type KeyInterval } from './key-interval.js';
 import type { KeyValueEntry } from './key-value-store.js';
-import { currentHeaderBytes, expiryAt, kindOfRecord, storedValue } from './state-record.js';
-import type { VersionedEntry } from './stored-value.js';
+import { PageEntries } from './page-entries.js';
+import { currentHeaderBytes, kindOfRecord } from './state-record.js';
+import type { EntryForm, FormedEntry } from './store-cursor.js';
 
 const headerBytes = 3;
 /** Approximate memory of a page's objects, without its records. */
@@ -29,8 +30,10 @@ export interface ValueSlice {
 
 /** Entries, and the rest of the interval that they were read from. */
 export interface PageRead {
-  readonly entries: VersionedEntry[];
+  readonly entries: FormedEntry[];
   readonly rest: KeyInterval | null;
+  /** Of the records that were read. */
+  readonly bytes: number;
 }
 
 export class RangePage {
@@ -84,19 +87,21 @@ export class RangePage {
   }
 
   /** Up to `count` entries from the start of an interval that begins here; in reverse, the end. */
-  read({ from, to }: KeyInterval, isReverse: boolean, count: number): PageRead {
-    const low = this.#indexOf(from);
-    const high = to === null ? this.records : this.#indexOf(to);
+  read({ from, to }: KeyInterval, isReverse: boolean, count: number, form: EntryForm): PageRead {
+    const low = compareKeys(from, this.from) <= 0 ? 0 : this.#indexOf(from);
+    const isToEnd = to === null || (this.to !== null && compareKeys(to, this.to) >= 0);
+    const high = isToEnd ? this.records : this.#indexOf(to);
     if (isReverse) {
       const first = Math.max(low, high - count);
       const end = first > low ? this.#keyAt(first) : this.from;
       const rest = intervalBetween(from, end);
-      return { entries: this.#entries(first, high).reverse(), rest };
+      const entries = this.#entries(first, high, form).reverse();
+      return { entries, rest, bytes: this.#bytesOf(first, high) };
     }
     const last = Math.min(high, low + count);
     const next = last < high ? this.#keyAt(last) : this.to;
     const rest = next === null ? null : intervalBetween(next, to);
-    return { entries: this.#entries(low, last), rest };
+    return { entries: this.#entries(low, last, form), rest, bytes: this.#bytesOf(low, last) };
   }
 
   /** Appends the records of `next`, which must begin where this page ends. */
@@ -126,23 +131,22 @@ export class RangePage {
     return upper;
   }
 
+  #bytesOf(first: number, end: number): number {
+    return (this.#starts[end] as number) - (this.#starts[first] as number);
+  }
+
   /** Copies, which belong to the caller. */
-  #entries(first: number, end: number): VersionedEntry[] {
-    const start = this.#starts[first] as number;
-    const bytes = (this.#starts[Math.max(first, end)] as number) - start;
-    const copy = Buffer.allocUnsafe(bytes);
-    this.#bytes.copy(copy, 0, start, start + bytes);
-    const entries: VersionedEntry[] = [];
+  #entries(first: number, end: number, form: EntryForm): FormedEntry[] {
+    const bytes = this.#bytes;
+    const starts = this.#starts;
+    const page = new PageEntries(bytes, starts[end] as number, form);
+    const entries: FormedEntry[] = [];
     for (let at = first; at < end; at++) {
-      const record = (this.#starts[at] as number) - start;
-      const kind = copy[record + 2] as number;
+      const record = starts[at] as number;
       const keyAt = record + headerBytes;
-      const valueAt = keyAt + keyBytesAt(copy, record);
-      const value = copy.subarray(valueAt, (this.#starts[at + 1] as number) - start);
-      const expiresMs = expiryAt(kind, copy, valueAt);
-      const key = copy.subarray(keyAt, valueAt);
-      const stored = storedValue(kind, value);
-      entries.push(expiresMs === 0 ? [key, stored] : [key, stored, expiresMs]);
+      const valueAt = keyAt + keyBytesAt(bytes, record);
+      const kind = bytes[record + 2] as number;
+      entries.push(page.entry(kind, keyAt, valueAt, valueAt, starts[at + 1] as number));
     }
     return entries;
   }
@@ -167,8 +171,9 @@ export class RangePage {
 
   #keyAt(at: number): Uint8Array {
     const record = this.#starts[at] as number;
-    const start = record + headerBytes;
-    return Uint8Array.from(this.#bytes.subarray(start, start + keyBytesAt(this.#bytes, record)));
+    const key = new Uint8Array(keyBytesAt(this.#bytes, record));
+    copyBytes(key, 0, this.#bytes, record + headerBytes, key.length);
+    return key;
   }
 
   /** Replaces `removed` records from index `at` with one record, or none if `value` is null. */

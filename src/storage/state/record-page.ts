@@ -7,24 +7,25 @@
  *
  *   packed     | lengths | key | crc | version, kind | value |
  *   verified   | lengths | ... | key | version, kind | value |
+ *   decoded    | zeros         | key | zeros,   kind | value |
+ *
+ * The zeros are ASCII, so that several values decode as one string (page-entries.ts).
  */
+import { viewOf } from '../../runtime/base/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { KeyValueEntry } from './key-value-store.js';
-import { PackedParts, packedHeaderBytes } from './packed-entries.js';
+import { packedHeaderBytes } from './packed-entries.js';
+import { isExpired, PageEntries } from './page-entries.js';
 import { escapeBytesAt } from './state-key.js';
 import {
   corrupt,
   crcBytes,
-  currentExpiry,
   currentHeaderBytes,
-  currentValue,
   kindOfRecord,
   recordVersion,
-  u32,
-  valueKinds,
 } from './state-record.js';
-import type { EntryForm, FormedEntry, PartForm } from './store-cursor.js';
-import type { HasExpired, VersionedEntry } from './stored-value.js';
+import type { EntryForm, FormedEntry } from './store-cursor.js';
+import type { HasExpired } from './stored-value.js';
 
 /** Where the user key and the record of an entry lie. The key ends after the record's crc. */
 interface RecordBounds {
@@ -33,6 +34,7 @@ interface RecordBounds {
   readonly end: number;
   /** Signed, because V8 heap-allocates numbers of 2^31 and above. */
   readonly crc: number;
+  readonly version: number;
 }
 
 /** Arguments of the kernel, shared by all pages. */
@@ -46,15 +48,17 @@ export class RecordPage {
   /** Changes `packed`. Throws THEMIS_STATE_CORRUPT. */
   constructor(kernel: Kernel, packed: Buffer) {
     this.#packed = packed;
+    const view = viewOf(packed);
     for (let at = 0; at < packed.length; ) {
-      const bounds = joinKeyAndRecord(packed, at);
+      const bounds = joinKeyAndRecord(packed, view, at);
       this.#bounds.push(bounds);
       at = bounds.end;
     }
     this.#verify(kernel);
+    for (const bounds of this.#bounds) zeroHeaders(view, bounds);
   }
 
-  /** The records by user key, without their crc. They share the memory of the page. */
+  /** The records by user key, without crc and version. They share the memory of the page. */
   records(): KeyValueEntry[] {
     return this.#bounds.map((bounds) => {
       return [this.#keyOf(bounds), this.#packed.subarray(bounds.recordAt, bounds.end)];
@@ -64,25 +68,16 @@ export class RecordPage {
   /** Copies of the entries that a reader at the version sees. */
   entries(version: number, hasExpired: HasExpired, form: EntryForm): FormedEntry[] {
     const packed = this.#packed;
-    const parts = new PackedParts(packed);
+    const page = new PageEntries(packed, packed.length, form);
     const entries: FormedEntry[] = [];
-    for (const { keyAt, recordAt, end } of this.#bounds) {
-      if (recordVersion(packed, recordAt) > version) continue;
-      const keyEnd = recordAt + crcBytes;
-      if (kindOfRecord(packed, recordAt) === valueKinds.inline) {
-        const key = this.#part(parts, form.keys, keyAt, keyEnd);
-        entries.push([key, this.#part(parts, form.values, recordAt + currentHeaderBytes, end)]);
-        continue;
-      }
-      const entry = entryOf(parts.copy(keyAt, keyEnd), parts.copy(recordAt, end));
-      if (!hasExpired(entry[2] ?? 0, entry[0])) entries.push(entry);
+    for (const { keyAt, recordAt, end, version: written } of this.#bounds) {
+      if (written > version) continue;
+      const kind = kindOfRecord(packed, recordAt);
+      const valueAt = recordAt + currentHeaderBytes;
+      const entry = page.entry(kind, keyAt, recordAt + crcBytes, valueAt, end);
+      if (!isExpired(entry, hasExpired)) entries.push(entry);
     }
     return entries;
-  }
-
-  #part(parts: PackedParts, form: PartForm, from: number, to: number): Buffer | string {
-    if (form === 'string') return this.#packed.toString(undefined, from, to);
-    return form === 'bytes' ? parts.copy(from, to) : '';
   }
 
   #keyOf({ keyAt, recordAt }: RecordBounds): Buffer {
@@ -106,21 +101,28 @@ export class RecordPage {
   }
 }
 
+/** Zeroes the 12 bytes before the key and the 7 of the version; `fill` would take longer. */
+function zeroHeaders(view: DataView, { keyAt, recordAt }: RecordBounds): void {
+  view.setInt32(keyAt - 12, 0);
+  view.setInt32(keyAt - 8, 0);
+  view.setInt32(keyAt - 4, 0);
+  view.setInt32(recordAt + crcBytes, 0);
+  view.setInt32(recordAt + crcBytes + 3, 0);
+}
+
 /** Moves the key of the entry at an offset over the crc of its record. */
-function joinKeyAndRecord(packed: Buffer, at: number): RecordBounds {
+function joinKeyAndRecord(packed: Buffer, view: DataView, at: number): RecordBounds {
   const storedAt = at + packedHeaderBytes;
-  const recordAt = storedAt + u32(packed, at);
-  const end = recordAt + u32(packed, at + 4);
+  const recordAt = storedAt + view.getUint32(at, true);
+  const end = recordAt + view.getUint32(at + 4, true);
   const keyAt = storedAt === recordAt ? storedAt : storedAt + escapeBytesAt(packed, storedAt);
   if (end - recordAt < currentHeaderBytes) {
     throw corrupt('a record', packed.subarray(keyAt, recordAt));
   }
-  const crc = u32(packed, recordAt) | 0;
-  for (let i = recordAt - 1; i >= keyAt; i--) packed[i + crcBytes] = packed[i] as number;
-  return { keyAt: keyAt + crcBytes, recordAt, end, crc };
-}
-
-function entryOf(key: Buffer, record: Buffer): VersionedEntry {
-  const expiresMs = currentExpiry(record);
-  return expiresMs === 0 ? [key, currentValue(record)] : [key, currentValue(record), expiresMs];
+  const crc = view.getInt32(recordAt, true);
+  let left = recordAt;
+  for (; left - 4 >= keyAt; left -= 4) view.setInt32(left, view.getInt32(left - 4, true), true);
+  while (left-- > keyAt) packed[left + crcBytes] = packed[left] as number;
+  const version = recordVersion(packed, recordAt);
+  return { keyAt: keyAt + crcBytes, recordAt, end, crc, version };
 }

@@ -12,6 +12,8 @@ export interface EntryForm {
   readonly values: PartForm;
 }
 
+export const asBytes: EntryForm = { keys: 'bytes', values: 'bytes' };
+
 /** A cursor may return bytes whatever form was asked for. A large value's key is always bytes. */
 export type FormedEntry = [
   key: Uint8Array | string,

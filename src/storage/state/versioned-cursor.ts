@@ -3,6 +3,7 @@
  * it was when the cursor was created. A short range that is cached needs neither thread nor disk.
  */
 import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import {
   intervalBetween,
@@ -14,11 +15,12 @@ import {
 import type { KeyRange, KeyValueSnapshot, KeyValueStore } from './key-value-store.js';
 import type { LiveSnapshots } from './live-snapshots.js';
 import { costOfEntries, type LoopBudget } from './loop-budget.js';
+import { isExpired } from './page-entries.js';
 import type { RangeCache } from './range-cache.js';
 import type { RecordPage } from './record-page.js';
-import type { EntryForm, FormedEntry } from './store-cursor.js';
+import { asBytes, type EntryForm, type FormedEntry } from './store-cursor.js';
 import type { HasExpired, VersionedEntry } from './stored-value.js';
-import { asBytes, VersionedRecords } from './versioned-records.js';
+import { VersionedRecords } from './versioned-records.js';
 
 /** Maximum entries per cursor that are read from or added to the cache. */
 const cachedEntriesMax = 1_000;
@@ -74,10 +76,26 @@ export class VersionedCursor {
   }
 
   async nextIn(form: EntryForm, count: number): Promise<FormedEntry[]> {
+    const { budget, failed } = this.#deps;
     try {
-      return await this.#next(form, count);
+      if (this.#closed) {
+        throw new ThemisError('THEMIS_CLOSED', 'The iterator is closed; create a new one.');
+      }
+      if (this.#hasMoved) {
+        // A seek of the store's own iterator would wait for the disk here.
+        this.#hasMoved = false;
+        await this.#records?.close();
+        this.#records = null;
+      }
+      if (this.#records === null) {
+        const entries = this.#cached(form, count);
+        if (entries.length > 0) return budget.spend(costOfEntries(entries), entries);
+        if (this.#rest === null) return entries;
+        this.#records = this.#open(this.#rest);
+      }
+      return await this.#records.next(form, count);
     } catch (error) {
-      this.#deps.failed(error);
+      failed(error);
       throw error;
     }
   }
@@ -88,40 +106,30 @@ export class VersionedCursor {
     this.#hasMoved = true;
   }
 
-  async close(): Promise<void> {
-    if (this.#closed) return;
+  close(): Promise<void> {
+    if (this.#closed) return Promise.resolve();
     this.#closed = true;
-    if (this.#records !== null) await this.#records.close();
-    await this.#snapshot.close();
+    const snapshot = this.#snapshot;
+    return this.#records?.close().then(() => snapshot.close()) ?? snapshot.close();
   }
 
-  async #next(form: EntryForm, count: number): Promise<FormedEntry[]> {
-    if (this.#closed) {
-      throw new ThemisError('THEMIS_CLOSED', 'The iterator is closed; create a new one.');
-    }
-    if (this.#hasMoved) {
-      // A seek of the store's own iterator would wait for the disk here.
-      this.#hasMoved = false;
-      await this.#records?.close();
-      this.#records = null;
-    }
-    while (this.#records === null) {
-      if (this.#rest === null) return [];
-      const entries = this.#cached(this.#rest, count);
-      if (entries === null) this.#records = this.#open(this.#rest);
-      else if (entries.length > 0) return this.#deps.budget.spend(costOfEntries(entries), entries);
-    }
-    return await this.#records.next(form, count);
-  }
-
-  #cached(interval: KeyInterval, count: number): VersionedEntry[] | null {
+  /** Reads successive pages of the cache; no entries means a gap or the end of the range. */
+  #cached(form: EntryForm, count: number): FormedEntry[] {
     const { cache, version, hasExpired, budget } = this.#deps;
-    if (cache === null || this.#cacheable <= 0 || budget.isOverdrawn) return null;
-    const read = cache.read(interval, this.#isReverse, version, count);
-    if (read === null) return null;
-    this.#rest = read.rest;
-    this.#cacheable -= Math.max(1, read.entries.length);
-    return read.entries.filter(([key, , expiresMs = 0]) => !hasExpired(expiresMs, key));
+    const entries: FormedEntry[] = [];
+    if (cache === null || budget.isOverdrawn) return entries;
+    let bytes = 0;
+    while (this.#rest !== null && this.#cacheable > 0) {
+      const read = cache.read(this.#rest, this.#isReverse, version, count - entries.length, form);
+      if (read === null) break;
+      this.#rest = read.rest;
+      this.#cacheable -= Math.max(1, read.entries.length);
+      for (const entry of read.entries) if (!isExpired(entry, hasExpired)) entries.push(entry);
+      bytes += read.bytes;
+      const isLong = entries.length > 0 && bytes >= limits.stateFetchBytes;
+      if (isLong || entries.length === count) break;
+    }
+    return entries;
   }
 
   #open(interval: KeyInterval): VersionedRecords {
@@ -142,8 +150,11 @@ export class VersionedCursor {
   /** Successive pages are contiguous; an empty page means the end of the range. */
   #verified(page: RecordPage, wasPeeked: boolean): void {
     const { cache, newest } = this.#deps;
-    if (wasPeeked) this.#cacheable = 0;
     if (cache === null || this.#cacheable <= 0 || this.#rest === null) return;
+    if (wasPeeked && !cache.admitsPeeked()) {
+      this.#cacheable = 0;
+      return;
+    }
     const records = page.records();
     this.#cacheable -= Math.max(1, records.length);
     const { from, to } = this.#rest;

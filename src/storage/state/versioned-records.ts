@@ -19,13 +19,11 @@ import {
   userKeysEnd,
 } from './state-key.js';
 import { corrupt, decodeHistory } from './state-record.js';
-import type { EntryForm, FormedEntry } from './store-cursor.js';
+import { asBytes, type EntryForm, type FormedEntry } from './store-cursor.js';
 import type { HasExpired, VersionedEntry } from './stored-value.js';
 
 /** History entries fetched at a time. */
 const historyChunk = 256;
-
-export const asBytes: EntryForm = { keys: 'bytes', values: 'bytes' };
 
 export interface VersionedRecordsDeps {
   readonly snapshot: KeyValueSnapshot;

@@ -51,10 +51,10 @@ export class PinnedCursor implements StoreCursor {
     if (!this.#pin.hasExpired) this.#cursor.seek(target);
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
     // Drops the last page, which the garbage collector would otherwise promote.
     this.#reading = done;
-    if (this.#pin.close()) await this.#cursor.close();
+    return this.#pin.close() ? this.#cursor.close() : done;
   }
 
   #remember<T>(read: Promise<T>): Promise<T> {

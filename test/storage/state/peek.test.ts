@@ -136,6 +136,15 @@ testAddon('the deleted entries before the head of a queue are passed over once',
   await db.close();
 });
 
+testAddon('a range that was peeked is read from the cache the next time', async () => {
+  const db = await open(temporaryFolder(), { segmentBytes: 1 << 20 });
+  const entries = Array.from({ length: 200 }, (_, at) => [String(keyOf(at)), `${at}`.repeat(20)]);
+  await db.batch(entries.map(([key = '', value = '']) => ({ type: 'put', key, value })));
+  for (let i = 0; i < 3; i++) assert.equal(await db.iterator({ limit: 200 }).all(), entries);
+  assert.match(await db.metrics(), 'cache_scans_total{result="miss"} 1\n');
+  await db.close();
+});
+
 test('readers in a circle let the event loop turn, however many they are', async () => {
   const db = await open(temporaryFolder(), { segmentBytes: 1 << 20 });
   const keys = Array.from({ length: 100 }, (_, at) => String(keyOf(at)));

@@ -164,6 +164,26 @@ test('ranges that nobody reads again are added now and then, and all once they a
   assert.is(added(true), 800);
 });
 
+test('peeked ranges that nobody reads again are seldom added, and less so to a full cache', () => {
+  const added = (bytesMax: number): number[] => {
+    const cache = new RangeCache(bytesMax);
+    let next = 0;
+    return [1_000, 10_000].map((peeks) => {
+      const before = next;
+      for (let i = 0; i < peeks; i++) {
+        if (!cache.admitsPeeked()) continue;
+        const from = Buffer.from(`${next++}`.padStart(5, '0'));
+        cache.add({ from, to: Buffer.concat([from, Buffer.of(0)]) }, [], 0, cache.mark);
+      }
+      return next - before;
+    });
+  };
+  const [[first = 0, later = 0], [, whenFull = 0]] = [added(1 << 24), added(1 << 15)];
+  assert.ok(first >= 250 && first < 300, `${first} of the first 1,000`);
+  assert.ok(later > 50 && later < 100, `${later} of 10,000`);
+  assert.ok(whenFull > 0 && whenFull < 15, `${whenFull} of 10,000 when full`);
+});
+
 test('pages are kept while they are scanned, and dropped once they are only written', () => {
   const subject = new CacheUnderTest(2 ** 20);
   const scanAll = () => subject.scan({ range: {}, count: 100, between: [] });
