@@ -34,7 +34,7 @@ import {
   type WriteOperation,
 } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
-import { methods } from './calls/table.js';
+import { closeResource, methods } from './calls/table.js';
 import { completeHealth } from './legacy/reports.js';
 import { remoteArbiter } from './remote-coordinator.js';
 import { noSyncReads, RemoteReads } from './remote-reads.js';
@@ -123,7 +123,7 @@ export class RemoteStore implements PublicStore {
     send: (operations: readonly WriteOperation[]) => Promise<void>,
   ): Promise<void> {
     if (this.order.mayBypass(hooks)) return send(operations);
-    return this.order.write({ operations, hooks }, send);
+    return this.order.write({ operations, hooks }, 'write', send);
   }
 
   readonly #sendSingle = (operations: readonly WriteOperation[]): Promise<void> => {
@@ -316,9 +316,13 @@ export class RemoteStore implements PublicStore {
 
   async #repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
     const number = this.#caller.newResource();
-    const ended = this.#caller.call(methods.repair, number, request);
+    let isOpen = true;
+    const ended = this.#caller.call(methods.repair, number, request).finally(() => {
+      isOpen = false;
+      closeResource(this.#caller, number);
+    });
     const follow = async (): Promise<void> => {
-      for (;;) {
+      while (isOpen) {
         const job = await this.#caller.call(methods.nextProgress, number);
         if (job === null) return;
         onChange(job);

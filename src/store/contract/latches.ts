@@ -5,6 +5,7 @@
  *
  * Invariants:
  * - A latch waits only for earlier latches, and covers all its keys at once: there is no deadlock.
+ * - The write of a commit passes every latch that may itself be waiting for a commit.
  * - A latch stays in the table until it was granted, even if its call fails before. So a write
  *   that waits for the newest write of a key has waited for all earlier ones.
  */
@@ -18,6 +19,7 @@ import type { KeyRange } from '../../storage/state/index.js';
  *   read         a read in a cluster, until it has its version
  *   watch        the start of a watch at one shard, until it has its version
  *   write        a write or clear, until the log or session has it
+ *   checked      the write of a transaction's commit, until the log has it
  *   conditional  a conditional write, until it has ended
  *   moved        a write that a split shard has returned; it precedes all queued writes
  *   clear        a clear, until it has ended
@@ -28,19 +30,28 @@ export type LatchMode =
   | 'read'
   | 'watch'
   | 'write'
+  | 'checked'
   | 'conditional'
   | 'moved'
   | 'clear'
   | 'commit'
   | 'retry';
 
-const beforeWrite: readonly LatchMode[] = ['read', 'watch', 'write', 'conditional', 'moved'];
+const beforeWrite: readonly LatchMode[] = [
+  'read',
+  'watch',
+  'write',
+  'checked',
+  'conditional',
+  'moved',
+];
 
 /** The modes that each mode waits for. */
 const waitsFor: Readonly<Record<LatchMode, readonly LatchMode[]>> = {
   read: [],
   watch: [],
   write: beforeWrite,
+  checked: ['write', 'checked'],
   conditional: [...beforeWrite, 'clear'],
   moved: ['moved'],
   clear: ['retry', 'conditional'],
@@ -94,7 +105,7 @@ export class Latches {
 
   /** The bytes of a range, and the keys of a commit or retry, must not change afterwards. */
   acquire(mode: LatchMode, scope: LatchScope, startDeadline: StartDeadline | null = null): Latch {
-    const earlier = this.#find(waitsFor[mode], scope);
+    const earlier = this.#conflicts(mode, scope);
     const latch = new Latch(mode, scope, this.#acquired++, earlier, startDeadline, this.#remove);
     const ofMode = this.#modes[mode];
     ofMode.count++;
@@ -107,7 +118,7 @@ export class Latches {
 
   /** Whether a new latch would conflict with none in the table. */
   isFree(mode: LatchMode, scope: LatchScope): boolean {
-    return this.#find(waitsFor[mode], scope).length === 0;
+    return this.#conflicts(mode, scope).length === 0;
   }
 
   /** Whether a granted latch of this mode overlaps the scope. */
@@ -123,19 +134,10 @@ export class Latches {
     return waitFor(this.#find([mode], scope, before))?.promise ?? null;
   }
 
-  /** Whether a commit of these keys may be sent at once. */
-  isFreeForCommit(keys: readonly Uint8Array[]): boolean {
-    return this.#writesBeforeCommit(keys).length === 0;
-  }
-
-  /** Resolves when a commit of these keys may be sent; null if it may at once. */
-  whenFreeForCommit(keys: readonly Uint8Array[]): Promise<void> | null {
-    return waitFor(this.#writesBeforeCommit(keys))?.promise ?? null;
-  }
-
-  /** Conditional writes and clears wait for commits, so a commit passes them and their waiters. */
-  #writesBeforeCommit(keys: readonly Uint8Array[]): readonly Latch[] {
-    return this.#find(['write'], keys).filter(({ mayAwaitCommit }) => !mayAwaitCommit);
+  /** The latches that a new one has to wait for. */
+  #conflicts(mode: LatchMode, scope: LatchScope): readonly Latch[] {
+    const earlier = this.#find(waitsFor[mode], scope);
+    return mode === 'checked' ? earlier.filter(({ mayAwaitCommit }) => !mayAwaitCommit) : earlier;
   }
 
   #find(

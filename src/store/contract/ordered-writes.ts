@@ -36,8 +36,6 @@ export interface WriteHooks {
 export interface WriteCall {
   readonly operations: Changeset;
   readonly hooks?: WriteHooks | undefined;
-  /** The commit of a transaction. */
-  readonly isCommit?: boolean;
 }
 
 /** A write in the queue. */
@@ -76,6 +74,9 @@ export interface OrderedWritesDeps {
 /** Longer than a write waits for a leader. */
 export const drainStalledMs = limits.leaderWaitMs + limits.closeStalledMs;
 
+/** The holders of these latches end without an answer of the log to a conditional write. */
+const working: readonly LatchMode[] = ['write', 'checked', 'clear'];
+
 export class OrderedWrites {
   readonly latches = new Latches();
   /** Rises whenever a write is called. */
@@ -106,15 +107,13 @@ export class OrderedWrites {
   }
 
   /** Sends a small write now, or a copy of it after the earlier calls on its keys. */
-  write(call: WriteCall, send: SendWrite): Promise<void> {
+  write(call: WriteCall, mode: 'write' | 'checked', send: SendWrite): Promise<void> {
     const { operations, hooks } = call;
     const keys = keysOf(operations);
-    const { latches } = this;
-    const isFree = call.isCommit ? latches.isFreeForCommit(keys) : latches.isFree('write', keys);
-    if (isFree && !hooks?.notBefore) {
+    if (this.latches.isFree(mode, keys) && !hooks?.notBefore) {
       return this.#replacing(call, keys, send(hooks?.beforeSend(operations) ?? operations));
     }
-    return this.queue(call, 'write', async (queued) => {
+    return this.queue(call, mode, async (queued) => {
       const ready = await queued.ready(operations.map(copyOf));
       const across = this.#deps.writeIfSplit?.(ready) ?? null;
       if (across !== null) return across;
@@ -140,11 +139,16 @@ export class OrderedWrites {
    */
   queue(
     call: WriteCall,
-    mode: Extract<LatchMode, 'write' | 'conditional' | 'moved'>,
+    mode: Extract<LatchMode, 'write' | 'checked' | 'conditional' | 'moved'>,
     work: (queued: LatchedWrite) => Promise<void>,
   ): Promise<void> {
     const keys = keysOf(call.operations);
-    const queued = this.#enqueue(call, mode, keys, this.#admit(payloadBytes(call.operations)));
+    const queued = this.#enqueue(
+      mode,
+      keys,
+      this.#admit(payloadBytes(call.operations)),
+      call.hooks,
+    );
     const written = work(queued).finally(queued.release);
     // A moved write may be older than the running streams.
     return mode === 'moved' ? written : this.#replacing(call, keys, written);
@@ -161,7 +165,7 @@ export class OrderedWrites {
       if (ended === null) return;
       for (let later = value.decided(); later !== null; later = value.decided()) await later;
       if (value.isReplaced) return ended.drop();
-      const queued = this.#enqueue({ operations: [] }, 'write', [key], leave);
+      const queued = this.#enqueue('write', [key], leave);
       const written = ended.write(queued).finally(queued.release);
       this.#streams.written([key], written, value);
       await written;
@@ -238,7 +242,7 @@ export class OrderedWrites {
    */
   whenSent(): Promise<void> {
     const isWorking = (): boolean =>
-      this.#reading > 0 || this.latches.isHeld('write', {}) || this.latches.isHeld('clear', {});
+      this.#reading > 0 || working.some((mode) => this.latches.isHeld(mode, {}));
     return this.#until(() => this.#waiting === 0 || (this.#isStalled && !isWorking()));
   }
 
@@ -280,18 +284,15 @@ export class OrderedWrites {
   }
 
   #enqueue(
-    call: WriteCall,
     mode: LatchMode,
     keys: readonly Uint8Array[],
     leave: () => void,
+    hooks?: WriteHooks,
   ): LatchedWrite {
-    const { hooks } = call;
-    const beforeCommit = call.isCommit === true ? this.latches.whenFreeForCommit(keys) : undefined;
     const latch = this.latches.acquire(mode, keys);
-    const granted = beforeCommit === undefined ? latch.granted : beforeCommit;
     return {
       ready: async (own) => {
-        if (granted !== null) await granted;
+        if (latch.granted !== null) await latch.granted;
         if (hooks?.notBefore) await hooks.notBefore;
         return hooks?.beforeSend(own) ?? own;
       },

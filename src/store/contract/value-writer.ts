@@ -113,8 +113,7 @@ export class ValueWriter {
       if (this.#isLarge(operation)) return this.#writeLarge(operations, hooks, check);
     }
     if (this.order.mayBypass(hooks)) return this.#toLog(operations, check);
-    const call = { operations, hooks, isCommit: check !== undefined };
-    return this.order.write(call, (own) => this.#toLog(own, check));
+    return this.order.write({ operations, hooks }, modeOf(check), (own) => this.#toLog(own, check));
   }
 
   /** The commit of a transaction. The commit of a restore may name one staged value. */
@@ -184,8 +183,7 @@ export class ValueWriter {
       checkKey(operation.key);
       if (operation.type === 'put') checkPieceBytes(operation.value.length);
     }
-    const call = { operations, hooks, isCommit: check !== undefined };
-    return this.order.queue(call, 'write', async (queued) => {
+    return this.order.queue({ operations, hooks }, modeOf(check), async (queued) => {
       const staging = operations.map((one) => {
         return one.type === 'put' && this.#isLarge(one)
           ? blobs.write(one.key, one.value, false)
@@ -315,6 +313,10 @@ const unknownOutcomes: ReadonlySet<string> = new Set([
   'THEMIS_TASK_FAILED',
   'THEMIS_STATE_CORRUPT',
 ]);
+
+function modeOf(check: WriteCheck | undefined): 'write' | 'checked' {
+  return check === undefined ? 'write' : 'checked';
+}
 
 /** Puts the manifest of a staged value, or its bytes, in place of `noManifest`. */
 function withValue(operation: WriteOperation, staged: WrittenValue | null): WriteOperation {
