@@ -14,7 +14,7 @@ import type { InlineCommit } from './inline-commit.js';
 import type { LogDriver } from './log-driver.js';
 import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
 import { logPhases, logWords, RingWriter, refusalBits, unitsBetween } from './ring.js';
-import { type SpaceLevel, spaceLevels } from './space-plan.js';
+import { levelWithState, type SpaceLevel, spaceLevels } from './space-plan.js';
 
 export interface LogListener {
   /** Records of `stream` up to `index` are durable; they end at ring position `position`. */
@@ -139,7 +139,7 @@ export class Log {
   /** At least `deletesOnly` while the state waits for space. */
   get spaceLevel(): SpaceLevel {
     const level = (this.#refusal & refusalBits.level) as SpaceLevel;
-    return level === spaceLevels.ok && this.isStateFull() ? spaceLevels.deletesOnly : level;
+    return levelWithState(level, this.isStateFull());
   }
 
   /** See SpacePlan.shedsLog. */

@@ -13,10 +13,9 @@ import {
   writeWhole,
 } from '../../runtime/io/index.js';
 import { incompressible } from './preparation.js';
+import { openBytes, releasesForOpens } from './space-plan.js';
 
 const reserveName = 'reserve';
-/** Space that LevelDB may need to open a state: it flushes the memtables found in its logs. */
-export const openBytes = 2 * limits.stateWriteBufferBytes;
 /** The reserve grows by this much at least, so that a disk that stays full is rarely written. */
 const growthBytesMin = 64 * KiB;
 
@@ -35,7 +34,7 @@ export function releaseReserve(fileSystem: FileSystem, directory: string, bytes 
 /** Whether the disk is full, and may lack the space to open that many folders at once. */
 export function isShortOfSpace(fileSystem: FileSystem, directory: string, opens: number): boolean {
   const space = spaceOf(fileSystem, directory);
-  return space !== null && space.freeBytes < Math.min(stateSpaceOf(space), opens * openBytes);
+  return space !== null && releasesForOpens({ ...space, neededBytes: stateSpaceOf(space) }, opens);
 }
 
 /** If `open` runs out of space, deletes all reserve files and retries, whatever seems free. */

@@ -26,7 +26,7 @@ import {
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { makeBallast, makeShortBallast, type Preparation } from './preparation.js';
-import { logDirectory, openBytes, Reserve } from './reserve.js';
+import { logDirectory, Reserve } from './reserve.js';
 import {
   encodeSegmentHeader,
   type SegmentHeader,
@@ -37,6 +37,7 @@ import {
 import { SegmentHistory } from './segment-history.js';
 import { SegmentPreallocator } from './segment-preallocator.js';
 import {
+  openBytes,
   planSpace,
   type SpacePlan,
   type SpacePool,

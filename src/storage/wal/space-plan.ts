@@ -48,6 +48,8 @@ export type SpacePool = 'history' | 'spares' | 'ballast';
 
 /** Size of the first segment of a log, and of the shortest. */
 export const shortestSegmentBytes = 256 * KiB;
+/** Space that LevelDB may need to open a state: it flushes the memtables found in its logs. */
+export const openBytes = 2 * limits.stateWriteBufferBytes;
 
 export interface SpaceMeasure {
   readonly freeBytes: number;
@@ -129,6 +131,19 @@ export function planSpace(measure: SpaceMeasure): SpacePlan {
   const leftBytes = Math.min(surplusBytes(measure), measure.provenBytes);
   const shedsLog = shedsAt.includes(inputs.borrowed);
   return { level, leftBytes, growBytesMax: leftBytes / 2, release, shedsLog };
+}
+
+/** A state that the system has refused space raises the level, whatever the log has measured. */
+export function levelWithState(measured: SpaceLevel, isStateFull: boolean): SpaceLevel {
+  return (measured | (isStateFull ? deletesOnly : ok)) as SpaceLevel;
+}
+
+/** Before a log runs there is no plan. Its pools are released if the opens may not fit without. */
+export function releasesForOpens(
+  { freeBytes, neededBytes }: Pick<SpaceMeasure, 'freeBytes' | 'neededBytes'>,
+  opens: number,
+): boolean {
+  return freeBytes < Math.min(neededBytes, opens * openBytes);
 }
 
 export function classify(measure: SpaceMeasure): SpaceInputs {

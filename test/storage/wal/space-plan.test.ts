@@ -4,7 +4,10 @@ import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../../src/runtime/base/index.js';
 import {
   classify,
+  levelWithState,
+  openBytes,
   planSpace,
+  releasesForOpens,
   type SpaceMeasure,
   spaceInputs,
   spaceLevels,
@@ -92,6 +95,21 @@ test('the levels begin at the documented bounds', () => {
 test('a bitwise OR of two levels is the higher one', () => {
   const levels = Object.values(spaceLevels);
   for (const a of levels) for (const b of levels) assert.is(a | b, Math.max(a, b));
+});
+
+test('a full state refuses puts, and lowers no level', () => {
+  for (const level of Object.values(spaceLevels)) {
+    assert.is(levelWithState(level, false), level);
+    assert.is(levelWithState(level, true), Math.max(level, deletesOnly));
+  }
+});
+
+test('an open releases pools only on a full disk that it may not fit', () => {
+  for (const measure of [...fillingDisks()].flat()) {
+    const isBelowNeed = measure.freeBytes < measure.neededBytes;
+    assert.is(releasesForOpens(measure, 1), isBelowNeed && measure.freeBytes < openBytes);
+    assert.ok(!releasesForOpens(measure, 100) || planSpace(measure).level > ok);
+  }
 });
 
 test.run();
