@@ -42,6 +42,10 @@ export interface Health {
   readonly verdict: 'healthy' | 'degraded' | 'failed';
   /** The verdict for people. */
   readonly sentence: string;
+  /** The causes that `sentence` names, in its order; a finding may be among them, or not. */
+  readonly causes: readonly string[];
+  /** `sentence` with its first cause only. */
+  readonly summary: string;
   /** Nodes that may fail while all data stays available; 0 without replicas. */
   readonly mayFail: number;
   /** One sentence for each problem; empty when healthy. */
@@ -77,6 +81,8 @@ export interface NodeHealth extends NodeRecord {
     | 'ok';
   /** The condition as a sentence; empty for `ok` and `draining`. */
   readonly why: string;
+  /** Only for a silent node: the failure of the call to it, with which `why` ends. */
+  readonly reason?: string;
   /** Shards of keys that it leads, and those that the directory places on it. */
   readonly leads: readonly number[];
   readonly holds: readonly number[];

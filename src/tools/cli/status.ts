@@ -59,7 +59,7 @@ function statusText(context: CommandContext, { status, health, contents }: Statu
   }
   const { devices, shards, caveats } = health;
   pairs.push(...activityPairs(health));
-  const further = health.findings.filter((finding) => !health.sentence.includes(finding));
+  const further = health.findings.filter((finding) => !health.causes.includes(finding));
   pairs.push(...further.map((finding): Pair => ['finding', finding]));
   pairs.push(...caveats.map((caveat): Pair => ['caveat', caveat]));
   if (groups !== undefined) {

@@ -109,6 +109,8 @@ test('a finding that nodes share is one part of the sentence', () => {
   const health = healthOf(3, { 1: findings(1), 2: findings(2), 3: findings(3, 'Node 3: Other.') });
   assert.match(health.sentence, /^Nodes 1, 2 and 3: The archive is fenced\. Node 3: Other\. All/);
   assert.is(health.findings.length, 4);
+  assert.equal(health.causes, ['Nodes 1, 2 and 3: The archive is fenced.', 'Node 3: Other.']);
+  assert.is(health.summary, health.sentence.replace(' Node 3: Other.', ''));
 });
 
 const rows: Row[] = [

@@ -1,11 +1,15 @@
-/** Health and measurements of a process of feature level 0. */
+/** Health and measurements of a process of an earlier feature level. */
 import { codeOf, ThemisError } from '../../../runtime/base/index.js';
 import { type Health, judge } from '../../../store/contract/index.js';
 
-/** The process of a store sends only its verdict, findings, devices and shards. */
+/** At level 0 a store sends only its verdict, findings, devices and shards; at 1, no causes. */
 export function completeHealth(health: Health): Health {
-  if (health.sentence !== undefined) return health;
-  const { verdict, findings, caveats = [], devices, shards } = health;
+  if (health.causes !== undefined) return health;
+  const { verdict, sentence, findings, caveats = [], devices, shards } = health;
+  if (sentence !== undefined) {
+    const causes = findings.filter((finding) => sentence.includes(finding));
+    return { ...health, causes, summary: sentence };
+  }
   const facts = { isFailed: verdict === 'failed', findings, caveats, devices: [], values: [] };
   return { ...judge({ kind: 'single', ...facts }), devices, shards };
 }

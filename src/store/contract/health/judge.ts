@@ -52,13 +52,14 @@ function judgeSingle({
 }: SingleReport): Health {
   const findings = [...report.findings, ...blobFindings(devices, values)];
   const verdict = verdictOf(isFailed || sumOfReports(values).status === 'FAILED', findings);
-  const sentence =
-    verdict === 'healthy'
+  const wording = worded(findings, (causes) => {
+    return verdict === 'healthy'
       ? 'Healthy; every check passed.'
-      : `${capitalized(verdict)}: ${findings.join(' ')}`;
+      : `${capitalized(verdict)}: ${causes}`;
+  });
   const activities = repairActivities(values, []);
   const facts = { findings, caveats, devices, shards: values, ...(audit && { audit }) };
-  return { verdict, sentence, mayFail: 0, ...facts, nodes: [], groups: [], activities };
+  return { verdict, ...wording, mayFail: 0, ...facts, nodes: [], groups: [], activities };
 }
 
 function judgeCluster(cluster: ClusterReport): Health {
@@ -96,17 +97,18 @@ function judgeCluster(cluster: ClusterReport): Health {
   const lost = sum.status === 'FAILED' ? [...ofValues.slice(0, 1), whichKeys] : [];
   const spare = `${mayFail || 'no'} ${numbers.length > 0 ? 'further ' : ''}node${mayFail > 1 ? 's' : ''} may fail`;
   const size = `${counted(nodes.length, 'node')}, ${counted(used.filter(({ group }) => group > 0).length, 'shard')}`;
-  const sentences = {
-    healthy: `Healthy: ${size}; ${spare}.`,
-    degraded: `${firstOf(causes)} All data is available; ${spare}.`,
-    failed: firstOf([...new Set([...outages, ...lost, ...causes])]),
+  const { problemsInSentenceMax: most } = limits;
+  const wordings = {
+    healthy: worded([], () => `Healthy: ${size}; ${spare}.`),
+    degraded: worded(causes, (text) => `${text} All data is available; ${spare}.`, most),
+    failed: worded([...new Set([...outages, ...lost, ...causes])], (text) => text, most),
   };
   const caveats = cluster.nodes.flatMap(({ node, report }) => {
     return caveatsOf(report?.kernel ?? '', `Node ${node}`);
   });
   return {
     verdict,
-    sentence: sentences[verdict],
+    ...wordings[verdict],
     mayFail,
     findings,
     caveats: [...(embedded?.caveats ?? caveats), ...(isExposed ? [withoutParity] : [])],
@@ -169,10 +171,17 @@ function joined(findings: readonly string[]): string[] {
   });
 }
 
-function firstOf(problems: readonly string[]): string {
-  const shown = problems.slice(0, limits.problemsInSentenceMax);
-  const rest = problems.length - shown.length;
-  return [...shown, ...(rest > 0 ? [`(${counted(rest, 'further finding')}.)`] : [])].join(' ');
+/** `frame` makes a sentence of the text of some causes. */
+function worded(
+  all: readonly string[],
+  frame: (causes: string) => string,
+  causesMax = all.length,
+): Pick<Health, 'sentence' | 'causes' | 'summary'> {
+  const causes = all.slice(0, causesMax);
+  const rest = all.length - causes.length;
+  const further = rest > 0 ? [`(${counted(rest, 'further finding')}.)`] : [];
+  const sentence = frame([...causes, ...further].join(' '));
+  return { sentence, causes, summary: frame(causes[0] ?? '') };
 }
 
 /** Nodes of 0.1.0b do not send their segment size to a joining node. */

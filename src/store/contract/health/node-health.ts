@@ -80,11 +80,12 @@ function conditionOf(
   reported: ReportedNode,
   groups: readonly GroupHealth[],
   verb: string,
-): Pick<NodeHealth, 'condition' | 'why'> {
+): Pick<NodeHealth, 'condition' | 'why' | 'reason'> {
   const { node, report } = reported;
   const subject = `Node ${node}`;
   if (report === null) {
-    return { condition: 'silent', why: `${subject} does not ${verb}: ${reported.why}` };
+    const { why: reason } = reported;
+    return { condition: 'silent', why: `${subject} does not ${verb}: ${reason}`, reason };
   }
   if (report.waitsFor !== undefined) {
     return { condition: 'starting', why: `${subject} does not serve yet: ${report.waitsFor}.` };

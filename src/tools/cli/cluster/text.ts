@@ -8,11 +8,11 @@ import type { Terminal } from '../text/terminal.js';
 import { countText } from '../text/units-text.js';
 
 export function clusterText(health: Health, terminal: Terminal): string {
-  const { sentence, findings, nodes } = health;
+  const { causes, findings, nodes } = health;
   const silent = nodes.filter(({ condition }) => condition === 'silent');
-  const reasons = silent.map(({ node, why }): Pair => [`node ${node}`, why.replace(/^.*?: /, '')]);
+  const reasons = silent.map(({ node, reason = '' }): Pair => [`node ${node}`, reason]);
   const further = findings
-    .filter((finding) => !sentence.includes(finding) && silent.every(({ why }) => why !== finding))
+    .filter((finding) => !causes.includes(finding) && silent.every(({ why }) => why !== finding))
     .map((finding): Pair => ['finding', finding]);
   const pairs = renderPairs([...activityPairs(health), ...reasons, ...further], terminal.columns);
   return [headline(health, terminal), '', nodeTable(health), shardTable(health), pairs]

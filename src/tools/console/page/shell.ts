@@ -137,22 +137,20 @@ function Navigation({ current, health }: { current: string; health: Health | nul
 }
 
 /** Shortens a long verdict to its first cause and its consequence; the findings list the rest. */
-function headlineOf({ verdict, sentence, nodes }: Health): string {
-  const parts = sentence.split(/(?<=\.\)?) /);
-  if (sentence.length <= headlineLettersMax || parts.length <= 2) return sentence;
-  // The count of further findings would be wrong here.
-  const [cause, ...rest] = parts.filter((part) => !/^\(\d+ further/.test(part));
-  const endsWithConsequence = verdict === 'degraded' && nodes.length > 0;
-  return `${cause} ${rest.at(endsWithConsequence ? -1 : 0) ?? ''}`;
+function headlineOf({ sentence, summary, causes }: Health) {
+  if (sentence.length <= headlineLettersMax) return { sentence, causes };
+  return { sentence: summary, causes: causes.slice(0, 1) };
 }
 
 function healthLine({ value, failure, atMs }: LiveView<Health>, about: ConsoleAbout | null): VNode {
   const tone = failure !== null ? 'bad' : value === null ? 'quiet' : verdictTones[value.verdict];
   const unknown = failure === consoleEnded ? failure.message : 'The store does not answer.';
-  const sentence =
-    failure !== null ? unknown : value === null ? 'Asking the store…' : headlineOf(value);
+  const { sentence, causes } =
+    failure === null && value !== null
+      ? headlineOf(value)
+      : { sentence: failure === null ? 'Asking the store…' : unknown, causes: [unknown] };
   const findings = (failure === null ? (value?.findings ?? []) : [failure.message]).filter(
-    (finding) => !sentence.includes(finding),
+    (finding) => !causes.includes(finding),
   );
   if (failure !== null && value !== null) {
     findings.push(`The state below is that of ${moment(atMs)}: ${value.sentence}`);
