@@ -11,7 +11,7 @@ export {
   isUrl,
 } from './archive-location.js';
 export { type BalancerName, balancerNames } from './balancer-names.js';
-export { environment, searchPath } from './environment.js';
+export { searchPath } from './environment.js';
 export * as limits from './limits.js';
 export { memoryBytes } from './memory.js';
 export { type MemoryPlan, planMemory } from './memory-plan.js';
@@ -23,7 +23,6 @@ export {
   type MetricsRegistry,
   nodeOptionNames,
   refuseInlineCommit,
-  resolveOptions,
   type ThemisOptions,
   type ValidatedOptions,
   validateOptions,

@@ -1,9 +1,8 @@
 /**
- * The options of `open` in one table, from which validation, the environment's names, the command
- * line's help and the documentation are made. `connect` has its own, in `connect-options.ts`.
+ * The options of `open` in one table, from which validation, the command line's flags and help,
+ * and the documentation are made. `connect` has its own, in `connect-options.ts`.
  */
 import { GiB, KiB, MiB } from '../base/index.js';
-import { environmentPrefix } from './environment.js';
 import * as limits from './limits.js';
 import { threadsFor } from './memory.js';
 import { objectivesText } from './objectives-option.js';
@@ -39,8 +38,6 @@ export interface Option {
   readonly range: OptionRange;
   /** Null: absent unless given. */
   readonly default: OptionValue | null;
-  /** Name of the environment variable. */
-  readonly environment: string;
   /** One line. */
   readonly help: string;
 }
@@ -277,23 +274,18 @@ const rows = {
     default: null,
     help: 'objectives that differ from the defaults, such as availability=0.999',
   },
-} as const satisfies Record<string, Omit<Option, 'name' | 'environment'>>;
+} as const satisfies Record<string, Omit<Option, 'name'>>;
 
 export type OptionName = keyof typeof rows;
 
+export type OptionWithoutDefault = {
+  [Name in OptionName]: (typeof rows)[Name]['default'] extends null ? Name : never;
+}[OptionName];
+
 /** All options, in the order in which help shows them. */
 export const optionTable: readonly Option[] = Object.freeze(
-  (Object.keys(rows) as OptionName[]).map((name) => ({
-    name,
-    environment: environmentName(name),
-    ...rows[name],
-  })),
+  (Object.keys(rows) as OptionName[]).map((name) => ({ name, ...rows[name] })),
 );
-
-/** `snapshotLogBytes` is THEMIS_SNAPSHOT_LOG_BYTES. */
-function environmentName(name: string): string {
-  return environmentPrefix + name.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase();
-}
 
 /** The values that an option takes, in words. */
 export function rangeText(range: OptionRange): string {

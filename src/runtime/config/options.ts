@@ -13,7 +13,9 @@ import { type Objectives, type ObjectivesInput, objectivesOf } from './objective
 import {
   type Option,
   type OptionName,
+  type OptionRange,
   type OptionValue,
+  type OptionWithoutDefault,
   optionTable,
   rangeText,
 } from './option-table.js';
@@ -165,26 +167,7 @@ export interface ThemisOptions {
 }
 
 /** Options whose absence means something; all others have a default. */
-type Optional =
-  | 'keyEncoding'
-  | 'replicas'
-  | 'shards'
-  | 'electionTimeoutMs'
-  | 'valueEncoding'
-  | 'kernel'
-  | 'coder'
-  | 'memoryBytes'
-  | 'cacheBytes'
-  | 'segmentBytes'
-  | 'inlineBytesMax'
-  | 'devices'
-  | 'spares'
-  | 'archive'
-  | 'archiveKeyFile'
-  | 'archiveRetentionSeconds'
-  | 'registry'
-  | 'onEvent'
-  | 'metricsPort';
+type Optional = Exclude<OptionWithoutDefault, 'location' | keyof Shaped> | 'cacheBytes';
 
 /** Options whose values are normalized. */
 interface Shaped {
@@ -201,64 +184,27 @@ export type ValidatedOptions = { readonly location: string } & {
 } & Pick<ThemisOptions, Optional> &
   Shaped;
 
-export type OptionSource = 'default' | 'file' | 'environment' | 'flag';
-
-export interface OptionInputs {
-  /** Texts or values from a command line, by the option's name; undefined is not given. */
-  readonly flags?: Readonly<Record<string, unknown>>;
-  /** The result of `environment()`, or any variables; only those in the table are read. */
-  readonly env?: Readonly<Record<string, string | undefined>>;
-  /** A parsed configuration file, by the option's name. */
-  readonly file?: Readonly<Record<string, unknown>>;
-}
-
 /** Checks the options of one `open`; fills in the defaults. Throws THEMIS_CONFIG_INVALID. */
 export function validateOptions(location: string, options: ThemisOptions = {}): ValidatedOptions {
   const given: Readonly<Record<string, unknown>> = { ...options, location };
-  return resolveOptions({ flags: given }).options;
-}
-
-/**
- * Merges options, defaults < file < environment < flags, and records the source of each. Parses
- * strings for numbers and booleans (`64MiB`, `true`). Throws THEMIS_CONFIG_INVALID, naming the
- * source of the invalid value.
- */
-export function resolveOptions(inputs: OptionInputs): {
-  readonly options: ValidatedOptions;
-  readonly sources: Readonly<Record<OptionName, OptionSource>>;
-} {
-  const { flags = {}, env = {}, file = {} } = inputs;
-  refuseUnknown(file, 'the configuration file');
-  refuseUnknown(flags, 'the options');
+  refuseUnknown(given);
   const values: Partial<Record<OptionName, OptionValue>> = {};
-  const sources: Partial<Record<OptionName, OptionSource>> = {};
   for (const option of optionTable) {
-    const candidates = [
-      ['flag', flags[option.name], option.name],
-      ['environment', env[option.environment], option.environment],
-      ['file', file[option.name], `${option.name} in the configuration file`],
-    ] as const;
-    // An invalid value is an error even if another source overrides it.
-    const given = candidates.flatMap(([source, raw, place]) =>
-      raw === undefined ? [] : [{ source, value: checked(option, raw, place) }],
-    );
-    const strongest = given[0];
-    const value = strongest?.value ?? option.default;
+    const raw = given[option.name];
+    const value = raw === undefined ? option.default : checked(option, raw);
     if (value !== null) values[option.name] = value;
-    sources[option.name] = strongest?.source ?? 'default';
   }
   if (values.location === undefined) {
     throw invalid(`location is missing: give the folder that holds the data.`);
   }
   // Its default depends on the kind of store, which the folder may decide.
-  if (sources.cacheBytes === 'default') delete values.cacheBytes;
+  if (given['cacheBytes'] === undefined) delete values.cacheBytes;
   if (typeof values.memoryBytes === 'number') {
-    const given = values.cacheBytes === undefined ? undefined : Number(values.cacheBytes);
-    values.cacheBytes = cacheWithin(values.memoryBytes, given);
+    const cacheBytes = values.cacheBytes === undefined ? undefined : Number(values.cacheBytes);
+    values.cacheBytes = cacheWithin(values.memoryBytes, cacheBytes);
   }
   // The table has checked every value; the types are those of its rows.
-  const options = Object.freeze(values) as ValidatedOptions;
-  return { options, sources: Object.freeze(sources) as Record<OptionName, OptionSource> };
+  return Object.freeze(values) as ValidatedOptions;
 }
 
 function cacheWithin(memoryBytes: number, given: number | undefined): number {
@@ -268,41 +214,47 @@ function cacheWithin(memoryBytes: number, given: number | undefined): number {
   throw invalid(`cacheBytes is ${given}, which does not fit into memoryBytes; ${advice}.`);
 }
 
-function refuseUnknown(given: Readonly<Record<string, unknown>>, where: string): void {
+function refuseUnknown(given: Readonly<Record<string, unknown>>): void {
   const names: readonly string[] = optionTable.map((option) => option.name);
   for (const key of Object.keys(given)) {
     if (names.includes(key)) continue;
     const meant = nearestWord(key, names);
     const advice = meant === null ? `Options are ${names.join(', ')}.` : `Did you mean ${meant}?`;
-    throw invalid(`${key}, given in ${where}, is not an option. ${advice}`);
+    throw invalid(`${key}, given in the options, is not an option. ${advice}`);
   }
 }
 
 /** The value, converted from text where it came as one. */
-function checked(option: Option, raw: unknown, place: string): OptionValue {
-  const value = converted(option, raw);
-  if (value !== null && inRange(option, value)) return value;
+function checked(option: Option, raw: unknown): OptionValue {
+  const value = accepted(option.range, raw);
+  if (value !== null) return value;
   const shown = typeof raw === 'string' ? JSON.stringify(raw) : String(raw);
-  throw invalid(`${place} is ${shown}; it must be ${rangeText(option.range)}.`);
+  throw invalid(`${option.name} is ${shown}; it must be ${rangeText(option.range)}.`);
 }
 
-function converted({ range }: Option, raw: unknown): OptionValue | null {
+/** Null for a value of another type, or out of range. */
+function accepted(range: OptionRange, raw: unknown): OptionValue | null {
   switch (range.kind) {
     case 'boolean':
       if (typeof raw === 'boolean') return raw;
       return raw === 'true' ? true : raw === 'false' ? false : null;
     case 'integer':
-    case 'bytes':
-      if (typeof raw === 'number') return raw;
-      return typeof raw === 'string' ? numberOf(raw, range.kind === 'bytes') : null;
+    case 'bytes': {
+      const value = typeof raw === 'string' ? numberOf(raw, range.kind === 'bytes') : raw;
+      if (typeof value !== 'number' || !Number.isSafeInteger(value)) return null;
+      const power = range.powerOfTwo !== true || Number.isInteger(Math.log2(value));
+      const whole = value % (range.multipleOf ?? 1) === 0;
+      const odd = range.oddOnly !== true || value % 2 === 1;
+      return value >= range.min && value <= range.max && whole && power && odd ? value : null;
+    }
     case 'encoding':
-      if (typeof raw === 'object') return raw;
-      return typeof raw === 'string' ? raw : null;
+      return typeof raw === 'object' ? raw : accepted({ kind: 'text' }, raw);
     case 'text':
+      return typeof raw === 'string' && raw !== '' ? raw : null;
     case 'choice':
-      return typeof raw === 'string' ? raw : null;
+      return range.choices.find((choice) => choice === raw) ?? null;
     case 'paths':
-      return pathsOf(raw);
+      return pathsOf(raw, range.max);
     case 'redundancy':
       return redundancyOf(raw);
     case 'redundancyByPrefix':
@@ -327,41 +279,13 @@ function numberOf(text: string, bytes: boolean): number | null {
   return Number(match[1]) * must(units[unit], 'the unit matched');
 }
 
-/** Folders, each named once; null for anything else. */
-function pathsOf(raw: unknown): readonly string[] | null {
+/** One to `max` folders, each named once; null for anything else. */
+function pathsOf(raw: unknown, max: number): readonly string[] | null {
   const list: unknown = typeof raw === 'string' ? raw.split(',') : raw;
-  if (!Array.isArray(list)) return null;
+  if (!Array.isArray(list) || list.length === 0 || list.length > max) return null;
   const paths = list.filter((path): path is string => typeof path === 'string' && path !== '');
   const isWhole = paths.length === list.length && new Set(paths).size === paths.length;
   return isWhole ? Object.freeze(paths) : null;
-}
-
-function inRange({ range }: Option, value: OptionValue): boolean {
-  switch (range.kind) {
-    case 'boolean':
-      return true;
-    case 'text':
-    case 'encoding':
-      return value !== '';
-    case 'redundancy':
-    case 'redundancyByPrefix':
-    case 'objectives':
-    case 'function':
-    case 'registry':
-      return true;
-    case 'paths':
-      return Array.isArray(value) && value.length > 0 && value.length <= range.max;
-    case 'choice':
-      return typeof value === 'string' && range.choices.includes(value);
-    case 'integer':
-    case 'bytes': {
-      if (typeof value !== 'number' || !Number.isSafeInteger(value)) return false;
-      const power = range.powerOfTwo !== true || Number.isInteger(Math.log2(value));
-      const whole = value % (range.multipleOf ?? 1) === 0;
-      const odd = range.oddOnly !== true || value % 2 === 1;
-      return value >= range.min && value <= range.max && whole && power && odd;
-    }
-  }
 }
 
 /** Throws THEMIS_CONFIG_INVALID if the options of a cluster's store, node or client ask for it. */

@@ -1,10 +1,14 @@
 /** The table of options is complete and can be printed. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { optionTable, rangeText } from '../../../src/runtime/config/index.js';
+import { environmentName } from '../../../src/tools/cli/common/flag.js';
+
+const variableOf = (key: string) => environmentName({ key, kind: 'switch', description: '' });
 
 test('environment names are the names in capitals, and no two are alike', () => {
-  const names = new Map(optionTable.map(({ name, environment }) => [String(name), environment]));
+  const names = new Map(optionTable.map(({ name }) => [String(name), variableOf(name)]));
   assert.is(names.get('snapshotLogBytes'), 'THEMIS_SNAPSHOT_LOG_BYTES');
   assert.is(names.get('errorIfExists'), 'THEMIS_ERROR_IF_EXISTS');
   assert.is(new Set(names.values()).size, optionTable.length);

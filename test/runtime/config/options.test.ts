@@ -7,7 +7,6 @@ import {
   optionTable,
   redundancyInWords,
   redundancyOf,
-  resolveOptions,
   validateOptions,
 } from '../../../src/runtime/config/index.js';
 import { hasCode } from '../../fixtures/failures.js';
@@ -17,9 +16,9 @@ function attempt(
   name: string,
   value: unknown,
 ): { readonly refused?: string; readonly value?: unknown } {
-  const flags = { location: '/data', [name]: value };
+  const { location, ...given } = { location: '/data', [name]: value };
   try {
-    const { options } = resolveOptions({ flags });
+    const options = validateOptions(location as string, given);
     return { value: Object.entries(options).find(([key]) => key === name)?.[1] };
   } catch (error) {
     if (isThemisError(error, 'THEMIS_CONFIG_INVALID')) return { refused: error.message };
@@ -122,7 +121,7 @@ test('unknown options are refused with what was probably meant', () => {
 });
 
 test('a missing location is refused', () => {
-  assert.throws(() => resolveOptions({}), hasCode('THEMIS_CONFIG_INVALID'));
+  assert.throws(() => validateOptions(undefined as never), hasCode('THEMIS_CONFIG_INVALID'));
 });
 
 /** A value in the words in which it is given on a command line. */
@@ -136,8 +135,8 @@ function textOf(value: unknown): string {
     .join(',');
 }
 
-test('for every option, flags win over environment, file and default in turn', () => {
-  // Two different accepted values of each kind; the sources take them in turn.
+test('every option takes its values as text', () => {
+  // Two different accepted values of each kind.
   const values = (range: (typeof optionTable)[number]['range']): readonly [string, string] => {
     switch (range.kind) {
       case 'boolean':
@@ -155,45 +154,11 @@ test('for every option, flags win over environment, file and default in turn', (
         return ['one', 'two'];
     }
   };
-  for (const { name, range, environment } of optionTable) {
+  for (const { name, range } of optionTable) {
     // A registry and a function have no text, and objectives come back with their defaults.
     if (['registry', 'function', 'objectives'].includes(range.kind)) continue;
-    const [one, two] = values(range);
-    const base = name === 'location' ? {} : { location: '/data' };
-    const get = (inputs: Parameters<typeof resolveOptions>[0]) => {
-      const { options, sources } = resolveOptions({ ...inputs, file: { ...base, ...inputs.file } });
-      const value = Object.entries(options).find(([key]) => key === name)?.[1];
-      return [textOf(value), sources[name]];
-    };
-    const flags = { [name]: one };
-    const env = { [environment]: two };
-    const file = { [name]: one };
-    assert.equal(get({ flags, env, file: { [name]: two } }), [one, 'flag']);
-    assert.equal(get({ env, file }), [two, 'environment']);
-    assert.equal(get({ file }), [one, 'file']);
-    if (name !== 'location') assert.is(get({})[1], 'default');
+    for (const text of values(range)) assert.is(textOf(attempt(name, text).value), text, name);
   }
-});
-
-test('mistakes in the environment and in the file are named by their place', () => {
-  const message = (inputs: Parameters<typeof resolveOptions>[0]) => {
-    try {
-      return String(resolveOptions({ flags: { location: '/data' }, ...inputs }));
-    } catch (error) {
-      return isThemisError(error, 'THEMIS_CONFIG_INVALID') ? error.message : String(error);
-    }
-  };
-  assert.match(
-    message({ env: { THEMIS_SYNC_MODE: 'fast' } }),
-    /^THEMIS_SYNC_MODE is "fast"; it must be one of auto, /,
-  );
-  assert.match(message({ file: { syncMode: 3 } }), /^syncMode in the configuration file is 3;/);
-  assert.match(message({ file: { sync: 'auto' } }), /^sync, given in the configuration file/);
-  const overridden = {
-    flags: { location: '/data', syncMode: 'auto' },
-    env: { THEMIS_SYNC_MODE: 'x' },
-  };
-  assert.match(message(overridden), /^THEMIS_SYNC_MODE/);
 });
 
 test('sizes are read with their units, counts without', () => {

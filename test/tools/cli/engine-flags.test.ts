@@ -13,7 +13,8 @@ import { resolveSettings } from '../../../src/tools/cli/common/settings.js';
 test('every option that a person can decide is a flag, with the engine’s own variable', () => {
   for (const flag of engineFlags) {
     const option = optionTable.find(({ name }) => name === flag.key);
-    assert.is(environmentName(flag), option?.environment, flag.key);
+    const variable = `THEMIS_${option?.name.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
+    assert.is(environmentName(flag), variable, flag.key);
   }
   const keys = engineFlags.map(({ key }) => key);
   for (const name of ['durability', 'syncMode', 'kernel', 'recovery', 'segmentBytes']) {
