@@ -1,5 +1,5 @@
 /** The addon's coders as coding kernels. */
-import { type Addon, type AddonCoder, converted } from './addon.js';
+import { type Addon, type AddonCoder, converted, guarded } from './addon.js';
 import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
 import type { Attachment, Slab } from './slab.js';
 
@@ -16,19 +16,10 @@ interface Registrar {
 function registrarOf({ slabOpen, slabClose }: Addon): Registrar {
   return {
     attach: (slab) => {
-      const number = guarded(() => slabOpen(slab.bytes));
+      const number = guarded(slabOpen)(slab.bytes);
       return { number, close: () => slabClose(number) };
     },
   };
-}
-
-/** Runs a call of the addon; its refusals become ThemisErrors. */
-function guarded<T>(call: () => T): T {
-  try {
-    return call();
-  } catch (error) {
-    throw converted(error);
-  }
 }
 
 function prepare(
@@ -37,7 +28,7 @@ function prepare(
   { coefficients, sources, targets }: ShardProduct,
 ): PreparedProduct {
   const { multiply, multiplyChecksums, verify } = coder;
-  const plan = guarded(() => coder.planOpen(coefficients, sources, targets));
+  const plan = guarded(coder.planOpen)(coefficients, sources, targets);
   // Written out: a closure for each call would cost a tenth of a short one.
   return {
     multiply(slab, offset, stride, length, streaming) {

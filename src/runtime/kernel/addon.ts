@@ -150,44 +150,7 @@ export interface Addon {
   readonly level?: LevelCalls;
 }
 
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null;
-}
-
-function isTier(value: unknown): value is AddonTier {
-  return (
-    isRecord(value) &&
-    typeof value['name'] === 'string' &&
-    typeof value['crc32c'] === 'function' &&
-    typeof value['crc32cRanges'] === 'function'
-  );
-}
-
-const coderFunctions = [
-  'planOpen',
-  'planClose',
-  'multiply',
-  'verify',
-  'multiplyChecksums',
-] as const;
-
-function isCoder(value: unknown): value is AddonCoder {
-  return (
-    isRecord(value) &&
-    typeof value['name'] === 'string' &&
-    coderFunctions.every((name) => typeof value[name] === 'function')
-  );
-}
-
-function isRefused(value: unknown): value is RefusedTier {
-  return (
-    isRecord(value) && typeof value['name'] === 'string' && typeof value['missing'] === 'string'
-  );
-}
-
-function isList<T>(value: unknown, isItem: (item: unknown) => item is T): value is T[] {
-  return Array.isArray(value) && value.every(isItem);
-}
+const coderFunctions = ['planOpen', 'planClose', 'multiply', 'verify', 'multiplyChecksums'];
 
 const platformFunctions = [
   'volumeOpen',
@@ -223,26 +186,33 @@ const levelFunctions = [
   'addParity',
 ] as const;
 
-function isLevel(value: unknown): value is LevelCalls {
-  return isRecord(value) && levelFunctions.every((name) => typeof value[name] === 'function');
-}
-
 /** True when a loaded module has the shape of this version's addon. */
 export function isAddon(value: unknown): value is Addon {
-  if (!isRecord(value)) return false;
-  const { kernels, refused, coders, refusedCoders } = value;
+  if (!has(value, 'function', ['slabOpen', 'slabClose'])) return false;
+  const { kernels, refused, coders, refusedCoders, level } = value;
+  const areTiers = (list: unknown, functions: readonly string[]): boolean =>
+    Array.isArray(list) &&
+    list.length > 0 &&
+    list.every((tier) => has(tier, 'string', ['name']) && has(tier, 'function', functions));
+  const areRefused = (list: unknown): boolean =>
+    Array.isArray(list) && list.every((tier) => has(tier, 'string', ['name', 'missing']));
   return (
-    isList(kernels, isTier) &&
-    kernels.length > 0 &&
-    isList(refused, isRefused) &&
-    isList(coders, isCoder) &&
-    coders.length > 0 &&
-    isList(refusedCoders, isRefused) &&
-    typeof value['slabOpen'] === 'function' &&
-    typeof value['slabClose'] === 'function' &&
+    areTiers(kernels, ['crc32c', 'crc32cRanges']) &&
+    areTiers(coders, coderFunctions) &&
+    [refused, refusedCoders].every(areRefused) &&
     platformFunctions.every((name) => ['function', 'undefined'].includes(typeof value[name])) &&
-    (value['level'] === undefined || isLevel(value['level']))
+    (level === undefined || has(level, 'function', levelFunctions))
   );
+}
+
+/** Whether `value` is an object whose members of these names have the type. */
+function has(
+  value: unknown,
+  type: string,
+  names: readonly string[],
+): value is Record<string, unknown> {
+  const isObject = typeof value === 'object' && value !== null;
+  return isObject && names.every((name) => typeof Reflect.get(value, name) === type);
 }
 
 /**
@@ -256,6 +226,19 @@ export function converted(error: unknown): unknown {
   if (codeOf(error) !== 'THEMIS_KERNEL_ARGUMENT') return error;
   const advice = 'Pass ranges inside their buffer.';
   return new ThemisError('THEMIS_KERNEL_ARGUMENT', `${messageOf(error)}. ${advice}`, error);
+}
+
+/** A call of the addon whose refusals become ThemisErrors. */
+export function guarded<A extends readonly unknown[], R>(
+  call: (...args: A) => R,
+): (...args: A) => R {
+  return (...args) => {
+    try {
+      return call(...args);
+    } catch (error) {
+      throw converted(error);
+    }
+  };
 }
 
 /** A tier of the addon as a Kernel. */

@@ -2,13 +2,8 @@
  * The checks of a Coder's arguments, once for all tiers, so that all refuse the same calls with
  * the same words before anything is read or written. (The addon checks again by itself.)
  */
-import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { Slab } from './slab.js';
-
-function refuse(message: string): never {
-  throw new ThemisError('THEMIS_KERNEL_ARGUMENT', message);
-}
+import { refuse, Slab } from './slab.js';
 
 function isCount(value: number): boolean {
   return Number.isSafeInteger(value) && value >= 0;

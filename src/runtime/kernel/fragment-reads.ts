@@ -4,7 +4,7 @@
  * the addon parses it too, and accepts only fragments as this version writes them.
  */
 import { limits } from '../config/index.js';
-import { type Addon, converted } from './addon.js';
+import { type Addon, guarded } from './addon.js';
 import type { ShardProduct } from './coding-kernel.js';
 import { type CodingMatrix, parityRows } from './coding-matrix.js';
 import { findAddon } from './find-addon.js';
@@ -122,15 +122,5 @@ export function fragmentReads(
     open: guarded(volumeOpen),
     close: guarded(volumeClose),
     read: guarded(fragmentsRead),
-  };
-}
-
-function guarded<A extends readonly unknown[], R>(call: (...args: A) => R): (...args: A) => R {
-  return (...args) => {
-    try {
-      return call(...args);
-    } catch (error) {
-      throw converted(error);
-    }
   };
 }

@@ -13,35 +13,23 @@
  * forced: it takes 10 GiB of address space.
  */
 import { messageOf } from '../base/index.js';
-import type { Addon } from './addon.js';
 import { addonCoding } from './addon-coding.js';
 import type { CodingKernel } from './coding-kernel.js';
 import { codingSelfTest } from './coding-self-test.js';
 import { findAddon } from './find-addon.js';
 import { naiveCoding } from './naive-coding.js';
 import { portableCoding } from './portable-coding.js';
-import { type Candidates, type Loaded, type LoadOptions, select } from './selection.js';
+import {
+  type Candidates,
+  type Loaded,
+  type LoadOptions,
+  lacking,
+  select,
+  tested,
+} from './selection.js';
 import { wasmCoding, wasmCodingName } from './wasm-coding.js';
 
 export type LoadedCodingKernel = Loaded<CodingKernel>;
-
-/** Those of the kernels that pass their self-test. */
-function tested(kernels: readonly CodingKernel[]): Candidates<CodingKernel> {
-  const passed: CodingKernel[] = [];
-  const obstacles: string[] = [];
-  for (const kernel of kernels) {
-    const failure = codingSelfTest(kernel);
-    if (failure === null) passed.push(kernel);
-    else obstacles.push(`${kernel.name} failed its self-test (${failure})`);
-  }
-  return { kernels: passed, obstacles, faulty: obstacles.length > 0 };
-}
-
-function plainCpu(addon: Addon): string[] {
-  return addon.refusedCoders.map(
-    ({ name, missing }) => `addon/${name} needs ${missing}, which this CPU lacks`,
-  );
-}
 
 /** The kernel in WebAssembly, or why this runtime has none. */
 function wasm(): Candidates<CodingKernel> {
@@ -51,7 +39,7 @@ function wasm(): Candidates<CodingKernel> {
   } catch (error) {
     return { kernels: [], obstacles: [`wasm cannot run (${messageOf(error)})`], faulty: true };
   }
-  return tested([kernel]);
+  return tested([kernel], codingSelfTest);
 }
 
 const scalarName = 'addon/scalar';
@@ -91,8 +79,8 @@ export function loadCodingKernel(options: LoadOptions = {}): LoadedCodingKernel 
   const { addon, obstacles, faulty } = findAddon(addonPath);
   const search = { kernels: [], obstacles, faulty };
   if (addon === null) return select('coding kernel', joined([search, wasm()]), options);
-  const plain = { kernels: [], obstacles: plainCpu(addon), faulty: false };
-  const own = tested(addonCoding(addon));
+  const plain = { kernels: [], obstacles: lacking(addon.refusedCoders), faulty: false };
+  const own = tested(addonCoding(addon), codingSelfTest);
   const hasVectors = own.kernels.some(({ name }) => name !== scalarName);
   const origins = [search, plain, own, ...(hasVectors ? [] : [wasm()])];
   return select('coding kernel', joined(origins), options);

@@ -9,12 +9,19 @@
  * The result says which kernel is active and why it is not a better one. A tier that fails its
  * self-test is refused.
  */
-import { type Addon, addonKernel } from './addon.js';
+import { type Addon, type AddonTier, addonKernel } from './addon.js';
 import { findAddon } from './find-addon.js';
 import type { Kernel } from './kernel.js';
 import { naiveKernel } from './naive.js';
 import { portableKernel } from './portable.js';
-import { type Candidates, type Loaded, type LoadOptions, select } from './selection.js';
+import {
+  type Candidates,
+  type Loaded,
+  type LoadOptions,
+  lacking,
+  select,
+  tested,
+} from './selection.js';
 import { selfTest } from './self-test.js';
 
 export type LoadedKernel = Loaded<Kernel>;
@@ -23,31 +30,12 @@ export type LoadedKernel = Loaded<Kernel>;
 const results = new WeakMap<Addon, Candidates<Kernel>>();
 
 /** The addon's kernels that passed their self-test. */
-function tested(addon: Addon): Candidates<Kernel> {
-  let result = results.get(addon);
-  if (result === undefined) {
-    result = test(addon);
-    results.set(addon, result);
-  }
-  return result;
-}
-
-function test(addon: Addon): Candidates<Kernel> {
-  const kernels: Kernel[] = [];
-  const obstacles = addon.refused.map(
-    ({ name, missing }) => `addon/${name} needs ${missing}, which this CPU lacks`,
-  );
-  let faulty = false;
-  for (const tier of addon.kernels) {
-    const failure = selfTest(tier);
-    if (failure === null) {
-      kernels.push(addonKernel(tier));
-    } else {
-      obstacles.push(`addon/${tier.name} failed its self-test (${failure})`);
-      faulty = true;
-    }
-  }
-  return { kernels, obstacles, faulty };
+function testedOnce(addon: Addon): Candidates<Kernel> {
+  // The tier itself is tested: as a Kernel it leaves short ranges to TypeScript.
+  const failureOf = (_: Kernel, at: number) => selfTest(addon.kernels[at] as AddonTier);
+  const result = results.get(addon) ?? tested(addon.kernels.map(addonKernel), failureOf);
+  results.set(addon, result);
+  return { ...result, obstacles: [...lacking(addon.refused), ...result.obstacles] };
 }
 
 /** A user may force a TypeScript tier because loading the addon crashes, so do not load it. */
@@ -66,7 +54,7 @@ export function loadKernel(options: LoadOptions = {}): LoadedKernel {
     return select('kernel', { kernels: own, obstacles: [], faulty: false }, options);
   }
   const { addon, obstacles, faulty } = findAddon(addonPath);
-  const found = addon === null ? null : tested(addon);
+  const found = addon === null ? null : testedOnce(addon);
   const candidates = {
     kernels: [...(found?.kernels ?? []), ...own],
     obstacles: [...obstacles, ...(found?.obstacles ?? [])],

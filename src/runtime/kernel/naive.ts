@@ -8,7 +8,7 @@
  */
 
 import type { Kernel } from './kernel.js';
-import { checkPairs, checkRanges, isRange, refuseRange } from './portable.js';
+import { checkRanges, isRange, refuseRange } from './portable.js';
 
 function crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number {
   if (!isRange(bytes, offset, length, seed)) refuseRange(bytes, offset, length, seed);
@@ -27,7 +27,6 @@ function crc32cRanges(
   results: Uint32Array,
 ): void {
   checkRanges(bytes, ranges, count, results);
-  checkPairs(bytes, ranges, count);
   for (let i = 0; i < count; i++) {
     results[i] = crc32c(bytes, ranges[2 * i] as number, ranges[2 * i + 1] as number, 0);
   }

@@ -7,7 +7,7 @@
  * the words into lanes, the bytes of one target each. Memory is read four bytes at a time, through
  * a DataView, which takes any alignment.
  */
-import { must } from '../base/index.js';
+import { must, viewOf } from '../base/index.js';
 import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
 import { product } from './galois-field.js';
 import { portableKernel } from './portable.js';
@@ -199,10 +199,6 @@ function sumByte(
   for (const [lane, { bytes }] of lanes.entries()) bytes[i] = word >>> (8 * lane);
 }
 
-function viewOf({ bytes }: Slab): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-}
-
 function prepare(shardProduct: ShardProduct): PreparedProduct {
   const { sources, targets } = shardProduct;
   const groups: PortableGroup[] = [];
@@ -212,7 +208,7 @@ function prepare(shardProduct: ShardProduct): PreparedProduct {
 
   function writeAll(slab: Slab, offset: number, stride: number, length: number): void {
     const { bytes } = slab;
-    const view = viewOf(slab);
+    const view = viewOf(slab.bytes);
     for (let done = 0; done < length; done += blockBytes) {
       const at = offset + done;
       const count = Math.min(blockBytes, length - done);
@@ -234,7 +230,7 @@ function prepare(shardProduct: ShardProduct): PreparedProduct {
       shardChecksums(portableKernel, slab, shards, { offset, stride, length, block }, results);
     },
     verify(slab, offset, stride, length) {
-      const view = viewOf(slab);
+      const view = viewOf(slab.bytes);
       for (let done = 0; done < length; done += blockBytes) {
         const at = offset + done;
         let count = Math.min(blockBytes, length - done);

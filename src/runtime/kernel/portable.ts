@@ -129,7 +129,6 @@ function crc32cRanges(
   results: Uint32Array,
 ): void {
   checkRanges(bytes, ranges, count, results);
-  checkPairs(bytes, ranges, count);
   for (let i = 0; i < count; i++) {
     results[i] = compute(bytes, ranges[2 * i] as number, ranges[2 * i + 1] as number, 0);
   }
@@ -179,7 +178,7 @@ export function isRange(bytes: Uint8Array, offset: number, length: number, seed:
   );
 }
 
-/** Checks the shapes of a crc32cRanges call; the pairs themselves are checked by checkPairs. */
+/** Checks the shapes of a crc32cRanges call, and that no pair leaves the bytes. */
 export function checkRanges(
   bytes: Uint8Array,
   ranges: Uint32Array,
@@ -192,10 +191,6 @@ export function checkRanges(
   if (!Number.isSafeInteger(count) || count < 0) refuse(`count ${String(count)} is not a count.`);
   if (count > ranges.length >>> 1) refuse(`ranges has fewer than ${count} pairs.`);
   if (count > results.length) refuse(`results has fewer than ${count} elements.`);
-}
-
-/** Refuses when one of the pairs leaves the bytes. */
-export function checkPairs(bytes: Uint8Array, ranges: Uint32Array, count: number): void {
   const size = bytes.length;
   for (let i = 0; i < count; i++) {
     const offset = ranges[2 * i] as number;

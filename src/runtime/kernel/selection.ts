@@ -11,6 +11,28 @@ export interface Candidates<K> {
   readonly faulty: boolean;
 }
 
+/** The kernels that pass their self-test. `failureOf` also gets the position of each. */
+export function tested<K extends { readonly name: string }>(
+  all: readonly K[],
+  failureOf: (kernel: K, at: number) => string | null,
+): Candidates<K> {
+  const kernels: K[] = [];
+  const obstacles: string[] = [];
+  for (const [at, kernel] of all.entries()) {
+    const failure = failureOf(kernel, at);
+    if (failure === null) kernels.push(kernel);
+    else obstacles.push(`${kernel.name} failed its self-test (${failure})`);
+  }
+  return { kernels, obstacles, faulty: obstacles.length > 0 };
+}
+
+/** The obstacles of a plain CPU, which are no fault. */
+export function lacking(
+  refused: readonly { readonly name: string; readonly missing: string }[],
+): string[] {
+  return refused.map(({ name, missing }) => `addon/${name} needs ${missing}, which this CPU lacks`);
+}
+
 export interface LoadOptions {
   /** A .node file that must be used for the addon's tiers; nothing else is looked for. */
   readonly addonPath?: string | undefined;

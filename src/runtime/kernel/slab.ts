@@ -20,7 +20,7 @@ export interface SlabMemory {
   readonly byteLength: number;
 }
 
-function refuse(message: string): never {
+export function refuse(message: string): never {
   throw new ThemisError('THEMIS_KERNEL_ARGUMENT', message);
 }
 
