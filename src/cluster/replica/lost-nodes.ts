@@ -2,7 +2,7 @@
 
 import { bufferOf, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, readDamaged, systemFailure } from '../../runtime/io/index.js';
+import { type FileSystem, readDamaged, systemFailure, withFile } from '../../runtime/io/index.js';
 import { readSuperblock, superblockPath } from '../../storage/wal/index.js';
 import {
   identityIn,
@@ -34,17 +34,14 @@ export function lastBootOf(ports: ClusterPorts, directory: string): number | str
 }
 
 function isUnreadable({ fileSystem }: ClusterPorts, path: string): boolean {
-  const file = fileSystem.open(path, { access: 'read' });
-  try {
+  return withFile(fileSystem, path, { access: 'read' }, (file) => {
     const block = new Uint8Array(limits.blockBytes);
     const blocks = Math.floor(file.size() / block.length);
     for (let at = 0; at < blocks; at++) {
       if (readDamaged(file, block, block.length, at * block.length)) return false;
     }
     return blocks > 0;
-  } finally {
-    file.close();
-  }
+  });
 }
 
 /** Whether an error means that a node cannot be used for now, although its data may be intact. */

@@ -1,7 +1,7 @@
 /** Files of one sealed block, which are replaced atomically. */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, readDamaged, writeWhole } from '../../runtime/io/index.js';
+import { type FileSystem, readDamaged, withFile, writeSmallFile } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 import type { Backend } from '../../store/core/index.js';
 
@@ -21,8 +21,7 @@ export function readBlock(
   format: BlockFormat,
 ): Uint8Array | null {
   if (fileSystem.stat(path)?.kind !== 'file') return null;
-  const file = fileSystem.open(path, { access: 'read' });
-  try {
+  return withFile(fileSystem, path, { access: 'read' }, (file) => {
     const block = new Uint8Array(limits.blockBytes);
     if (!readDamaged(file, block, block.length, 0)) return null;
     const seal = checkSeal(kernel, block, format);
@@ -30,9 +29,7 @@ export function readBlock(
     if (seal.kind === 'bad') return null;
     const message = `${path} has format ${seal.version}; open it with the newer Themis.`;
     throw new ThemisError('THEMIS_FORMAT_NEWER', message);
-  } finally {
-    file.close();
-  }
+  });
 }
 
 /** Seals a block and atomically replaces the file with it. */
@@ -46,13 +43,7 @@ export function writeBlock(
   sealBlock(kernel, block, format);
   const partial = `${directory}/${name}.partial`;
   if (fs.stat(partial) !== null) fs.unlink(partial);
-  const file = fs.open(partial, { access: 'read-write', create: true });
-  try {
-    writeWhole(file, block, block.length, 0);
-    file.sync();
-  } finally {
-    file.close();
-  }
+  writeSmallFile(fs, partial, block);
   fs.rename(partial, `${directory}/${name}`);
   fs.syncDirectory(directory);
 }

@@ -3,33 +3,27 @@ import { dirname } from 'node:path';
 import type { BackgroundFiles } from './background-files.js';
 import type { FileSystem } from './file-system.js';
 import { SystemError } from './system-error.js';
-import { readWhole, writeWhole } from './transfer.js';
+import { readWhole, withFile, writeSmallFile, writeWhole } from './transfer.js';
 
 export function backgroundFilesOver(files: FileSystem): BackgroundFiles {
   return {
     async read(path, bytesMax) {
       if (files.stat(path) === null) return null;
-      const handle = files.open(path, { access: 'read' });
-      try {
+      return withFile(files, path, { access: 'read' }, (handle) => {
         const bytes = new Uint8Array(handle.size());
         if (bytes.length > bytesMax) throw new SystemError('EFBIG', 'read', path);
         readWhole(handle, bytes, bytes.length, 0);
         return bytes;
-      } finally {
-        handle.close();
-      }
+      });
     },
     async append(path, bytes) {
       const create = files.stat(path) === null;
-      const handle = files.open(path, { access: 'read-write', create });
-      try {
+      return withFile(files, path, { access: 'read-write', create }, (handle) => {
         writeWhole(handle, bytes, bytes.length, handle.size());
         handle.sync();
         if (create) files.syncDirectory(dirname(path));
         return handle.size();
-      } finally {
-        handle.close();
-      }
+      });
     },
     async rename(from, to) {
       files.rename(from, to);
@@ -37,13 +31,7 @@ export function backgroundFilesOver(files: FileSystem): BackgroundFiles {
     async replace(path, bytes) {
       const partial = `${path}.partial`;
       if (files.stat(partial) !== null) files.unlink(partial);
-      const handle = files.open(partial, { access: 'read-write', create: true });
-      try {
-        writeWhole(handle, bytes, bytes.length, 0);
-        handle.sync();
-      } finally {
-        handle.close();
-      }
+      writeSmallFile(files, partial, bytes);
       files.rename(partial, path);
       files.syncDirectory(dirname(path));
     },

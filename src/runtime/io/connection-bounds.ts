@@ -1,7 +1,8 @@
 /** Divides the file descriptors of this process, so that connections leave enough for its files. */
+
 import { readFileSync } from 'node:fs';
-import { codeOf } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { unlessRefused } from './system-failure.js';
 
 /** The most connections that are accepted at once. */
 export interface ConnectionBounds {
@@ -35,13 +36,10 @@ let known: ConnectionBounds | null = null;
 
 /** Reads the limit once. Only Linux shows it; elsewhere the fixed bounds hold. */
 export function connectionBounds(): ConnectionBounds {
-  try {
-    known ??= connectionBoundsOf(descriptorLimitIn(readFileSync('/proc/self/limits', 'utf8')));
-    return known;
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return connectionBoundsOf(Number.POSITIVE_INFINITY);
-  }
+  if (known !== null) return known;
+  const text = unlessRefused(() => readFileSync('/proc/self/limits', 'utf8'));
+  if (text !== null) known = connectionBoundsOf(descriptorLimitIn(text));
+  return known ?? connectionBoundsOf(Number.POSITIVE_INFINITY);
 }
 
 /** Takes the text of /proc/self/limits. */

@@ -4,11 +4,13 @@
  * Buffers may be views over shared memory. `direct` needs a buffer whose address is a multiple
  * of 4 KiB: that of alignedBytes is, a plain array's is not.
  */
+
 import * as fs from 'node:fs';
 import { codeOf } from '../base/index.js';
 import type { FileHandle, FileStat, FileSystem, OpenOptions, Space } from './file-system.js';
 import { type QuotaCalls, withinQuotas } from './quota.js';
 import { SystemError } from './system-error.js';
+import { unlessRefused } from './system-failure.js';
 import { checkLength, checkPosition, checkRange } from './transfer.js';
 
 /** New files and folders are private to their owner, because they hold user data. */
@@ -68,13 +70,8 @@ function openFlags(path: string, options: OpenOptions): number {
 }
 
 function removeTree(path: string): void {
-  try {
-    // Throws ENOTDIR for a path that leads through a file, which rmSync overlooks since Node 24.
-    fs.lstatSync(path);
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return;
-    throw error;
-  }
+  // Throws ENOTDIR for a path that leads through a file, which rmSync overlooks since Node 24.
+  if (unlessRefused(() => fs.lstatSync(path), 'ENOENT') === null) return;
   fs.rmSync(path, { recursive: true, force: true });
 }
 

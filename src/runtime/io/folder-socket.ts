@@ -7,11 +7,12 @@
  *
  * An owner that was killed leaves its socket behind; the next one replaces it.
  */
+
 import * as fs from 'node:fs';
 import { connect, Server, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { codeOf } from '../base/index.js';
 import { connectionBounds } from './connection-bounds.js';
+import { unlessRefused } from './system-failure.js';
 
 const socketName = 'socket';
 /** Private to the owner, like everything in a data folder. */
@@ -32,33 +33,20 @@ export function answerCalls(
   const listen = (): void => {
     // Removing the folder also fires the watcher, and a new socket would block the removal.
     if (!fs.existsSync(bell)) return;
-    try {
-      stopListening ??= listenIn(folder, answer, () => {
-        stopListening = null;
-      });
-    } catch (error) {
-      // The folder is being removed, or belongs to another user: callers cannot connect.
-      if (codeOf(error) === undefined) throw error;
-    }
+    const ended = (): void => {
+      stopListening = null;
+    };
+    // Refused if the folder is being removed, or belongs to another user: callers cannot connect.
+    stopListening ??= unlessRefused(() => listenIn(folder, answer, ended));
   };
-  const watcher = watch(bell, listen);
+  // Refused if the system has no watches left, or none at all.
+  const watcher = unlessRefused(() => fs.watch(bell, { persistent: false }, listen));
+  // The folder was removed, for example.
+  watcher?.on('error', () => watcher.close());
   return () => {
     watcher?.close();
     stopListening?.();
   };
-}
-
-function watch(path: string, onChange: () => void): fs.FSWatcher | null {
-  try {
-    const watcher = fs.watch(path, { persistent: false }, onChange);
-    // The folder was removed, for example.
-    watcher.on('error', () => watcher.close());
-    return watcher;
-  } catch (error) {
-    // The system has no watches left, or none at all.
-    if (codeOf(error) === undefined) throw error;
-    return null;
-  }
 }
 
 /** Listens until the last connection has ended; the returned function ends it earlier. */
@@ -121,12 +109,8 @@ export async function callOwner(folder: string, bell: string): Promise<Socket | 
 
 function ring(bell: string): void {
   const now = new Date();
-  try {
-    fs.utimesSync(bell, now, now);
-  } catch (error) {
-    // Removed meanwhile, or of another user, who cannot be called.
-    if (codeOf(error) === undefined) throw error;
-  }
+  // Refused if it was removed meanwhile, or is of another user, who cannot be called.
+  unlessRefused(() => fs.utimesSync(bell, now, now));
 }
 
 function connectTo(path: string): Promise<Socket | null> {

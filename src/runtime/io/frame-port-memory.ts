@@ -2,16 +2,11 @@
 import { limits } from '../config/index.js';
 import { type FramePort, noListener } from './frame-port.js';
 
-export interface MemoryFramePortOptions {
-  /** Runs a task in a later tick, in order. */
-  readonly defer: (task: () => void) => void;
-  /** Bytes in flight after which `send` returns false. */
-  readonly roomBytes?: number;
-}
+/** Runs a task in a later tick, in order. */
+type Defer = (task: () => void) => void;
 
-export function memoryFramePorts(options: MemoryFramePortOptions): [FramePort, FramePort] {
-  const { defer, roomBytes = limits.frameBytesMax } = options;
-  const [one, two] = [new MemoryFramePort(defer, roomBytes), new MemoryFramePort(defer, roomBytes)];
+export function memoryFramePorts({ defer }: { readonly defer: Defer }): [FramePort, FramePort] {
+  const [one, two] = [new MemoryFramePort(defer), new MemoryFramePort(defer)];
   one.peer = two;
   two.peer = one;
   return [one, two];
@@ -21,8 +16,7 @@ export function memoryFramePorts(options: MemoryFramePortOptions): [FramePort, F
 type SentFrame = Uint8Array | null;
 
 class MemoryFramePort implements FramePort {
-  readonly #defer: MemoryFramePortOptions['defer'];
-  readonly #roomBytes: number;
+  readonly #defer: Defer;
   listener = noListener;
   peer: MemoryFramePort | null = null;
   /** Frames that the other end sent and this one has not received. */
@@ -34,9 +28,8 @@ class MemoryFramePort implements FramePort {
   /** The other end waits for `drained`. */
   #isAwaited = false;
 
-  constructor(defer: MemoryFramePortOptions['defer'], roomBytes: number) {
+  constructor(defer: Defer) {
     this.#defer = defer;
-    this.#roomBytes = roomBytes;
   }
 
   send(frame: Uint8Array): boolean {
@@ -65,7 +58,7 @@ class MemoryFramePort implements FramePort {
     this.#arriving.push(sent);
     this.#arrivingBytes += sent?.length ?? 0;
     this.#defer(() => this.#receive());
-    this.#isAwaited ||= this.#arrivingBytes >= this.#roomBytes;
+    this.#isAwaited ||= this.#arrivingBytes >= limits.frameBytesMax;
     return !this.#isAwaited;
   }
 
@@ -77,7 +70,7 @@ class MemoryFramePort implements FramePort {
       if (sent === null) this.#end();
       else this.listener.received(sent);
     }
-    if (!this.#isAwaited || this.#arrivingBytes >= this.#roomBytes) return;
+    if (!this.#isAwaited || this.#arrivingBytes >= limits.frameBytesMax) return;
     this.#isAwaited = false;
     const { peer } = this;
     if (peer !== null && !peer.#isEnded) peer.listener.drained();

@@ -94,6 +94,7 @@ export {
   type TransientCode,
   type TransientFailure,
   transientFailure,
+  unlessRefused,
 } from './system-failure.js';
 export { holdProcess, nodeTimers } from './timers-node.js';
 export {

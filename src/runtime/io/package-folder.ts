@@ -43,10 +43,6 @@ let version: string | null = null;
 
 /** Read once: every store that is opened asks for it. */
 export function packageVersion(): string {
-  version ??= readVersion();
+  version ??= must(manifestOf(packageFolder).version, 'package.json has a version');
   return version;
-}
-
-function readVersion(): string {
-  return must(manifestOf(packageFolder).version ?? null, 'package.json has a version');
 }

@@ -2,9 +2,11 @@
  * Quotas, as free space: statfs counts those of projects, but no limit of a btrfs subvolume, a user
  * or a group. Above such a limit the system refuses every write that takes space.
  */
+
 import * as fs from 'node:fs';
 import { codeOf } from '../base/index.js';
 import type { Space } from './file-system.js';
+import { unlessRefused } from './system-failure.js';
 
 /** Calls of an open file that only the addon reaches. */
 export interface QuotaCalls {
@@ -16,7 +18,8 @@ export interface QuotaCalls {
 
 /** The space of a file system, as far as the quotas at `path` allow it. */
 export function withinQuotas(space: Space, path: string, calls: QuotaCalls): Space {
-  const descriptor = opened(path);
+  // Refused if it cannot be read, or while all descriptors are in use.
+  const descriptor = unlessRefused(() => fs.openSync(path, fs.constants.O_RDONLY));
   if (descriptor === null) return space;
   try {
     const subvolume = space.copiesOnWrite ? calls.subvolume(descriptor) : undefined;
@@ -31,16 +34,6 @@ export function withinQuotas(space: Space, path: string, calls: QuotaCalls): Spa
     return { ...space, freeBytes, totalBytes };
   } finally {
     fs.closeSync(descriptor);
-  }
-}
-
-/** Null when it cannot be read, or when all descriptors are in use for a moment. */
-function opened(path: string): number | null {
-  try {
-    return fs.openSync(path, fs.constants.O_RDONLY);
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return null;
   }
 }
 

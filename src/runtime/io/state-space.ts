@@ -2,8 +2,10 @@
  * Disk space that is kept free for the state. LevelDB needs space in order to free space: a
  * compaction writes new tables before it deletes the old ones.
  */
-import { codeOf, MiB } from '../base/index.js';
+
+import { MiB } from '../base/index.js';
 import type { FileSystem, Space } from './file-system.js';
+import { unlessRefused } from './system-failure.js';
 
 /** One table with all that it overlaps one level below: about a dozen of 16 MiB. */
 const compactionBytes = 256 * MiB;
@@ -25,10 +27,5 @@ export function stateSpaceOf({ totalBytes }: Pick<Space, 'totalBytes'>): number 
 
 /** Null where the system does not report space: then a full disk shows when it refuses a write. */
 export function spaceOf(fileSystem: FileSystem, folder: string): Space | null {
-  try {
-    return fileSystem.space(folder);
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return null;
-  }
+  return unlessRefused(() => fileSystem.space(folder));
 }

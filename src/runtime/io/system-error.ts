@@ -4,28 +4,9 @@
  */
 
 /** The error codes that the file-system port is known to throw. */
-export type SystemErrorCode =
-  | 'EAGAIN'
-  | 'EBADF'
-  | 'EBUSY'
-  | 'EDQUOT'
-  | 'EEXIST'
-  | 'EFBIG'
-  | 'EINTR'
-  | 'EINVAL'
-  | 'EIO'
-  | 'EISDIR'
-  | 'EMFILE'
-  | 'ENFILE'
-  | 'ENOENT'
-  | 'ENOMEM'
-  | 'ENOSPC'
-  | 'ENOTDIR'
-  | 'ENOTEMPTY'
-  | 'EROFS'
-  | 'ESTALE';
+export type SystemErrorCode = keyof typeof explanations;
 
-const explanations: Readonly<Record<SystemErrorCode, string>> = {
+const explanations = {
   EAGAIN: 'resource temporarily unavailable',
   EBADF: 'bad file descriptor',
   EBUSY: 'resource busy or locked',

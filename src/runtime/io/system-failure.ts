@@ -50,3 +50,14 @@ export function transientFailure(what: string, error: unknown): TransientFailure
   const failure = systemFailure(what, error);
   return isTransient(failure) ? failure : null;
 }
+
+/** Null if the call fails with one of these codes; without any, if its error has a code at all. */
+export function unlessRefused<T>(call: () => T, ...codes: readonly string[]): T | null {
+  try {
+    return call();
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === undefined || (codes.length > 0 && !codes.includes(code))) throw error;
+    return null;
+  }
+}

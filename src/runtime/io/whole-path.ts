@@ -1,23 +1,21 @@
 /** Paths that do not depend on the working directory. */
+
 import { realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { codeOf } from '../base/index.js';
 import type { BackgroundFiles } from './background-files.js';
+import { unlessRefused } from './system-failure.js';
 
 /** The path of a folder that may not exist yet, without links. */
 export function wholePath(folder: string): string {
   const path = resolve(folder);
-  return real(path) ?? join(wholePath(dirname(path)), basename(path));
+  const real = unlessRefused(() => realpathSync(path), 'ENOENT');
+  return real ?? join(wholePath(dirname(path)), basename(path));
 }
 
 /** Null if it was removed; absolute paths need none. */
 export function workingFolder(): string | null {
-  try {
-    return process.cwd();
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return null;
-  }
+  return unlessRefused(() => process.cwd());
 }
 
 /** Why Node.js can start no thread; null if it can. `process.cwd` would answer from its cache. */
@@ -39,13 +37,4 @@ export function readingFrom(folder: string | null, files: BackgroundFiles): Back
   if (folder === null) return files;
   const whole = (path: string): string => (isAbsolute(path) ? path : `${folder}/${path}`);
   return { ...files, read: (path, bytesMax) => files.read(whole(path), bytesMax) };
-}
-
-function real(path: string): string | null {
-  try {
-    return realpathSync(path);
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return null;
-    throw error;
-  }
 }

@@ -205,6 +205,6 @@ function rebuilding(why: string): DeviceState {
   return { kind: 'rebuilding', isFull: false, why };
 }
 
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
+export function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return bufferOf(a).equals(b);
 }

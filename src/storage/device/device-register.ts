@@ -5,7 +5,7 @@
  * - A number stands for one device forever; a device that replaces another has a new one.
  * - The last table written records for every device whether it holds all of its fragments.
  */
-import { bufferOf, must, SerialQueue, ThemisError } from '../../runtime/base/index.js';
+import { must, SerialQueue, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import { Device, type DeviceListener } from './device.js';
@@ -14,6 +14,7 @@ import { type DeviceIdentity, idBytes } from './device-identity.js';
 import type { DeviceLocks } from './device-locks.js';
 import {
   type FolderAtPath,
+  isSame,
   type RecognizedDevice,
   recognizeDevices,
 } from './device-recognition.js';
@@ -279,7 +280,7 @@ export class DeviceRegister {
     });
     // Drop the row of a replaced device that returned, or whose folder another device now uses.
     const kept = this.#replaced.filter((old) =>
-      rows.every(({ path: at, deviceId }) => at !== old.path && !isSameId(deviceId, old.deviceId)),
+      rows.every(({ path: at, deviceId }) => at !== old.path && !isSame(deviceId, old.deviceId)),
     );
     this.#table = { ...this.#table, rows: [...rows, ...kept] };
     try {
@@ -319,8 +320,4 @@ function refuseUnlessEmpty(path: string, { found }: ProbeResult): void {
   }
   const message = `${path} cannot become a device: ${whyNotOwn(found)}. Give an empty folder.`;
   throw new ThemisError('THEMIS_FOLDER_INVALID', message);
-}
-
-function isSameId(a: Uint8Array, b: Uint8Array): boolean {
-  return bufferOf(a).equals(b);
 }

@@ -7,7 +7,7 @@
  */
 import { codeOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { FileHandle, FileSystem } from '../../runtime/io/index.js';
+import { type FileHandle, type FileSystem, unlessRefused } from '../../runtime/io/index.js';
 
 /**
  *   read    through the page cache
@@ -94,9 +94,5 @@ export class OpenVolumes {
  * released anyway. A failing disk reports an error at its next read or write.
  */
 function closeQuietly({ handle }: OpenVolume): void {
-  try {
-    handle.close();
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-  }
+  unlessRefused(() => handle.close());
 }

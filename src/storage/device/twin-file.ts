@@ -9,6 +9,7 @@ import {
   type FileHandle,
   type FileSystem,
   readDamaged,
+  withFile,
   writeWhole,
 } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel } from '../../runtime/kernel/index.js';
@@ -56,14 +57,11 @@ export function readTwin<T>(
 export function writeTwin(fileSystem: FileSystem, path: string, copy: Uint8Array): void {
   const partial = `${path}.partial`;
   if (fileSystem.stat(partial) !== null) fileSystem.unlink(partial);
-  const handle = fileSystem.open(partial, { access: 'read-write', create: true });
-  try {
+  withFile(fileSystem, partial, { access: 'read-write', create: true }, (handle) => {
     writeWhole(handle, copy, copy.length, 0);
     writeWhole(handle, copy, copy.length, copy.length);
     handle.sync();
-  } finally {
-    handle.close();
-  }
+  });
   fileSystem.rename(partial, path);
   fileSystem.syncDirectory(path.slice(0, path.lastIndexOf('/')) || '/');
 }

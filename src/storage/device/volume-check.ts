@@ -2,7 +2,7 @@
 
 import { alignUp } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, readDamaged } from '../../runtime/io/index.js';
+import { type FileSystem, readDamaged, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { fragmentFootprint } from './fragment.js';
 import { listedFragment, listLength } from './fragment-list.js';
@@ -43,8 +43,7 @@ export function checkVolumes(
   let bytes = 0;
   for (const number of numbers) {
     const path = volumePath(devicePath, number);
-    const handle = fileSystem.open(path, { access: 'read' });
-    try {
+    withFile(fileSystem, path, { access: 'read' }, (handle) => {
       const { rows } = scanVolume({ handle, kernel, clusterId, number, scratch: scans });
       for (let row = 0; row < listLength(rows); row++) {
         const { offset, bytes: length } = listedFragment(rows, row);
@@ -56,9 +55,7 @@ export function checkVolumes(
         fragments += 1;
         bytes += length;
       }
-    } finally {
-      handle.close();
-    }
+    });
   }
   return { volumes: numbers.length, fragments, bytes, damages };
 }

@@ -13,6 +13,8 @@ import {
   type FileSystem,
   readDamaged,
   SystemError,
+  withFile,
+  writeSmallFile,
   writeWhole,
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -98,14 +100,11 @@ export class VolumeFiles {
     const { clusterId, deviceId } = this.#setting;
     const header = { clusterId, deviceId, number, volumeBytes };
     const block = encodeVolumeHeader(this.#kernel, header);
-    const handle = this.#fileSystem.open(path, { access: 'read-write', create: true });
-    try {
+    withFile(this.#fileSystem, path, { access: 'read-write', create: true }, (handle) => {
       handle.truncate(volumeBytes);
       writeWhole(handle, block, block.length, 0);
       handle.sync();
-    } finally {
-      handle.close();
-    }
+    });
     const named = this.#path(volumeName(number));
     // Never overwrites a volume, for instance when two paths lead to one folder.
     if (this.#fileSystem.stat(named) !== null) throw new SystemError('EEXIST', 'rename', named);
@@ -118,19 +117,21 @@ export class VolumeFiles {
    * for a volume of another cluster, THEMIS_FORMAT_NEWER, and the system's errors.
    */
   load(number: number): LoadedVolume {
-    const handle = this.#fileSystem.open(this.#path(volumeName(number)), { access: 'read' });
-    try {
-      this.#checkHeader(number, handle);
-      const fileBytes = handle.size();
-      const index = this.#readIndex(number);
-      if (index !== null && this.#isTrusted(index, handle, fileBytes)) {
-        const { end, isSealed, rows } = index;
-        return { number, fileBytes, end, isSealed, source: 'index', rows };
-      }
-      return { number, fileBytes, isSealed: true, source: 'scan', ...this.#scan(number) };
-    } finally {
-      handle.close();
-    }
+    return withFile(
+      this.#fileSystem,
+      this.#path(volumeName(number)),
+      { access: 'read' },
+      (handle) => {
+        this.#checkHeader(number, handle);
+        const fileBytes = handle.size();
+        const index = this.#readIndex(number);
+        if (index !== null && this.#isTrusted(index, handle, fileBytes)) {
+          const { end, isSealed, rows } = index;
+          return { number, fileBytes, end, isSealed, source: 'index', rows };
+        }
+        return { number, fileBytes, isSealed: true, source: 'scan', ...this.#scan(number) };
+      },
+    );
   }
 
   writeIndex(index: Pick<VolumeIndex, 'volume' | 'end' | 'isSealed' | 'rows'>): void {
@@ -139,13 +140,7 @@ export class VolumeFiles {
     const path = this.#path(indexName(index.volume));
     const partial = `${path}.partial`;
     if (this.#fileSystem.stat(partial) !== null) this.#fileSystem.unlink(partial);
-    const handle = this.#fileSystem.open(partial, { access: 'read-write', create: true });
-    try {
-      writeWhole(handle, bytes, bytes.length, 0);
-      handle.sync();
-    } finally {
-      handle.close();
-    }
+    writeSmallFile(this.#fileSystem, partial, bytes);
     this.#fileSystem.rename(partial, path);
     this.#fileSystem.syncDirectory(this.#folder);
   }
@@ -167,12 +162,14 @@ export class VolumeFiles {
 
   /** Frees the space after `end`; a crash may undo that. */
   cut(number: number, end: number): void {
-    const handle = this.#fileSystem.open(this.#path(volumeName(number)), { access: 'read-write' });
-    try {
-      handle.truncate(end);
-    } finally {
-      handle.close();
-    }
+    withFile(
+      this.#fileSystem,
+      this.#path(volumeName(number)),
+      { access: 'read-write' },
+      (handle) => {
+        handle.truncate(end);
+      },
+    );
   }
 
   #removeIndex(number: number): void {
@@ -219,8 +216,7 @@ export class VolumeFiles {
     const path = this.#path(indexName(number));
     const found = this.#fileSystem.stat(path);
     if (found?.kind !== 'file') return null;
-    const handle = this.#fileSystem.open(path, { access: 'read' });
-    try {
+    return withFile(this.#fileSystem, path, { access: 'read' }, (handle) => {
       const bytes = new Uint8Array(found.bytes);
       if (!readDamaged(handle, bytes, bytes.length, 0)) return null;
       const index = decodeVolumeIndex(this.#kernel, bytes);
@@ -230,9 +226,7 @@ export class VolumeFiles {
         bufferOf(index.deviceId).equals(this.#setting.deviceId) &&
         bufferOf(index.clusterId).equals(this.#setting.clusterId);
       return own ? index : null;
-    } finally {
-      handle.close();
-    }
+    });
   }
 
   /** False if the file is shorter than the index says, or a fragment follows the indexed end. */

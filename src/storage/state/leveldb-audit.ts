@@ -110,12 +110,9 @@ function cutLogs(fs: FileSystem, directory: string, { file, offset }: AuditDamag
   for (const name of names.sort((a, b) => numberOf(b) - numberOf(a))) {
     if (numberOf(name) > numberOf(file)) fs.unlink(`${directory}/${name}`);
   }
-  const log = fs.open(`${directory}/${file}`, { access: 'read-write' });
-  try {
+  withFile(fs, `${directory}/${file}`, { access: 'read-write' }, (log) => {
     log.truncate(offset);
-  } finally {
-    log.close();
-  }
+  });
   return true;
 }
 
@@ -248,12 +245,9 @@ class Audit {
     const bytes = new Uint8Array(64);
     let length = 0;
     try {
-      const file = this.#fs.open(`${this.#directory}/CURRENT`, { access: 'read' });
-      try {
+      withFile(this.#fs, `${this.#directory}/CURRENT`, { access: 'read' }, (file) => {
         length = readWhole(file, bytes, bytes.length, 0);
-      } finally {
-        file.close();
-      }
+      });
     } catch (error) {
       const why = lostWhy(error);
       return { kind: 'damaged', file: 'CURRENT', offset: 0, why };

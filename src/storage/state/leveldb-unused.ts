@@ -69,12 +69,9 @@ export function readVersion(
 }
 
 function manifestName(fileSystem: FileSystem, path: string): string | undefined {
-  const current = fileSystem.open(`${path}/CURRENT`, { access: 'read' });
-  try {
+  return withFile(fileSystem, `${path}/CURRENT`, { access: 'read' }, (current) => {
     const bytes = Buffer.alloc(currentBytesMax);
     const length = readWhole(current, bytes, bytes.length, 0);
     return /^(MANIFEST-\d+)\n$/.exec(bytes.toString('latin1', 0, length))?.[1];
-  } finally {
-    current.close();
-  }
+  });
 }

@@ -3,13 +3,15 @@
  * a released ballast, so this file stays while the log runs, even on a full disk. A log without
  * room for a segment gets a part of it.
  */
-import { codeOf, isThemisError, KiB } from '../../runtime/base/index.js';
+import { isThemisError, KiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type FileSystem,
   spaceOf,
   stateSpaceOf,
   systemFailure,
+  unlessRefused,
+  withFile,
   writeWhole,
 } from '../../runtime/io/index.js';
 import { incompressible } from './preparation.js';
@@ -73,13 +75,9 @@ export function spendReserve(
   bytes: number,
   keptBytes = growthBytesMin,
 ): boolean {
-  try {
-    return new Reserve(fileSystem, logDirectory(directory)).spend(bytes, keptBytes);
-  } catch (error) {
-    // The caller reports its own lack of space.
-    if (codeOf(error) === undefined) throw error;
-    return false;
-  }
+  const reserve = new Reserve(fileSystem, logDirectory(directory));
+  // After a refusal the caller reports its own lack of space.
+  return unlessRefused(() => reserve.spend(bytes, keptBytes)) === true;
 }
 
 export class Reserve {
@@ -102,12 +100,8 @@ export class Reserve {
    * counts written bytes as taken, and they are never read.
    */
   fill(wantedBytes: number): void {
-    try {
-      if (wantedBytes > 0) this.#grow(wantedBytes);
-    } catch (error) {
-      // Ignore the I/O error: real writes will surface a disk fault, and a later call retries.
-      if (codeOf(error) === undefined) throw error;
-    }
+    // Ignore an I/O error: real writes will surface a disk fault, and a later call retries.
+    if (wantedBytes > 0) unlessRefused(() => this.#grow(wantedBytes));
   }
 
   #grow(wantedBytes: number): void {
@@ -154,12 +148,9 @@ export class Reserve {
       this.release();
       return;
     }
-    const handle = this.#fileSystem.open(this.#path, { access: 'read-write' });
-    try {
+    withFile(this.#fileSystem, this.#path, { access: 'read-write' }, (handle) => {
       handle.truncate(bytes);
-    } finally {
-      handle.close();
-    }
+    });
   }
 }
 

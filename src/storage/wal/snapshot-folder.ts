@@ -10,7 +10,7 @@
  */
 import { codeOf, messageOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { FileSystem } from '../../runtime/io/index.js';
+import { type FileSystem, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Identity } from './identity.js';
 import { type SnapshotManifest, snapshotIndex, snapshotName } from './snapshot-file.js';
@@ -59,12 +59,9 @@ export function adoptSnapshot(
 ): void {
   const path = snapshotPath(dir, index);
   const partial = path + partialSuffix;
-  const file = fs.open(partial, { access: 'read-write' });
-  try {
+  withFile(fs, partial, { access: 'read-write' }, (file) => {
     file.sync();
-  } finally {
-    file.close();
-  }
+  });
   openSnapshot(fs, partial, kernel, identity);
   fs.rename(partial, path);
   fs.syncDirectory(folderOf(dir));

@@ -9,6 +9,7 @@ import {
   type FileSystem,
   readDamaged,
   readWhole,
+  withFile,
   writeWhole,
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -200,14 +201,11 @@ function readHeader(
   kernel: Kernel,
 ): { readonly header: SnapshotHeader; readonly crc: number; readonly repaired: boolean } {
   const blocks = [new Uint8Array(snapshotBlockBytes), new Uint8Array(snapshotBlockBytes)] as const;
-  const file = fs.open(path, { access: 'read' });
-  try {
+  withFile(fs, path, { access: 'read' }, (file) => {
     for (const [copy, block] of blocks.entries()) {
       if (!readDamaged(file, block, block.length, copy * snapshotBlockBytes)) block.fill(0);
     }
-  } finally {
-    file.close();
-  }
+  });
   const first = refuseNewer(path, decodeHeader(kernel, blocks[0]));
   const second = refuseNewer(path, decodeHeader(kernel, blocks[1]));
   if (first === null && second === null) throw snapshotCorrupt(path, 'both headers');
@@ -222,13 +220,10 @@ function readHeader(
 }
 
 function repairHeader(fs: FileSystem, path: string, block: Uint8Array, copy: number): void {
-  const file = fs.open(path, { access: 'read-write' });
-  try {
+  withFile(fs, path, { access: 'read-write' }, (file) => {
     writeWhole(file, block, block.length, copy * snapshotBlockBytes);
     file.sync();
-  } finally {
-    file.close();
-  }
+  });
 }
 
 /** Reads the footer, which must belong to the header with this CRC. */
@@ -238,8 +233,7 @@ function readFooter(
   kernel: Kernel,
   headerCrc: number,
 ): SnapshotFooter {
-  const file = fs.open(path, { access: 'read' });
-  try {
+  return withFile(fs, path, { access: 'read' }, (file) => {
     const fileBytes = file.size();
     if (fileBytes < chunksStart + snapshotBlockBytes)
       throw snapshotCorrupt(path, 'it is too short');
@@ -253,9 +247,7 @@ function readFooter(
       throw snapshotCorrupt(path, 'header and footer are of different snapshots');
     }
     return footer;
-  } finally {
-    file.close();
-  }
+  });
 }
 
 /** A range that fails to read twice counts as damaged. */

@@ -51,6 +51,7 @@ import {
   type FileHandle,
   type FileSystem,
   readDamaged,
+  withFile,
   writeWhole,
 } from '../../runtime/io/index.js';
 import { type Kernel, sealBlock } from '../../runtime/kernel/index.js';
@@ -240,8 +241,7 @@ function decodeCopy(kernel: Kernel, block: Uint8Array): SuperblockCopy {
  * byte for byte share its object.
  */
 function readCopies(fs: FileSystem, path: string, kernel: Kernel): SuperblockCopy[] {
-  const file = fs.open(path, { access: 'read' });
-  try {
+  return withFile(fs, path, { access: 'read' }, (file) => {
     const copies: SuperblockCopy[] = [];
     const block = new Uint8Array(limits.blockBytes);
     const first = new Uint8Array(limits.blockBytes);
@@ -255,9 +255,7 @@ function readCopies(fs: FileSystem, path: string, kernel: Kernel): SuperblockCop
       if (copy === 0) first.set(block);
     }
     return copies;
-  } finally {
-    file.close();
-  }
+  });
 }
 
 function choose(path: string, copies: readonly SuperblockCopy[]): Superblock {
@@ -326,21 +324,17 @@ function repair(
   const targets = [...invalid, ...stale];
   if (targets.length === 0) return 0;
   const block = encodeSuperblock(kernel, chosen);
-  const file = fs.open(path, { access: 'read-write' });
-  try {
+  withFile(fs, path, { access: 'read-write' }, (file) => {
     for (const copy of targets) {
       putCopy(file, block, copy);
       file.sync();
     }
-  } finally {
-    file.close();
-  }
+  });
   return targets.length;
 }
 
 function writeCopies(fs: FileSystem, path: string, block: Uint8Array, create: boolean): void {
-  const file = fs.open(path, { access: 'read-write', create });
-  try {
+  withFile(fs, path, { access: 'read-write', create }, (file) => {
     putCopy(file, block, 0);
     putCopy(file, block, 1);
     // A new file has no older copies that must outlive a crash.
@@ -348,9 +342,7 @@ function writeCopies(fs: FileSystem, path: string, block: Uint8Array, create: bo
     putCopy(file, block, 2);
     putCopy(file, block, 3);
     file.sync();
-  } finally {
-    file.close();
-  }
+  });
 }
 
 function putCopy(file: FileHandle, block: Uint8Array, copy: number): void {

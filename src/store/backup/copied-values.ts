@@ -11,7 +11,7 @@
  * writes were not made by a backup.
  */
 import { messageOf, ThemisError } from '../../runtime/base/index.js';
-import { type FileSystem, readWhole, writeWhole } from '../../runtime/io/index.js';
+import { type FileSystem, readWhole, withFile, writeWhole } from '../../runtime/io/index.js';
 import { type BlobReference, blobOffset } from '../../storage/state/index.js';
 
 const format = 1;
@@ -72,15 +72,12 @@ export class CopiedValues {
   /** Appends the added lines durably. */
   save(): void {
     if (this.#added.length === 0) return;
-    const file = this.#fileSystem.open(this.#path, { access: 'read-write' });
-    try {
+    withFile(this.#fileSystem, this.#path, { access: 'read-write' }, (file) => {
       const bytes = Buffer.from(this.#added.map((line) => `${line}\n`).join(''));
       writeWhole(file, bytes, bytes.length, file.size());
       file.sync();
       this.#added = [];
-    } finally {
-      file.close();
-    }
+    });
   }
 
   #read(): void {

@@ -1,6 +1,5 @@
 /** Validates the options of a database and makes their paths absolute. */
 import { resolve } from 'node:path';
-import { codeOf } from '../../runtime/base/index.js';
 import {
   isUrl,
   optionTable,
@@ -8,7 +7,7 @@ import {
   type ValidatedOptions,
   validateOptions,
 } from '../../runtime/config/index.js';
-import { wholePath } from '../../runtime/io/index.js';
+import { unlessRefused, wholePath } from '../../runtime/io/index.js';
 
 /** Drops unknown options. Throws THEMIS_CONFIG_INVALID. */
 export function databaseOptions(location: string, options: ThemisOptions): ValidatedOptions {
@@ -45,13 +44,8 @@ export function absolute(location: string): string {
  */
 export function pinnedIn(folder: string, path = folder): string {
   if (!`${path}/`.startsWith(`${folder}/`)) return path;
-  try {
-    return wholePath(folder) + path.slice(folder.length);
-  } catch (error) {
-    // Opening reports a folder that cannot be reached.
-    if (codeOf(error) === undefined) throw error;
-    return path;
-  }
+  // Opening reports a folder that cannot be reached.
+  return unlessRefused(() => wholePath(folder) + path.slice(folder.length)) ?? path;
 }
 
 /**
