@@ -3,46 +3,21 @@
 import { nodeFileSystem } from '../../runtime/io/index.js';
 import { loadCodingKernel, loadKernel } from '../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../runtime/pool/index.js';
-import type { FragmentRead } from '../device/index.js';
-import { type EncodeArgument, encodeStripes } from './encode-stripes.js';
-import {
-  type CheckArgument,
-  checkArrived,
-  type JoinArgument,
-  type JoinResult,
-  joinStripe,
-} from './join-stripe.js';
-import { type PieceResult, type ReadArgument, readPieces } from './read-pieces.js';
-import {
-  type ReadBackArgument,
-  type RebuildArgument,
-  readBack,
-  rebuildStripes,
-  type StripeRebuild,
-  type VerifyArgument,
-  verifyFragments,
-} from './rebuild-stripes.js';
-import {
-  readScrubNote,
-  type ScrubNote,
-  type ScrubNoteLocation,
-  writeScrubNote,
-} from './scrub-note.js';
-import { type StripeCheck, type StripeToCheck, scrubStripe } from './scrub-stripe.js';
+import { encodeStripes } from './encode-stripes.js';
+import { checkArrived, joinStripe } from './join-stripe.js';
+import { readPieces } from './read-pieces.js';
+import { readBack, rebuildStripes, verifyFragments } from './rebuild-stripes.js';
+import { readScrubNote, writeScrubNote } from './scrub-note.js';
+import { scrubStripe } from './scrub-stripe.js';
 import { TaskContext } from './task-context.js';
 
-export interface BlobTasks {
-  'encode-stripes': { argument: EncodeArgument; result: Uint32Array };
-  'scrub-stripe': { argument: StripeToCheck; result: StripeCheck };
-  'read-back': { argument: ReadBackArgument; result: FragmentRead[] };
-  'verify-fragments': { argument: VerifyArgument; result: FragmentRead[] };
-  'rebuild-stripes': { argument: RebuildArgument; result: StripeRebuild[] };
-  'read-scrub-note': { argument: ScrubNoteLocation; result: ScrubNote | null };
-  'write-scrub-note': { argument: { place: ScrubNoteLocation; note: ScrubNote }; result: null };
-  'read-pieces': { argument: ReadArgument; result: PieceResult[] };
-  'join-stripe': { argument: JoinArgument; result: JoinResult };
-  'check-arrived': { argument: CheckArgument; result: string | null };
-}
+/** Argument and result of every task. */
+export type BlobTasks = {
+  [T in keyof typeof tasks]: {
+    argument: Parameters<(typeof tasks)[T]>[0];
+    result: ReturnType<(typeof tasks)[T]>;
+  };
+};
 
 /** Runs tasks in compute threads, or inline. */
 export interface BlobCompute {
@@ -72,14 +47,7 @@ export interface BlobMessage {
   readonly argument: { readonly names: KernelNames; readonly argument: BlobTask['argument'] };
 }
 
-type BlobTaskTable = {
-  readonly [T in keyof BlobTasks]: (
-    argument: BlobTasks[T]['argument'],
-    context: TaskContext,
-  ) => BlobTasks[T]['result'];
-};
-
-const tasks: BlobTaskTable = {
+const tasks = {
   'encode-stripes': encodeStripes,
   'scrub-stripe': scrubStripe,
   'read-back': readBack,
@@ -90,7 +58,7 @@ const tasks: BlobTaskTable = {
   'read-pieces': readPieces,
   'join-stripe': joinStripe,
   'check-arrived': checkArrived,
-};
+} satisfies Record<string, (argument: never, context: TaskContext) => unknown>;
 
 /** Never rejects. */
 export function runBlobTaskOn(

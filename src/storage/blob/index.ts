@@ -60,7 +60,6 @@ export {
   codeOfRedundancy,
   type DurableCode,
   durableCode,
-  type Redundancy,
   RedundancyRules,
 } from './redundancy.js';
 export { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';

@@ -3,12 +3,7 @@
  * `data` of which restore the value: NONE is 1 + 0, MIRROR of n copies 1 + (n - 1), PARITY k + m.
  */
 import { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-
-export type Redundancy =
-  | { readonly mode: 'NONE' }
-  | { readonly mode: 'MIRROR'; readonly copies: number }
-  | { readonly mode: 'PARITY'; readonly data: number; readonly parity: number };
+import { limits, type RedundancyOption } from '../../runtime/config/index.js';
 
 /** Fragments of a stripe. */
 export interface Code {
@@ -29,33 +24,24 @@ export interface DurableCode extends Code {
 /** Keys that begin with `prefix` have a redundancy of their own. */
 export interface RedundancyRule {
   readonly prefix: Uint8Array;
-  readonly redundancy: Redundancy;
+  readonly redundancy: RedundancyOption;
 }
 
-/** Throws THEMIS_CONFIG_INVALID. */
-export function codeOfRedundancy(redundancy: Redundancy): Code {
+/** The options have checked its numbers. */
+export function codeOfRedundancy(redundancy: RedundancyOption): Code {
   switch (redundancy.mode) {
     case 'NONE':
       return { data: 1, parity: 0 };
-    case 'MIRROR': {
-      const { copies } = redundancy;
-      if (!isCount(copies, 2)) throw invalid(`copies is ${String(copies)}, not from 2`);
-      return checkWidth({ data: 1, parity: copies - 1 });
-    }
-    case 'PARITY': {
-      const { data, parity } = redundancy;
-      if (!isCount(data, 1)) throw invalid(`data is ${String(data)}, not from 1`);
-      if (!isCount(parity, 1)) throw invalid(`parity is ${String(parity)}, not from 1`);
-      return checkWidth({ data, parity });
-    }
+    case 'MIRROR':
+      return { data: 1, parity: redundancy.copies - 1 };
+    case 'PARITY':
+      return { data: redundancy.data, parity: redundancy.parity };
   }
 }
 
-/** The default `spare` is half of the parity, rounded up. */
-export function durableCode(code: Code, spare?: number): DurableCode {
-  const value = spare ?? Math.ceil(code.parity / 2);
-  if (isCount(value, 0) && value <= code.parity) return { ...code, spare: value };
-  throw invalid(`spare is ${String(value)}, not from 0 to parity (${code.parity})`);
+/** `spare` is half of the parity, rounded up. */
+export function durableCode(code: Code): DurableCode {
+  return { ...code, spare: Math.ceil(code.parity / 2) };
 }
 
 /** Finds the code of a key: that of the longest prefix, otherwise the store's. */
@@ -64,17 +50,15 @@ export class RedundancyRules {
   /** Longest prefix first. */
   readonly #rules: readonly { readonly prefix: Uint8Array; readonly code: DurableCode }[];
 
-  /** Throws THEMIS_CONFIG_INVALID. `spare` is capped at the parity of each prefix. */
-  constructor(all: Redundancy, rules: readonly RedundancyRule[] = [], spare?: number) {
+  /** Throws THEMIS_CONFIG_INVALID. */
+  constructor(all: RedundancyOption, rules: readonly RedundancyRule[] = []) {
     if (rules.length > limits.redundancyRulesMax) {
       throw invalid(`${rules.length} prefixes, at most ${limits.redundancyRulesMax}`);
     }
-    this.#default = durableCode(codeOfRedundancy(all), spare);
+    this.#default = durableCode(codeOfRedundancy(all));
     this.#rules = rules
       .map(({ prefix, redundancy }) => {
-        const code = codeOfRedundancy(redundancy);
-        const most = spare === undefined ? undefined : Math.min(spare, code.parity);
-        return { prefix: prefix.slice(), code: durableCode(code, most) };
+        return { prefix: prefix.slice(), code: durableCode(codeOfRedundancy(redundancy)) };
       })
       .sort((a, b) => b.prefix.length - a.prefix.length);
     const names = new Set(this.#rules.map(({ prefix }) => Buffer.from(prefix).toString('hex')));
@@ -97,16 +81,6 @@ function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
   if (key.length < prefix.length) return false;
   for (let i = 0; i < prefix.length; i++) if (key[i] !== prefix[i]) return false;
   return true;
-}
-
-function isCount(value: number, from: number): boolean {
-  return Number.isSafeInteger(value) && value >= from;
-}
-
-function checkWidth(code: Code): Code {
-  const width = code.data + code.parity;
-  if (width <= limits.shardsMax) return code;
-  throw invalid(`${width} fragments, at most ${limits.shardsMax}`);
 }
 
 function invalid(why: string): ThemisError {

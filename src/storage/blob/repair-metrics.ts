@@ -1,11 +1,5 @@
 /** Metrics of repair and scrub. */
-import {
-  type Counter,
-  type Gauge,
-  type Histogram,
-  logLinearBounds,
-  type MetricsArena,
-} from '../../runtime/telemetry/index.js';
+import { type Gauge, logLinearBounds, type MetricsArena } from '../../runtime/telemetry/index.js';
 import { type ShardStatus, statusCodes } from './shard-health-report.js';
 
 /**
@@ -14,23 +8,7 @@ import { type ShardStatus, statusCodes } from './shard-health-report.js';
 export const spareLabels = ['lost', '0', '1', '2', '3', 'more'] as const;
 export type SpareLabel = (typeof spareLabels)[number];
 
-export interface RepairMetrics {
-  readonly scans: Counter;
-  readonly documentsScanned: Counter;
-  readonly attempts: Counter;
-  readonly successes: Counter;
-  readonly failures: Counter;
-  readonly durationSeconds: Histogram;
-  /** 0 healthy, 1 degraded, 2 failed, 3 rebuilding. */
-  readonly health: Gauge;
-  readonly degradedDocuments: Gauge;
-  readonly fragmentsVerified: Counter;
-  readonly fragmentsDamaged: Counter;
-  readonly fragmentsRebuilt: Counter;
-  readonly readBytes: Counter;
-  readonly scrubAgeSeconds: Gauge;
-  readonly documentsBySpare: Readonly<Record<SpareLabel, Gauge>>;
-}
+export type RepairMetrics = Readonly<ReturnType<typeof defineRepairMetrics>>;
 
 export function spareLabel(spare: number): SpareLabel {
   if (spare < 0) return 'lost';
@@ -52,7 +30,7 @@ export function showRedundancy(
 }
 
 /** `shardId` is the label `shard`. */
-export function defineRepairMetrics(arena: MetricsArena, shardId: string): RepairMetrics {
+export function defineRepairMetrics(arena: MetricsArena, shardId: string) {
   const counter = (name: string, help: string) => arena.counter(`themis_shard_${name}`, help);
   const shard = { shard: shardId };
   const bySpare = (spare: SpareLabel): Gauge =>

@@ -5,18 +5,17 @@
  */
 import type { RandomStream } from '../../runtime/io/index.js';
 import { Slab } from '../../runtime/kernel/index.js';
-import { SlabAllocator, type Withdraw } from './slab-allocator.js';
+import { SlabAllocator } from './slab-allocator.js';
 import type { PostedSlab } from './task-context.js';
 
-export class SharedSlab {
+export class SharedSlab extends SlabAllocator {
   readonly #random: RandomStream;
-  readonly #allocator: SlabAllocator;
   #slab: Slab | null = null;
   #posted: PostedSlab | null = null;
 
   constructor(random: RandomStream, byteLength: number) {
+    super(byteLength);
     this.#random = random;
-    this.#allocator = new SlabAllocator(byteLength);
   }
 
   get bytes(): Uint8Array {
@@ -30,25 +29,11 @@ export class SharedSlab {
     return this.#posted;
   }
 
-  /** Offset of a slot, or -1 while there is no room. */
-  take(bytes: number): number {
-    return this.#allocator.take(bytes);
-  }
-
-  /** Calls back with the offset of a slot, in the order of the requests. */
-  request(bytes: number, granted: (offset: number) => void): Withdraw {
-    return this.#allocator.request(bytes, granted);
-  }
-
   /** Offset of a slot, once there is room. */
   slot(bytes: number): Promise<number> {
     return new Promise((resolve) => {
       this.request(bytes, resolve);
     });
-  }
-
-  free(offset: number): void {
-    this.#allocator.free(offset);
   }
 
   close(): void {
@@ -58,7 +43,7 @@ export class SharedSlab {
   }
 
   #allocated(): Slab {
-    this.#slab ??= Slab.allocate(this.#allocator.byteLength);
+    this.#slab ??= Slab.allocate(this.byteLength);
     return this.#slab;
   }
 }

@@ -42,7 +42,8 @@ export function fixture(options: FixtureOptions = {}): Fixture {
   const given = options.devices ?? 6;
   const devices = typeof given === 'number' ? new TwinDevices(given) : given;
   const clock = new ManualClock();
-  const code = durableCode(options.code ?? { data: 4, parity: 2 }, options.spare);
+  const usual = durableCode(options.code ?? { data: 4, parity: 2 });
+  const code = { ...usual, spare: options.spare ?? usual.spare };
   const { fileSystem } = devices;
   const setting = new TaskContext({ fileSystem, kernel, coding: portableCoding });
   const store = new BlobStore({

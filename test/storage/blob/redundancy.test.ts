@@ -2,13 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import {
-  codeOfRedundancy,
-  durableCode,
-  type Redundancy,
-  RedundancyRules,
-} from '../../../src/storage/blob/index.js';
+import { limits, type RedundancyOption, redundancyOf } from '../../../src/runtime/config/index.js';
+import { codeOfRedundancy, durableCode, RedundancyRules } from '../../../src/storage/blob/index.js';
 
 function isRefused(act: () => unknown): boolean {
   try {
@@ -22,7 +17,7 @@ function isRefused(act: () => unknown): boolean {
 const bytes = (text: string) => new TextEncoder().encode(text);
 
 test('every mode is a code', () => {
-  const table: [Redundancy, number, number][] = [
+  const table: [RedundancyOption, number, number][] = [
     [{ mode: 'NONE' }, 1, 0],
     [{ mode: 'MIRROR', copies: 2 }, 1, 1],
     [{ mode: 'MIRROR', copies: 3 }, 1, 2],
@@ -34,8 +29,8 @@ test('every mode is a code', () => {
   }
 });
 
-test('what cannot be coded is refused', () => {
-  const table: Redundancy[] = [
+test('the options refuse what cannot be coded', () => {
+  const table: RedundancyOption[] = [
     { mode: 'MIRROR', copies: 1 },
     { mode: 'MIRROR', copies: limits.shardsMax + 1 },
     { mode: 'MIRROR', copies: 2.5 },
@@ -45,20 +40,13 @@ test('what cannot be coded is refused', () => {
     { mode: 'PARITY', data: Number.NaN, parity: 1 },
   ];
   for (const redundancy of table) {
-    assert.ok(
-      isRefused(() => codeOfRedundancy(redundancy)),
-      JSON.stringify(redundancy),
-    );
+    assert.is(redundancyOf(redundancy), null, JSON.stringify(redundancy));
   }
 });
 
-test('half of the parity, rounded up, must be durable; another number up to all of it', () => {
+test('half of the parity, rounded up, must be durable', () => {
   const spares = [0, 1, 2, 3, 4].map((parity) => durableCode({ data: 4, parity }).spare);
   assert.equal(spares, [0, 1, 1, 2, 2]);
-  assert.is(durableCode({ data: 4, parity: 2 }, 0).spare, 0);
-  assert.is(durableCode({ data: 4, parity: 2 }, 2).spare, 2);
-  assert.ok(isRefused(() => durableCode({ data: 4, parity: 2 }, 3)));
-  assert.ok(isRefused(() => durableCode({ data: 4, parity: 2 }, -1)));
 });
 
 test('the longest prefix decides, and the store where none fits', () => {
@@ -90,7 +78,7 @@ test('a rule keeps its bytes, prefixes are unique and bounded', () => {
   ]);
   prefix[0] = 0;
   assert.is(rules.codeOf(bytes('p')).parity, 1);
-  const none: Redundancy = { mode: 'NONE' };
+  const none: RedundancyOption = { mode: 'NONE' };
   const twice = { prefix: bytes('x'), redundancy: none };
   assert.ok(isRefused(() => new RedundancyRules(none, [twice, twice])));
   const many = Array.from({ length: limits.redundancyRulesMax + 1 }, (_, i) => ({
@@ -98,16 +86,6 @@ test('a rule keeps its bytes, prefixes are unique and bounded', () => {
     redundancy: none,
   }));
   assert.ok(isRefused(() => new RedundancyRules(none, many)));
-});
-
-test('a spare for all is cut to the parity of the rules', () => {
-  const rules = new RedundancyRules(
-    { mode: 'PARITY', data: 4, parity: 2 },
-    [{ prefix: bytes('n'), redundancy: { mode: 'NONE' } }],
-    2,
-  );
-  assert.is(rules.codeOf(bytes('x')).spare, 2);
-  assert.is(rules.codeOf(bytes('n')).spare, 0);
 });
 
 test.run();

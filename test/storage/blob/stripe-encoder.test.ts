@@ -25,7 +25,8 @@ function encoder(threads: number) {
         const digests = argument.stripes.flatMap(({ stripe, data, parity }) =>
           Array.from({ length: data + parity }, (_, number) => stripe * 10 + number),
         );
-        tasks.push({ argument, answer: () => resolve(Uint32Array.from(digests)), fail: reject });
+        const result = Uint32Array.from(digests) as BlobTasks[T]['result'];
+        tasks.push({ argument, answer: () => resolve(result), fail: reject });
       });
     },
   };
