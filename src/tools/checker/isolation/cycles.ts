@@ -2,7 +2,7 @@
  * Finds dependency cycles, and reports the worst in each knot (strongly connected component). One
  * pass finds the knots and only they are searched, so a history without cycles is cheap.
  */
-import { must } from '../../../runtime/base/index.js';
+import { groupBy, must } from '../../../runtime/base/index.js';
 import type { Anomaly, CycleName } from './anomaly.js';
 import { edgeKinds } from './dependencies.js';
 import { type Edge, Graph } from './graph.js';
@@ -68,31 +68,17 @@ interface Knot {
 
 function knotsOf(graph: Graph, kinds: number): Knot[] {
   const component = graph.components(kinds);
-  const members = new Map<number, number[]>();
   const inner = graph.edges.filter(
     ({ from, to, kind }) => (kind & kinds) !== 0 && component[from] === component[to],
   );
-  const place = new Map<number, number>();
-  const placeOf = (node: number): number => {
-    const known = place.get(node);
-    if (known !== undefined) return known;
-    const own = members.get(component[node] ?? -1) ?? [];
-    members.set(component[node] ?? -1, own);
-    place.set(node, own.push(node) - 1);
-    return own.length - 1;
-  };
-  for (const { from, to } of inner) {
-    placeOf(from);
-    placeOf(to);
-  }
-  const knots = new Map(
-    [...members].map(([id, nodes]) => [id, { graph: new Graph(nodes.length), nodes }]),
-  );
-  for (const { from, to, kind, label } of inner) {
-    const knot = must(knots.get(component[from] ?? -1), 'a knot');
-    knot.graph.add(placeOf(from), placeOf(to), kind, label);
-  }
-  return [...knots.values()];
+  return [...groupBy(inner, ({ from }) => component[from]).values()].map((edges) => {
+    const nodes = [...new Set(edges.flatMap(({ from, to }) => [from, to]))];
+    const places = new Map(nodes.map((node, at) => [node, at]));
+    const placeOf = (node: number): number => must(places.get(node), 'a node of the knot');
+    const own = new Graph(nodes.length);
+    for (const { from, to, kind, label } of edges) own.add(placeOf(from), placeOf(to), kind, label);
+    return { graph: own, nodes };
+  });
 }
 
 function findCycle(

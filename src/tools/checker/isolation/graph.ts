@@ -13,46 +13,40 @@ export interface Edge {
   readonly label: number;
 }
 
-/** Edges of selected kinds, grouped by source node. */
-interface Outgoing {
-  /** Edges of node n are those from starts[n] to before starts[n + 1]. */
-  readonly starts: Int32Array;
-  readonly edges: Int32Array;
-}
-
 export class Graph {
   readonly nodes: number;
   readonly edges: Edge[] = [];
+  /** By source node. */
+  readonly #outgoing: Edge[][];
 
   constructor(nodes: number) {
     this.nodes = nodes;
+    this.#outgoing = Array.from({ length: nodes }, () => []);
   }
 
   add(from: number, to: number, kind: number, label = -1): void {
-    if (from !== to) this.edges.push({ from, to, kind, label });
+    if (from === to) return;
+    const edge = { from, to, kind, label };
+    this.edges.push(edge);
+    must(this.#outgoing[from], 'a node of the graph').push(edge);
   }
 
   /** The component of each node, over edges of these kinds. */
   components(kinds: number): Int32Array {
-    return new ComponentSearch(this.nodes, this.edges, this.#outgoing(kinds)).run();
+    return new ComponentSearch(this.#outgoing, kinds).run();
   }
 
   /** The edges of a shortest path over these kinds, or null. */
   path(from: number, to: number, kinds: number): Edge[] | null {
-    const { starts, edges } = this.#outgoing(kinds);
     const reachedBy = new Map<number, Edge>();
-    let frontier = [from];
-    while (frontier.length > 0 && !reachedBy.has(to)) {
-      const next: number[] = [];
-      for (const node of frontier) {
-        for (let at = starts[node] ?? 0; at < (starts[node + 1] ?? 0); at++) {
-          const edge = must(this.edges[edges[at] ?? -1], 'an edge');
-          if (reachedBy.has(edge.to)) continue;
-          reachedBy.set(edge.to, edge);
-          next.push(edge.to);
-        }
+    const queue = [from];
+    for (const node of queue) {
+      if (reachedBy.has(to)) break;
+      for (const edge of this.#outgoing[node] ?? []) {
+        if ((edge.kind & kinds) === 0 || reachedBy.has(edge.to)) continue;
+        reachedBy.set(edge.to, edge);
+        queue.push(edge.to);
       }
-      frontier = next;
     }
     if (!reachedBy.has(to)) return null;
     const path: Edge[] = [];
@@ -63,30 +57,11 @@ export class Graph {
     }
     return path.reverse();
   }
-
-  #outgoing(kinds: number): Outgoing {
-    const starts = new Int32Array(this.nodes + 2);
-    for (const { from, kind } of this.edges) {
-      if ((kind & kinds) !== 0) starts[from + 2] = (starts[from + 2] ?? 0) + 1;
-    }
-    for (let node = 2; node < starts.length; node++) {
-      starts[node] = (starts[node] ?? 0) + (starts[node - 1] ?? 0);
-    }
-    // Filling advances each start to the next node's, so the starts are stored shifted by one.
-    const edges = new Int32Array(starts[this.nodes + 1] ?? 0);
-    this.edges.forEach(({ from, kind }, at) => {
-      if ((kind & kinds) === 0) return;
-      const place = starts[from + 1] ?? 0;
-      edges[place] = at;
-      starts[from + 1] = place + 1;
-    });
-    return { starts, edges };
-  }
 }
 
 class ComponentSearch {
-  readonly #edges: readonly Edge[];
-  readonly #outgoing: Outgoing;
+  readonly #outgoing: readonly (readonly Edge[])[];
+  readonly #kinds: number;
   readonly #component: Int32Array;
   /** Order of discovery from 1 on; 0 for a node that was not visited. */
   readonly #found: Int32Array;
@@ -98,13 +73,14 @@ class ComponentSearch {
   #count = 0;
   #components = 0;
 
-  constructor(nodes: number, edges: readonly Edge[], outgoing: Outgoing) {
-    this.#edges = edges;
+  constructor(outgoing: readonly (readonly Edge[])[], kinds: number) {
+    const nodes = outgoing.length;
+    this.#kinds = kinds;
     this.#outgoing = outgoing;
     this.#component = new Int32Array(nodes).fill(-1);
     this.#found = new Int32Array(nodes);
     this.#lowest = new Int32Array(nodes);
-    this.#next = outgoing.starts.slice(0, nodes);
+    this.#next = new Int32Array(nodes);
   }
 
   run(): Int32Array {
@@ -119,9 +95,11 @@ class ComponentSearch {
     this.#enter(start);
     for (let node = trail.at(-1); node !== undefined; node = trail.at(-1)) {
       const at = this.#next[node] ?? 0;
-      if (at < (this.#outgoing.starts[node + 1] ?? 0)) {
+      const edge = this.#outgoing[node]?.[at];
+      if (edge !== undefined) {
         this.#next[node] = at + 1;
-        const { to } = must(this.#edges[this.#outgoing.edges[at] ?? -1], 'an edge');
+        const { to, kind } = edge;
+        if ((kind & this.#kinds) === 0) continue;
         if (this.#found[to] === 0) {
           this.#enter(to);
           trail.push(to);

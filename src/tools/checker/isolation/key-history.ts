@@ -2,7 +2,7 @@
  * The history of one key: which transaction appended each value, and which lists were read. The
  * longest list is the order of the versions; every other one must be a prefix of it.
  */
-import { assert } from '../../../runtime/base/index.js';
+import { assert, groupBy } from '../../../runtime/base/index.js';
 import type { ListStep, ListSteps, RecordedTransaction } from './transactions.js';
 
 export interface ListWriter {
@@ -97,15 +97,11 @@ export function keyHistoriesOf(
     return known;
   };
   transactions.forEach((transaction, at) => {
-    const byKey = new Map<string, ListStep[]>();
     for (const step of transaction.steps) {
       if (step.f === 'append') historyOf(step.key).addAppend(step.value, at);
-      const own = byKey.get(step.key);
-      if (own === undefined) byKey.set(step.key, [step]);
-      else own.push(step);
     }
     if (transaction.outcome !== 'committed') return;
-    for (const [key, steps] of byKey) {
+    for (const [key, steps] of groupBy(transaction.steps, (step) => step.key)) {
       if (!historyOf(key).addReads(steps, at)) contradict(key, transaction);
     }
   });

@@ -3,17 +3,14 @@
  * are joined into one. A search that reaches a limit is unknown, never a pass.
  */
 import { assert } from '../../../runtime/base/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
 import { explainStuck, stuckAfter } from './explain.js';
 import type { RecordedOperation } from './history.js';
 import type { Model } from './model.js';
-import { type SearchBudget, type SearchResult, search } from './search.js';
+import { search } from './search.js';
 
 export interface CheckLimit {
-  /** Search steps per partition. With only this limit, the verdict is the same on every machine. */
+  /** Search steps per partition. It counts no time, so the verdict is the same on every machine. */
   readonly steps: number;
-  /** Time limit for the whole check. */
-  readonly time?: { readonly clock: Clock; readonly ms: number };
 }
 
 export type LinearizabilityVerdict<Input, Output> =
@@ -34,7 +31,6 @@ export type LinearizabilityVerdict<Input, Output> =
     }
   | {
       readonly kind: 'unknown';
-      readonly limit: 'steps' | 'time';
       readonly partition: string;
       readonly text: string;
       readonly steps: number;
@@ -42,50 +38,27 @@ export type LinearizabilityVerdict<Input, Output> =
 
 /** Each step retains a few hundred bytes. */
 const usualLimit: CheckLimit = { steps: 2_000_000 };
-const stepsBetweenLooks = 256;
 
 export function checkLinearizability<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly RecordedOperation<Input, Output>[],
   limit: CheckLimit = usualLimit,
 ): LinearizabilityVerdict<Input, Output> {
-  const meter = new StepMeter(limit);
+  let steps = 0;
   const orders: (readonly RecordedOperation<Input, Output>[])[] = [];
   let unknown: LinearizabilityVerdict<Input, Output> | null = null;
   for (const [partition, own] of partitionsOf(model, operations)) {
-    const result = search(model, own, meter.newBudget());
+    const result = search(model, own, limit.steps);
+    steps += result.steps;
     if (result.kind === 'found') {
-      orders.push(result.order);
+      orders.push(result.longest);
     } else if (result.kind === 'impossible') {
-      return notLinearizable(model, partition, own, result.longest, meter.steps);
+      return notLinearizable(model, partition, own, result.longest, steps);
     } else {
-      unknown ??= givenUp(partition, own.length, result, meter.steps);
+      unknown ??= givenUp(partition, own.length, result.longest.length, steps);
     }
   }
-  return unknown ?? { kind: 'linearizable', order: joined(orders), steps: meter.steps };
-}
-
-class StepMeter {
-  readonly #limit: CheckLimit;
-  readonly #endMs: number;
-  steps = 0;
-
-  constructor(limit: CheckLimit) {
-    this.#limit = limit;
-    const { time } = limit;
-    this.#endMs =
-      time === undefined ? Number.POSITIVE_INFINITY : time.clock.monotonicMs() + time.ms;
-  }
-
-  newBudget(): SearchBudget {
-    let left = this.#limit.steps;
-    return () => {
-      if (left-- <= 0) return 'steps';
-      if (this.steps++ % stepsBetweenLooks !== 0) return null;
-      const { time } = this.#limit;
-      return time !== undefined && time.clock.monotonicMs() >= this.#endMs ? 'time' : null;
-    };
-  }
+  return unknown ?? { kind: 'linearizable', order: joined(orders), steps };
 }
 
 function partitionsOf<State, Input, Output>(
@@ -121,14 +94,13 @@ function notLinearizable<State, Input, Output>(
 function givenUp<Input, Output>(
   partition: string,
   count: number,
-  result: Extract<SearchResult<Input, Output>, { kind: 'given-up' }>,
+  placed: number,
   steps: number,
 ): LinearizabilityVerdict<Input, Output> {
-  const { limit, longest } = result;
   const text =
-    `unknown whether partition ${JSON.stringify(partition)} is linearizable: out of ${limit} ` +
-    `after ${steps} steps, ${longest.length} of ${count} operations placed`;
-  return { kind: 'unknown', limit, partition, text, steps };
+    `unknown whether partition ${JSON.stringify(partition)} is linearizable: out of steps ` +
+    `after ${steps} steps, ${placed} of ${count} operations placed`;
+  return { kind: 'unknown', partition, text, steps };
 }
 
 /**

@@ -13,41 +13,39 @@ import type { RecordedOperation } from './history.js';
 import { type Model, type RefusedStep, refused } from './model.js';
 import { Visited } from './visited.js';
 
-/** Called before each step; returns the exhausted limit, or null. */
-export type SearchBudget = () => 'steps' | 'time' | null;
-
-export type SearchResult<Input, Output> =
-  | { readonly kind: 'found'; readonly order: readonly RecordedOperation<Input, Output>[] }
-  | { readonly kind: 'impossible'; readonly longest: readonly RecordedOperation<Input, Output>[] }
-  | {
-      readonly kind: 'given-up';
-      readonly limit: 'steps' | 'time';
-      readonly longest: readonly RecordedOperation<Input, Output>[];
-    };
+export interface SearchResult<Input, Output> {
+  readonly kind: 'found' | 'impossible' | 'given-up';
+  /** The longest valid order; if one was found, it has every answered operation. */
+  readonly longest: readonly RecordedOperation<Input, Output>[];
+  readonly steps: number;
+}
 
 /** Operations of one partition in the order of their invocations. */
 export function search<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly RecordedOperation<Input, Output>[],
-  budget: SearchBudget,
+  stepsMax: number,
 ): SearchResult<Input, Output> {
   const list = new EntryList(operations);
   const path = new SearchPath(model, list);
-  const orderOf = (entries: readonly number[]) => entries.map((entry) => list.operationOf(entry));
+  let steps = 0;
+  const ended = (kind: SearchResult<Input, Output>['kind'], entries: readonly number[]) => {
+    return { kind, longest: entries.map((entry) => list.operationOf(entry)), steps };
+  };
   path.observe();
   let entry = list.first();
   while (!path.isComplete()) {
     if (entry === 0) {
       const last = path.goBack();
-      if (last === 0) return { kind: 'impossible', longest: orderOf(path.longest()) };
+      if (last === 0) return ended('impossible', path.longest());
       entry = list.after(last);
       continue;
     }
-    const limit = budget();
-    if (limit !== null) return { kind: 'given-up', limit, longest: orderOf(path.longest()) };
+    if (steps >= stepsMax) return ended('given-up', path.longest());
+    steps++;
     entry = path.change(entry) ? list.first() : list.after(entry);
   }
-  return { kind: 'found', order: orderOf(path.entries()) };
+  return ended('found', path.entries());
 }
 
 /** The operations placed so far, and the longest such sequence. */

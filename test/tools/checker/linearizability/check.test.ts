@@ -1,7 +1,7 @@
 /** Verdicts: what they contain, and that a limit gives neither a pass nor an accusation. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Clock, seededRandom } from '../../../../src/runtime/io/index.js';
+import { seededRandom } from '../../../../src/runtime/io/index.js';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
 import {
   operationsOf,
@@ -12,7 +12,6 @@ import {
   type KeyValueOutput,
   keyValueModel,
 } from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import { ManualClock } from '../../../doubles/index.js';
 import { mustBeLinearizable } from '../verdicts.js';
 import { RandomHistory } from './random-history.js';
 
@@ -122,23 +121,6 @@ test('out of steps is unknown, and the same steps at every run', () => {
   assert.is(checkLinearizability(keyValueModel, hard).kind, 'not-linearizable');
 });
 
-test('out of time is unknown', () => {
-  const time = { clock: ticking(), ms: 10 };
-  const verdict = checkLinearizability(keyValueModel, hard, { steps: 1e9, time });
-  assert.is(verdict.kind, 'unknown');
-  assert.is('limit' in verdict ? verdict.limit : '', 'time');
-});
-
-/** A millisecond later at every look. */
-function ticking(): Clock {
-  const clock = new ManualClock();
-  const monotonicMs = (): number => {
-    clock.advance(1);
-    return clock.monotonicMs();
-  };
-  return { monotonicMs, wallMs: () => clock.wallMs() };
-}
-
 test('a violation on one key is found when another key ran out of steps', () => {
   const bad = [operation([200, 201], get('z'), 'never written')];
   const verdict = checkLinearizability(keyValueModel, [...hard, ...bad], { steps: 500 });
@@ -152,8 +134,7 @@ test('a limit that is not reached changes nothing', () => {
   const operations = operationsOf(new RandomHistory(seededRandom(3).stream('limit'), shape).run());
   const verdict = checkLinearizability(keyValueModel, operations);
   assert.is(verdict.kind, 'linearizable');
-  const time = { clock: new ManualClock(), ms: 1 };
-  const same = checkLinearizability(keyValueModel, operations, { steps: verdict.steps, time });
+  const same = checkLinearizability(keyValueModel, operations, { steps: verdict.steps });
   assert.equal(same, verdict);
 });
 
