@@ -8,12 +8,12 @@ import { certCommands } from './cert/commands.js';
 import { chaosCommands } from './chaos/commands.js';
 import { clusterCommands } from './cluster/commands.js';
 import type { Command } from './common/command.js';
+import { command, storeCommand } from './common/define-command.js';
 import { textEncodings } from './common/encoding.js';
 import { demoEngineFlags } from './common/engine-flags.js';
 import { exitCodes } from './common/exit-codes.js';
 import type { Flag } from './common/flag.js';
 import { keyArgument, keyEncodingFlag, rangeFlags, secondsFlag } from './common/shared-flags.js';
-import { storeCommand } from './common/store-command.js';
 import { consoleCommand, consolePortFlag } from './console/commands.js';
 import { deviceCommands } from './device/commands.js';
 import { leaseCommands } from './lease/commands.js';
@@ -26,15 +26,10 @@ import { transactionCommands } from './transaction/commands.js';
 const seed: Flag = {
   key: 'seed',
   kind: 'number',
-  placeholder: 'n',
-  isWhole: true,
   min: 0,
-  max: Number.MAX_SAFE_INTEGER,
   default: 1,
   description: 'decides every random choice',
 };
-
-const { ok, failure, usage, unhealthy } = exitCodes;
 
 const get = storeCommand('get', async () => (await import('./value.js')).get, {
   summary: 'print the value of a key',
@@ -73,7 +68,6 @@ const put = storeCommand('put', async () => (await import('./value.js')).put, {
       key: 'ttlMs',
       kind: 'number',
       placeholder: 'ms',
-      isWhole: true,
       min: 1,
       max: limits.ttlMsMax,
       description: 'milliseconds until the value expires (default: never)',
@@ -149,8 +143,7 @@ const status = storeCommand('status', async () => (await import('./status.js')).
   ],
 });
 
-const demo: Command = {
-  path: ['demo'],
+const demo = command('demo', async () => (await import('./demo/run.js')).run, {
   summary: 'watch it crash, rot, lose devices and nodes, and heal',
   about:
     'Stores thousands of real files and records, kills a writing process with kill -9 several ' +
@@ -159,7 +152,6 @@ const demo: Command = {
     'compares every byte with a ledger of what was acknowledged. Ends with 0 only when every ' +
     'byte was there. Works in a temporary folder that it removes again, with devices of its own. ' +
     'On a terminal the nodes then serve a light load, with a console, until Ctrl-C.',
-  arguments: [],
   flags: [
     {
       key: 'from',
@@ -170,8 +162,6 @@ const demo: Command = {
     {
       key: 'nodes',
       kind: 'number',
-      placeholder: 'n',
-      isWhole: true,
       min: 3,
       max: limits.nodesOfClusterMax,
       description: 'only the cluster, with so many nodes, to try it',
@@ -200,26 +190,21 @@ const demo: Command = {
     { line: 'themis demo --seconds 10 --from ./src', what: 'shorter, with files of your own' },
     { line: 'themis demo --dir ./themis-demo', what: 'in a new folder that stays' },
   ],
-  exits: [ok, failure, usage, unhealthy],
-  load: async () => (await import('./demo/run.js')).run,
-};
+  exits: [exitCodes.unhealthy],
+});
 
 /** The process that `demo` kills. */
-const demoWriter: Command = {
-  path: ['demo-writer'],
+const demoWriter = command('demo-writer', async () => (await import('./demo/writer.js')).run, {
   summary: 'write until killed',
   about: 'Started by themis demo: writes to its store until it is killed.',
-  arguments: [],
   flags: [
     seed,
     { ...seed, key: 'round', description: 'which of the kills this is for' },
     ...demoEngineFlags,
   ],
   examples: [],
-  exits: [ok, failure, usage],
   isHidden: true,
-  load: async () => (await import('./demo/writer.js')).run,
-};
+});
 
 const doctor = storeCommand('doctor', async () => (await import('./doctor/run.js')).run, {
   isLocal: true,

@@ -5,7 +5,7 @@
  *
  * Nothing here ends the process or throws: every way to fail becomes a line on stderr and a code.
  *
- * To add a command, declare it as a `Command` (command.ts) in the `commands.ts` of a folder, as
+ * To add a command, declare it (define-command.ts) in the `commands.ts` of a folder, as
  * device/commands.ts does, and add it to the list in ./commands.ts. Parsing, `--help`, `-o json`,
  * settings from file and environment, suggestions and Ctrl-C follow from that; this file does not
  * change. The command returns an exit code or throws: exit-codes.ts maps errors to codes.

@@ -1,5 +1,7 @@
 /** The commands `themis archive ...`, and the flags that `themis restore` has for archives. */
+
 import type { Command, CommandArgument } from '../common/command.js';
+import { command } from '../common/define-command.js';
 import { engineFlags } from '../common/engine-flags.js';
 import { exitCodes } from '../common/exit-codes.js';
 import type { Flag } from '../common/flag.js';
@@ -29,18 +31,16 @@ export const archiveRestoreFlags: readonly Flag[] = [
 const archiveArgument: CommandArgument = {
   name: 'archive',
   description: 'its folder, or s3://bucket/prefix',
-  isOptional: false,
 };
 
 const shared = {
   arguments: [archiveArgument],
   flags: engineFlags.filter(({ key }) => key === 'archiveKeyFile'),
-  exits: [exitCodes.ok, exitCodes.failure, exitCodes.usage, exitCodes.unhealthy],
+  exits: [exitCodes.unhealthy],
 };
 
-const status: Command = {
+const status = command('archive status', async () => (await import('./run.js')).status, {
   ...shared,
-  path: ['archive', 'status'],
   summary: 'show the times that an archive can restore',
   about:
     'Shows the spans of time that can be restored, the bases, and the store that may write to ' +
@@ -49,12 +49,10 @@ const status: Command = {
     { line: 'themis archive status /mnt/nas/archive', what: 'in a folder' },
     { line: 'themis archive status s3://backups/shop -o json', what: 'in a bucket, for programs' },
   ],
-  load: async () => (await import('./run.js')).status,
-};
+});
 
-const verify: Command = {
+const verify = command('archive verify', async () => (await import('./run.js')).verify, {
   ...shared,
-  path: ['archive', 'verify'],
   summary: 'rehearse restores from an archive',
   about:
     'Reads and checks everything that a restore may need, replays the log over each base, and ' +
@@ -64,12 +62,10 @@ const verify: Command = {
     { line: 'themis archive verify /mnt/nas/archive', what: 'every night' },
     { line: 'themis archive verify s3://backups/shop --archive-key-file key', what: 'encrypted' },
   ],
-  load: async () => (await import('./run.js')).verify,
-};
+});
 
-const release: Command = {
+const release = command('archive release', async () => (await import('./run.js')).release, {
   ...shared,
-  path: ['archive', 'release'],
   summary: 'let a store that was rolled back write to its archive again',
   about:
     'A store that lacks writes which its archive has does not write to it. After this, the ' +
@@ -79,7 +75,6 @@ const release: Command = {
     { line: 'themis archive release /mnt/nas/archive', what: 'after a return to a snapshot' },
     { line: 'themis archive release s3://backups/shop --archive-key-file key', what: 'encrypted' },
   ],
-  load: async () => (await import('./run.js')).release,
-};
+});
 
 export const archiveCommands: readonly Command[] = [status, verify, release];

@@ -1,17 +1,14 @@
 /** `themis backup`, `restore`, `export` and `import` as data. */
 import { archiveRestoreFlags } from '../archive/commands.js';
 import type { Command, CommandArgument } from '../common/command.js';
+import { storeCommand } from '../common/define-command.js';
 import type { Flag } from '../common/flag.js';
 import { keyEncodingFlag, rangeFlags } from '../common/shared-flags.js';
-import { storeCommand } from '../common/store-command.js';
 
 const rate: Flag = {
   key: 'bytesPerSecond',
   kind: 'number',
-  placeholder: 'n',
-  isWhole: true,
   min: 1,
-  max: Number.MAX_SAFE_INTEGER,
   description: 'read no faster than this (default: as fast as it goes)',
 };
 
@@ -27,11 +24,7 @@ const resume: Flag = {
   description: 'skip the lines that an interrupted import has stored',
 };
 
-const backupArgument: CommandArgument = {
-  name: 'backup',
-  description: 'the folder of the backup',
-  isOptional: false,
-};
+const backupArgument: CommandArgument = { name: 'backup', description: 'the folder of the backup' };
 
 const backup = storeCommand('backup', async () => (await import('./run.js')).backup, {
   summary: 'copy a store as it is at one moment',

@@ -1,10 +1,8 @@
 /** The command `themis bench`, as data. */
-import type { Command } from '../common/command.js';
+import { command } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import type { Flag } from '../common/flag.js';
 import { secondsFlag } from '../common/shared-flags.js';
-
-const { ok, failure, usage, unhealthy } = exitCodes;
 
 /** A flag of the benchmarks, which check its value themselves. */
 function benchFlag(key: string, placeholder: string, description: string): Flag {
@@ -37,8 +35,7 @@ const benchFlags: readonly Flag[] = [
   { key: 'quick', kind: 'switch', description: 'one short round: shows that it works' },
 ];
 
-export const benchCommand: Command = {
-  path: ['bench'],
+export const benchCommand = command('bench', async () => (await import('./run.js')).run, {
   summary: 'is it faster for my case? measures it beside others',
   about:
     'Alone it compares durable writes, reads and scans with classic-level, and with lmdb and ' +
@@ -84,6 +81,5 @@ export const benchCommand: Command = {
     { line: 'themis bench check', what: 'is this machine fast, and if not, why' },
     { line: 'themis bench kv --rounds 5', what: 'the store beside its peers' },
   ],
-  exits: [ok, failure, usage, unhealthy],
-  load: async () => (await import('./run.js')).run,
-};
+  exits: [exitCodes.unhealthy],
+});

@@ -1,18 +1,15 @@
 /** The commands `themis cert ...` as data. */
+
 import { roles } from '../../../network/security/index.js';
 import type { Command } from '../common/command.js';
+import { command } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import type { Flag } from '../common/flag.js';
 import { certsFlag } from '../common/shared-flags.js';
 
-const { ok, failure, usage, unhealthy } = exitCodes;
-const exits = [ok, failure, usage];
-
 const daysFlag: Flag = {
   key: 'days',
   kind: 'number',
-  placeholder: 'n',
-  isWhole: true,
   min: 1,
   max: 397,
   default: 30,
@@ -41,25 +38,20 @@ const overwriteFlag: Flag = {
   description: 'replace files that exist',
 };
 
-const init: Command = {
-  path: ['cert', 'init'],
+const init = command('cert init', async () => (await import('./issue.js')).init, {
   summary: 'make a CA and certificates for a cluster to develop with',
   about:
     'Makes a certificate authority, a certificate for nodes 1 to 9, and one for a client with ' +
     'all roles, in one folder that "themis node --certs" takes as it is. Whoever has ca.key can ' +
     'issue certificates: move it away before others can read the folder.',
-  arguments: [],
   flags: [certsFlag, clusterFlag, hostsFlag, daysFlag, overwriteFlag],
   examples: [
     { line: 'themis cert init', what: 'everything in ./certs' },
     { line: 'themis cert init --certs /etc/themis/certs --cluster shop', what: 'elsewhere' },
   ],
-  exits,
-  load: async () => (await import('./issue.js')).init,
-};
+});
 
-const issue: Command = {
-  path: ['cert', 'issue'],
+const issue = command('cert issue', async () => (await import('./issue.js')).issue, {
   summary: 'issue a certificate for nodes or a client',
   about:
     'Issues a certificate with the CA of --certs (ca.crt and ca.key, of any key type) and writes ' +
@@ -67,12 +59,8 @@ const issue: Command = {
     'has, and "identities" is copied if --out has none. Running nodes and clients take up ' +
     'replaced files within seconds, without a restart.',
   arguments: [
-    { name: 'kind', description: 'node or client', isOptional: false, choices: ['node', 'client'] },
-    {
-      name: 'name',
-      description: 'of the client; or the numbers of nodes, such as 4 or 1-9',
-      isOptional: false,
-    },
+    { name: 'kind', description: 'node or client', choices: ['node', 'client'] },
+    { name: 'name', description: 'of the client; or the numbers of nodes, such as 4 or 1-9' },
   ],
   flags: [
     certsFlag,
@@ -106,43 +94,33 @@ const issue: Command = {
     { line: 'themis cert issue node 4 --out ./node-4', what: 'one node alone' },
     { line: 'themis cert issue node 1-9 --overwrite', what: 'before the old one expires' },
   ],
-  exits,
-  load: async () => (await import('./issue.js')).issue,
-};
+});
 
-const revoke: Command = {
-  path: ['cert', 'revoke'],
+const revoke = command('cert revoke', async () => (await import('./revoke.js')).run, {
   summary: 'refuse a certificate from now on',
   about:
     'Adds the serial number of a certificate to the file "revoked" in --certs. Nodes that use ' +
     'this folder end its connections within seconds, and for a CA those of all its certificates. ' +
     'Nodes with a folder of their own need a copy of the file.',
-  arguments: [
-    { name: 'certificate', description: 'its file, or its serial number', isOptional: false },
-  ],
+  arguments: [{ name: 'certificate', description: 'its file, or its serial number' }],
   flags: [certsFlag],
   examples: [
     { line: 'themis cert revoke ./web/client.crt', what: 'by its file' },
     { line: 'themis cert revoke 5D0CA1F29C', what: 'by its serial number' },
   ],
-  exits,
-  load: async () => (await import('./revoke.js')).run,
-};
+});
 
-const show: Command = {
-  path: ['cert', 'show'],
+const show = command('cert show', async () => (await import('./show.js')).run, {
   summary: 'check the certificates of a folder',
   about:
     'Checks the folder as a node and a client do when they start, and shows who its certificates ' +
     'name, their roles, and when they expire. Ends with 3 when one of them cannot be used.',
-  arguments: [],
   flags: [certsFlag],
   examples: [
     { line: 'themis cert show', what: 'the folder ./certs' },
     { line: 'themis cert show --certs /etc/themis/certs -o json', what: 'for programs' },
   ],
-  exits: [...exits, unhealthy],
-  load: async () => (await import('./show.js')).run,
-};
+  exits: [exitCodes.unhealthy],
+});
 
 export const certCommands: readonly Command[] = [init, issue, revoke, show];

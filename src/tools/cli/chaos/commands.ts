@@ -1,17 +1,16 @@
 /** The commands `themis chaos`, as data. */
+
 import type { Command } from '../common/command.js';
+import { command } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import type { Flag } from '../common/flag.js';
 import { connectionFlags } from '../common/shared-flags.js';
-
-const { ok, failure, usage, unhealthy } = exitCodes;
 
 const runFlags: readonly Flag[] = [
   { key: 'all', kind: 'switch', description: 'every scenario, each on a new cluster' },
   {
     key: 'seconds',
     kind: 'number',
-    placeholder: 'n',
     isWhole: false,
     min: 1,
     // The checkers hold the whole history in memory.
@@ -21,10 +20,7 @@ const runFlags: readonly Flag[] = [
   {
     key: 'seed',
     kind: 'number',
-    placeholder: 'n',
-    isWhole: true,
     min: 0,
-    max: Number.MAX_SAFE_INTEGER,
     description: 'repeats the faults of the run that printed it (default: a new one)',
   },
   {
@@ -59,24 +55,18 @@ const runFlags: readonly Flag[] = [
   }),
 ];
 
-const list: Command = {
-  path: ['chaos', 'list'],
+const list = command('chaos list', async () => (await import('./run.js')).list, {
   summary: 'list the scenarios of faults',
   about:
     'Prints the name of each scenario that themis chaos run plays, and its faults. Each ' +
     'is judged by the same checkers; some also demand that no put fails.',
-  arguments: [],
-  flags: [],
   examples: [
     { line: 'themis chaos list', what: 'for people' },
     { line: 'themis chaos list -o json', what: 'for programs' },
   ],
-  exits: [ok, failure, usage],
-  load: async () => (await import('./run.js')).list,
-};
+});
 
-const run: Command = {
-  path: ['chaos', 'run'],
+const run = command('chaos run', async () => (await import('./run.js')).run, {
   summary: 'inject faults into a cluster under load, and check what its clients saw',
   about:
     'Starts three nodes and three client processes in a temporary folder (below --dir, if it is ' +
@@ -93,20 +83,15 @@ const run: Command = {
     { line: 'themis chaos run mixed --seconds 600 --seed 7', what: 'the same faults again' },
     { line: 'themis chaos run --endpoints a:7101 --certs ./certs', what: 'while you pull cables' },
   ],
-  exits: [ok, failure, usage, unhealthy],
-  load: async () => (await import('./run.js')).run,
-};
+  exits: [exitCodes.unhealthy],
+});
 
-const client: Command = {
-  path: ['chaos-client'],
+const client = command('chaos-client', async () => (await import('./run.js')).runClient, {
   summary: 'make calls as ordered on stdin',
   about: 'Started by themis chaos run: a client process that records its calls.',
-  arguments: [{ name: 'job', description: 'JSON', isOptional: false }],
-  flags: [],
+  arguments: [{ name: 'job', description: 'JSON' }],
   examples: [],
-  exits: [ok, failure, usage],
   isHidden: true,
-  load: async () => (await import('./run.js')).runClient,
-};
+});
 
 export const chaosCommands: readonly Command[] = [list, run, client];

@@ -1,19 +1,17 @@
 /** The commands `themis cluster ...` as data. */
+
 import { eventLevels } from '../../../runtime/events/index.js';
 import type { Command, CommandArgument } from '../common/command.js';
+import { command } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { connectionFlags } from '../common/shared-flags.js';
 
-const { ok, failure, usage, unhealthy } = exitCodes;
-
-const status: Command = {
-  path: ['cluster', 'status'],
+const status = command('cluster status', async () => (await import('./status.js')).run, {
   summary: 'say whether a cluster is healthy, and what may still fail',
   about:
     'Asks every node. The first sentence says whether all data can be read and written, and how ' +
     'many further nodes may fail; then come the nodes and shards. Ends with 3 when a part of the ' +
     'data is unavailable. With --dir it takes address and certificates from the folder of a node.',
-  arguments: [],
   flags: connectionFlags,
   examples: [
     {
@@ -23,18 +21,15 @@ const status: Command = {
     { line: 'themis cluster status --dir ./n1', what: 'on the machine of a node' },
     { line: 'themis cluster status --dir ./n1 -o json', what: 'for a program' },
   ],
-  exits: [ok, failure, usage, unhealthy],
+  exits: [exitCodes.unhealthy],
   isOfNode: true,
-  load: async () => (await import('./status.js')).run,
-};
+});
 
-const events: Command = {
-  path: ['cluster', 'events'],
+const events = command('cluster events', async () => (await import('./events.js')).run, {
   summary: 'list recent events: elections, joins, certificates, clears, repairs',
   about:
     'Asks every node, and needs no majority. Each node keeps up to 1,000 events, also over a ' +
     'restart. An event that several nodes saw within 5 s is listed once.',
-  arguments: [],
   flags: [
     ...connectionFlags,
     {
@@ -53,8 +48,6 @@ const events: Command = {
     {
       key: 'limit',
       kind: 'number',
-      placeholder: 'n',
-      isWhole: true,
       min: 1,
       max: 1_000_000,
       default: 100,
@@ -65,15 +58,12 @@ const events: Command = {
     { line: 'themis cluster events --dir ./n1', what: 'on the machine of a node' },
     { line: 'themis cluster events --dir ./n1 --since 1h --level warn', what: 'recent trouble' },
   ],
-  exits: [ok, failure, usage],
   isOfNode: true,
-  load: async () => (await import('./events.js')).run,
-};
+});
 
 const nodeArgument: CommandArgument = {
   name: 'node',
   description: 'the number of the node (see themis cluster status)',
-  isOptional: false,
 };
 
 /** A change that the leader of the metadata shard records and all nodes carry out. */
@@ -82,15 +72,13 @@ function change(
   words: readonly CommandArgument[],
   texts: Pick<Command, 'summary' | 'about' | 'examples'>,
 ): Command {
-  return {
+  const load = async () => (await import('./change.js')).run;
+  return command(path, load, {
     ...texts,
-    path: path.split(' '),
     arguments: words,
     flags: connectionFlags,
-    exits: [ok, failure, usage],
     isOfNode: true,
-    load: async () => (await import('./change.js')).run,
-  };
+  });
 }
 
 const leave = change('cluster leave', [nodeArgument], {
@@ -146,29 +134,25 @@ const fence: Command = {
   ],
 };
 
-const shards: Command = {
-  path: ['shard', 'list'],
+const shards = command('shard list', async () => (await import('./status.js')).listShards, {
   summary: 'show where each shard is, and who leads it',
   about:
     'Asks every node. Behind is the lag of the slowest responding replica, in entries of the ' +
     'log. A shard without a leader waits for a majority of its nodes.',
-  arguments: [],
   flags: connectionFlags,
   examples: [
     { line: 'themis shard list --dir ./n1', what: 'on the machine of any node' },
     { line: 'themis shard list --endpoints a:7101 --certs ./certs', what: 'as a client' },
   ],
-  exits: [ok, failure, usage],
   isOfNode: true,
-  load: async () => (await import('./status.js')).listShards,
-};
+});
 
 const move = change(
   'shard move',
   [
-    { name: 'shard', description: 'the number of the shard', isOptional: false },
-    { name: 'from', description: 'a node that has a replica of it', isOptional: false },
-    { name: 'to', description: 'a node that has none', isOptional: false },
+    { name: 'shard', description: 'the number of the shard' },
+    { name: 'from', description: 'a node that has a replica of it' },
+    { name: 'to', description: 'a node that has none' },
   ],
   {
     summary: 'move one replica of a shard to another node',
@@ -182,24 +166,19 @@ const move = change(
   },
 );
 
-const split = change(
-  'shard split',
-  [{ name: 'shard', description: 'the number of the shard', isOptional: false }],
-  {
-    summary: 'move half of the keys of a shard to a new one',
-    about:
-      'Other nodes may lead the new shard, so that it takes a half of the work, too. Clients go ' +
-      'on meanwhile. themis shard list shows the slots of each shard. All nodes have to run, and ' +
-      'one shard is split at a time.',
-    examples: [
-      { line: 'themis shard split 2 --dir ./n1', what: 'on the machine of any node' },
-      { line: 'themis shard split 2 --endpoints a:7101 --certs ./certs', what: 'as a client' },
-    ],
-  },
-);
+const split = change('shard split', [{ name: 'shard', description: 'the number of the shard' }], {
+  summary: 'move half of the keys of a shard to a new one',
+  about:
+    'Other nodes may lead the new shard, so that it takes a half of the work, too. Clients go ' +
+    'on meanwhile. themis shard list shows the slots of each shard. All nodes have to run, and ' +
+    'one shard is split at a time.',
+  examples: [
+    { line: 'themis shard split 2 --dir ./n1', what: 'on the machine of any node' },
+    { line: 'themis shard split 2 --endpoints a:7101 --certs ./certs', what: 'as a client' },
+  ],
+});
 
-const recover: Command = {
-  path: ['cluster', 'recover'],
+const recover = command('cluster recover', async () => (await import('./recover.js')).run, {
   summary: 'go on from the folders that are left after a majority was lost',
   about:
     'Reads the folders of all surviving nodes, which must be stopped, and says what may be lost; ' +
@@ -220,9 +199,8 @@ const recover: Command = {
     { line: 'themis cluster recover ./n1', what: 'what may be lost' },
     { line: 'themis cluster recover ./n1 ./n4 --yes', what: 'go on with two of five nodes' },
   ],
-  exits: [ok, failure, usage, unhealthy],
-  load: async () => (await import('./recover.js')).run,
-};
+  exits: [exitCodes.unhealthy],
+});
 
 export const clusterCommands: readonly Command[] = [
   status,

@@ -3,9 +3,9 @@
 import { noAnswer } from '../../../api/client/index.js';
 import { readNodeFile } from '../../../cluster/replica/index.js';
 import { clusterAt, type KnownCluster, type RpcClient } from '../../../network/rpc/index.js';
-import { codeOf, groupBy, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { groupBy, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type FileSystem, runTimers, within } from '../../../runtime/io/index.js';
+import { type FileSystem, runTimers, unlessRefused, within } from '../../../runtime/io/index.js';
 import { loadKernel } from '../../../runtime/kernel/index.js';
 import { absolute } from '../common/absolute.js';
 import type { CommandContext } from '../common/command.js';
@@ -80,10 +80,5 @@ function requireOfFolder(context: CommandContext, { address, cluster }: Endpoint
 /** Undefined if the caller may read only the settings, or the node has lost its file. */
 function clusterOfFolder(fileSystem: FileSystem, folder: string): string | undefined {
   const { kernel } = loadKernel({ force: undefined });
-  try {
-    return readNodeFile({ fileSystem, kernel }, folder)?.clusterId;
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return undefined;
-  }
+  return unlessRefused(() => readNodeFile({ fileSystem, kernel }, folder))?.clusterId;
 }

@@ -13,7 +13,7 @@ import type { Settings } from './settings.js';
 export interface CommandArgument {
   readonly name: string;
   readonly description: string;
-  readonly isOptional: boolean;
+  readonly isOptional?: boolean;
   /** The only words allowed, if there are any. */
   readonly choices?: readonly string[];
 }

@@ -73,7 +73,7 @@ function flagOf({ name, range, help, default: fallback }: Option): Flag {
       return { ...base, kind: 'size', min: range.min, max: range.max };
     case 'integer': {
       const { min, max } = range;
-      return { ...base, kind: 'number', placeholder: 'n', isWhole: true, min, max };
+      return { ...base, kind: 'number', min, max };
     }
     case 'paths':
       return { ...base, kind: 'list', placeholder: 'folder,folder' };

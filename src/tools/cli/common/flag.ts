@@ -35,10 +35,12 @@ export type Flag =
     })
   | (FlagBase & {
       readonly kind: 'number';
-      readonly placeholder: string;
+      /** Default: `n`. */
+      readonly placeholder?: string;
       readonly min: number;
-      readonly max: number;
-      readonly isWhole: boolean;
+      readonly max?: number;
+      /** Default: true. */
+      readonly isWhole?: boolean;
       readonly default?: number;
     });
 
@@ -75,7 +77,7 @@ export function flagSyntax(flag: Flag): string {
     case 'text':
     case 'list':
     case 'number':
-      return `${name} <${flag.placeholder}>`;
+      return `${name} <${flag.placeholder ?? 'n'}>`;
   }
 }
 
@@ -131,13 +133,11 @@ export function parseFlag(
     case 'number': {
       const isText = typeof raw === 'string' && /^\s*-?\d+(\.\d+)?\s*$/.test(raw);
       const number = typeof raw === 'number' ? raw : isText ? Number(raw) : Number.NaN;
-      const fits = number >= flag.min && number <= flag.max;
-      if (fits && (!flag.isWhole || Number.isSafeInteger(number))) return { value: number };
-      const range =
-        flag.max >= Number.MAX_SAFE_INTEGER
-          ? `from ${flag.min}`
-          : `from ${flag.min} to ${flag.max}`;
-      return { expected: `a ${flag.isWhole ? 'whole number' : 'number'} ${range}` };
+      const { min, max = Number.MAX_SAFE_INTEGER, isWhole = true } = flag;
+      const fits = number >= min && number <= max;
+      if (fits && (!isWhole || Number.isSafeInteger(number))) return { value: number };
+      const range = max >= Number.MAX_SAFE_INTEGER ? `from ${min}` : `from ${min} to ${max}`;
+      return { expected: `a ${isWhole ? 'whole number' : 'number'} ${range}` };
     }
   }
 }

@@ -1,5 +1,5 @@
 /** Whole files through the file system port. */
-import type { FileSystem } from '../../../runtime/io/index.js';
+import { type FileSystem, withFile } from '../../../runtime/io/index.js';
 
 const growthBytes = 64 * 1024;
 
@@ -8,8 +8,7 @@ const growthBytes = 64 * 1024;
  * below /proc report 0, and others may grow or shrink meanwhile. Throws the system's error.
  */
 export function readWholeFile(fileSystem: FileSystem, path: string): Buffer {
-  const handle = fileSystem.open(path, { access: 'read' });
-  try {
+  return withFile(fileSystem, path, { access: 'read' }, (handle) => {
     let bytes = Buffer.allocUnsafeSlow(handle.size() + 1);
     let length = 0;
     for (;;) {
@@ -20,7 +19,5 @@ export function readWholeFile(fileSystem: FileSystem, path: string): Buffer {
       if (count === 0) return bytes.subarray(0, length);
       length += count;
     }
-  } finally {
-    handle.close();
-  }
+  });
 }

@@ -6,7 +6,6 @@ import type { Flag } from './flag.js';
 export const keyArgument: CommandArgument = {
   name: 'key',
   description: 'the key (see --key-encoding)',
-  isOptional: false,
 };
 
 export const keyEncodingFlag: Flag = {
@@ -25,10 +24,7 @@ export const rangeFlags: readonly Flag[] = [
   {
     key: 'limit',
     kind: 'number',
-    placeholder: 'n',
-    isWhole: true,
     min: 0,
-    max: Number.MAX_SAFE_INTEGER,
     description: 'at most so many entries',
   },
   { key: 'reverse', kind: 'switch', description: 'from the last key to the first' },
@@ -72,7 +68,7 @@ export const forceFlag: Flag = {
 };
 
 export function secondsFlag(description: string, fallback?: number): Flag {
-  const base = { key: 'seconds', kind: 'number', placeholder: 'n', isWhole: false } as const;
+  const base = { key: 'seconds', kind: 'number', isWhole: false } as const;
   const range = { min: 0.1, max: 86_400 };
   const flag: Flag = { ...base, ...range, description };
   return fallback === undefined ? flag : { ...flag, default: fallback };

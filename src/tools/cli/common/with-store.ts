@@ -4,7 +4,7 @@ import type { Themis, Unattached } from '../../../api/database/index.js';
 import { Deadline } from '../../../network/resilience/index.js';
 import { codeOf, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
+import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
 import { absolute } from './absolute.js';
 import { certificatesOf } from './certificates-of.js';
 import type { CommandContext } from './command.js';
@@ -66,12 +66,7 @@ async function wouldMigrate(fileSystem: FileSystem, folder: string): Promise<boo
 
 /** False for a folder that may not be listed. */
 function isEmpty(fileSystem: FileSystem, folder: string): boolean {
-  try {
-    return fileSystem.list(folder).length === 0;
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return false;
-  }
+  return unlessRefused(() => fileSystem.list(folder))?.length === 0;
 }
 
 /** Folder, file or other; null when the path leads to nothing. Throws THEMIS_FOLDER_INVALID. */

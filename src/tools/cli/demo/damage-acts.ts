@@ -5,7 +5,7 @@
 import { join, relative } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
 import { inLanes, must, ThemisError } from '../../../runtime/base/index.js';
-import type { FileSystem, RandomStream } from '../../../runtime/io/index.js';
+import { type FileSystem, type RandomStream, withFile } from '../../../runtime/io/index.js';
 import { portableKernel } from '../../../runtime/kernel/index.js';
 import { tableName, tablesIn } from '../../../storage/state/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
@@ -135,16 +135,13 @@ function flipBit(
   random: RandomStream,
 ): void {
   const position = from + random.below(Math.max(1, Math.ceil(to - from)));
-  const handle = fileSystem.open(path, { access: 'read-write' });
-  try {
+  withFile(fileSystem, path, { access: 'read-write' }, (handle) => {
     const byte = new Uint8Array(1);
     handle.read(byte, 0, 1, position);
     byte[0] = (byte[0] ?? 0) ^ (1 << random.below(8));
     handle.write(byte, 0, 1, position);
     handle.sync();
-  } finally {
-    handle.close();
-  }
+  });
 }
 
 /** In the order of their names. */

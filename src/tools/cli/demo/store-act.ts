@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
-import { codeOf, inLanes, MiB } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
+import { inLanes, MiB } from '../../../runtime/base/index.js';
+import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
 import { readWholeFile } from '../common/read-file.js';
 import { LatencyRecorder } from '../text/latency.js';
 import { bytesText, countText, durationText, plural, rateText } from '../text/units-text.js';
@@ -78,10 +78,5 @@ function* filesBelow(files: FileSystem, folder: string, name = '', depth = 0): G
 
 /** Null for a file that vanished or may not be read. */
 function readOrSkip(files: FileSystem, path: string): Buffer | null {
-  try {
-    return readWholeFile(files, path);
-  } catch (error) {
-    if (codeOf(error) !== 'ENOENT' && codeOf(error) !== 'EACCES') throw error;
-    return null;
-  }
+  return unlessRefused(() => readWholeFile(files, path), 'ENOENT', 'EACCES');
 }

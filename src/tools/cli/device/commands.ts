@@ -1,19 +1,17 @@
 /** The commands `themis device ...`, and those that repair and scrub devices, as data. */
 import type { Command, CommandArgument } from '../common/command.js';
+import { storeCommand } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { forceFlag, keyArgument, keyEncodingFlag } from '../common/shared-flags.js';
-import { storeCommand } from '../common/store-command.js';
 
 const numberArgument: CommandArgument = {
   name: 'number',
   description: 'the number of the device (see themis device list)',
-  isOptional: false,
 };
 
 const pathArgument: CommandArgument = {
   name: 'path',
   description: 'an empty folder, best on a drive of its own',
-  isOptional: false,
 };
 
 const list = storeCommand('device list', async () => (await import('./run.js')).list, {

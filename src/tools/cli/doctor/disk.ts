@@ -1,6 +1,6 @@
 /** The doctor's disk checks: file system, free space, and the cost of a sync. */
-import { codeOf, GiB, MiB } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
+import { GiB, MiB } from '../../../runtime/base/index.js';
+import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
 import type { CommandContext } from '../common/command.js';
 import { readWholeFile } from '../common/read-file.js';
 import { bytesText, durationText } from '../text/units-text.js';
@@ -43,16 +43,11 @@ export function fileSystemFinding(fileSystem: FileSystem, folder: string): Findi
 
 /** The kind of the mount that holds a path, by Linux's table; null elsewhere. */
 export function mountedKind(fileSystem: FileSystem, path: string): string | null {
-  let table: string;
-  try {
-    table = readWholeFile(fileSystem, '/proc/self/mounts').toString('utf8');
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return null;
-    throw error;
-  }
+  const table = unlessRefused(() => readWholeFile(fileSystem, '/proc/self/mounts'), 'ENOENT');
+  if (table === null) return null;
   let best = '';
   let kind: string | null = null;
-  for (const line of table.split('\n')) {
+  for (const line of table.toString('utf8').split('\n')) {
     const [, where = '', what = ''] = line.split(' ');
     // Spaces and the like in a path are written as octal escapes.
     const mount = where.replace(/\\([0-7]{3})/g, (_, code: string) =>

@@ -1,7 +1,7 @@
 /** The commands `themis lease ...`, as data. */
 import type { Command } from '../common/command.js';
+import { storeCommand } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
-import { storeCommand } from '../common/store-command.js';
 
 const list = storeCommand('lease list', async () => (await import('./run.js')).list, {
   summary: 'list the leases that are held or waited for',
@@ -20,7 +20,7 @@ const show = storeCommand('lease show', async () => (await import('./run.js')).s
     'Shows the holder of one lease, its token, the time until it expires without a renewal, and ' +
     'the number of its waiters. A lease without holder and waiters does not exist: the exit code ' +
     'is 4 then.',
-  arguments: [{ name: 'name', description: 'the name of the lease', isOptional: false }],
+  arguments: [{ name: 'name', description: 'the name of the lease' }],
   examples: [
     { line: 'themis lease show indexer --dir ./data', what: 'of an embedded store' },
     { line: 'themis lease show indexer --endpoints 10.0.0.1:7101', what: 'in a cluster' },

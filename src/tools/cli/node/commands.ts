@@ -1,12 +1,11 @@
 /** The commands for running a long-lived node, as data. */
+
 import type { Command } from '../common/command.js';
+import { command } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { nodeFlags } from './flags.js';
 
-const { ok, failure, usage, unhealthy } = exitCodes;
-
-const node: Command = {
-  path: ['node'],
+const node = command('node', async () => (await import('./run.js')).run, {
   summary: 'run one node of a cluster',
   about:
     'Runs a node until it gets a signal. Nodes with empty folders and the same --peers found a ' +
@@ -16,7 +15,6 @@ const node: Command = {
     'The first signal lets other nodes take over what this one leads; scans that are ' +
     'open here and gRPC calls have to be repeated. A second one stops it at once, which is as ' +
     'safe as a crash.',
-  arguments: [],
   flags: nodeFlags,
   examples: [
     {
@@ -26,10 +24,9 @@ const node: Command = {
     { line: 'themis node --dir ./n1', what: 'start it again' },
     { line: 'themis node --dir ./n1 --http 9101', what: 'with probes and metrics' },
   ],
-  exits: [ok, failure, usage, unhealthy],
+  exits: [exitCodes.unhealthy],
   isOfNode: true,
-  load: async () => (await import('./run.js')).run,
-};
+});
 
 const config: Command = {
   path: ['config'],
@@ -44,7 +41,7 @@ const config: Command = {
     { line: 'themis config --dir ./n1', what: 'as themis node --dir ./n1 would start' },
     { line: 'themis config --config node.json -o json', what: 'for a program' },
   ],
-  exits: [ok, usage],
+  exits: [exitCodes.ok, exitCodes.usage],
   isOfNode: true,
   load: async () => (await import('./config.js')).run,
 };

@@ -5,7 +5,7 @@ import { limits } from '../../../runtime/config/index.js';
 import type { Flag } from '../common/flag.js';
 import type { Settings } from '../common/settings.js';
 
-const seconds = { kind: 'number', placeholder: 'n', isWhole: false } as const;
+const seconds = { kind: 'number', isWhole: false } as const;
 const silence = { ...seconds, min: limits.silenceSecondsMin, max: limits.silenceSecondsMax };
 
 export const failoverFlags: readonly Flag[] = [

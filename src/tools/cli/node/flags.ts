@@ -67,8 +67,6 @@ export const nodeFlags: readonly Flag[] = [
   {
     key: 'shards',
     kind: 'number',
-    placeholder: 'n',
-    isWhole: true,
     min: 1,
     max: limits.shardsOfClusterMax,
     description: 'groups that keys are spread over in the beginning; see themis shard split',
@@ -76,7 +74,6 @@ export const nodeFlags: readonly Flag[] = [
   {
     key: 'drainSeconds',
     kind: 'number',
-    placeholder: 'n',
     isWhole: false,
     min: 0,
     max: 3600,

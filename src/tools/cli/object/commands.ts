@@ -1,8 +1,8 @@
 /** The commands `themis object ...`, as data. */
 import type { Command, CommandArgument } from '../common/command.js';
+import { storeCommand } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { keyArgument, keyEncodingFlag, rangeFlags } from '../common/shared-flags.js';
-import { storeCommand } from '../common/store-command.js';
 
 function fileArgument(description: string): CommandArgument {
   return { name: 'file', description, isOptional: true };

@@ -1,12 +1,11 @@
 /** The commands `themis saga ...`, as data. */
 import type { Command, CommandArgument } from '../common/command.js';
+import { storeCommand } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
-import { storeCommand } from '../common/store-command.js';
 
 const idArgument: CommandArgument = {
   name: 'id',
   description: 'the id of the saga (see themis saga list)',
-  isOptional: false,
 };
 
 const list = storeCommand('saga list', async () => (await import('./run.js')).list, {

@@ -1,7 +1,7 @@
 /** The commands `themis slo` and `themis capacity`, as data. */
 import type { Command } from '../common/command.js';
+import { storeCommand } from '../common/define-command.js';
 import type { Flag } from '../common/flag.js';
-import { storeCommand } from '../common/store-command.js';
 
 /** The window of each report, in seconds. */
 export const reportSeconds: Readonly<Record<string, number>> = {
@@ -40,7 +40,7 @@ const slo = storeCommand('slo', async () => (await import('./slo.js')).run, {
 });
 
 function rateFlag(key: string, description: string): Flag {
-  return { key, kind: 'number', placeholder: 'n', isWhole: false, min: 0, max: 1e12, description };
+  return { key, kind: 'number', isWhole: false, min: 0, max: 1e12, description };
 }
 
 const capacity = storeCommand('capacity', async () => (await import('./capacity.js')).run, {

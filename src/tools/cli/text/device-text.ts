@@ -1,7 +1,7 @@
 /** Devices of large values, in words and tables. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { isThemisError, must } from '../../../runtime/base/index.js';
+import { groupBy, isThemisError, must } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
 import { escapedLine } from './escapes.js';
@@ -65,12 +65,8 @@ export function sharedDriveText(
   const present = devices.filter(
     ({ state, path }) => state !== 'failed' && fileSystem.stat(path)?.kind === 'directory',
   );
-  const groups = new Map<string, number[]>();
-  for (const { number, path } of present) {
-    const { fileSystemId } = fileSystem.space(path);
-    groups.set(fileSystemId, [...(groups.get(fileSystemId) ?? []), number]);
-  }
-  const shared = [...groups.values()].filter((numbers) => numbers.length > 1);
+  const groups = groupBy(present, ({ path }) => fileSystem.space(path).fileSystemId);
+  const shared = [...groups.values()].filter((same) => same.length > 1);
   if (shared.length === 0) return null;
   if (groups.size === 1) {
     return (
@@ -78,7 +74,7 @@ export function sharedDriveText(
       'lost files, not from a lost drive'
     );
   }
-  const lists = shared.map((numbers) => numbers.join(', ')).join('; ');
+  const lists = shared.map((same) => same.map(({ number }) => number).join(', ')).join('; ');
   return `devices ${lists} share a file system: a drive that is lost takes all of them`;
 }
 

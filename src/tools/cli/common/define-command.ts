@@ -1,0 +1,35 @@
+/** Makes a `Command` from the fields in which it differs from most others. */
+import type { Command, RunCommand } from './command.js';
+import { engineFlags } from './engine-flags.js';
+import { exitCodes } from './exit-codes.js';
+import { connectionFlags } from './shared-flags.js';
+
+/** `exits` are in addition to the codes of every such command. */
+type Declared = Pick<Command, 'summary' | 'about' | 'examples'> &
+  Partial<Omit<Command, 'path' | 'load'>>;
+
+export function command(
+  path: string,
+  load: () => Promise<RunCommand>,
+  { exits = [], ...declared }: Declared,
+): Command {
+  const { ok, failure, usage } = exitCodes;
+  const usual = { path: path.split(' '), arguments: [], flags: [], load };
+  return { ...usual, ...declared, exits: [ok, failure, usage, ...exits] };
+}
+
+/**
+ * A command that works on a store: a folder, with the engine's options as flags, or a cluster.
+ * `isLocal`: on a folder of this machine only.
+ */
+export function storeCommand(
+  path: string,
+  load: () => Promise<RunCommand>,
+  { flags = [], exits = [], isLocal = false, ...rest }: Declared & { readonly isLocal?: boolean },
+): Command {
+  return command(path, load, {
+    ...rest,
+    flags: [...flags, ...(isLocal ? [] : connectionFlags), ...engineFlags],
+    exits: [exitCodes.unhealthy, ...exits],
+  });
+}
