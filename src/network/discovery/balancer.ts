@@ -1,15 +1,18 @@
 /** Chooses among the current endpoints, by one strategy. */
+
 import type { BalancerName } from '../../runtime/config/index.js';
 import type { Clock, RandomStream } from '../../runtime/io/index.js';
 import type { CallOutcome, PeerChoice } from '../resilience/index.js';
 import type { Endpoint } from './endpoint.js';
-import { leastLoaded } from './least-loaded.js';
 import { PeerView } from './peer-view.js';
-import { powerOfTwo } from './power-of-two.js';
-import { roundRobin } from './round-robin.js';
-import { sticky } from './sticky.js';
-import type { Strategy } from './strategy.js';
-import { zoneAware } from './zone-aware.js';
+import {
+  leastLoaded,
+  powerOfTwo,
+  roundRobin,
+  type Strategy,
+  sticky,
+  zoneAware,
+} from './strategies.js';
 
 export interface BalancerOptions {
   readonly name: BalancerName;
@@ -21,8 +24,8 @@ export interface BalancerOptions {
 
 const strategies: Readonly<Record<BalancerName, (random: RandomStream) => Strategy>> = {
   'power-of-two': powerOfTwo,
-  'round-robin': roundRobin,
-  'least-loaded': leastLoaded,
+  'round-robin': () => roundRobin,
+  'least-loaded': () => leastLoaded,
   sticky: (random) => sticky(powerOfTwo(random)),
 };
 

@@ -1,17 +1,9 @@
 /** Metrics of retries, hedges and breakers. No label names a peer: there may be many. */
 import type { Counter, Gauge, MetricsArena } from '../../runtime/telemetry/index.js';
 
-export interface CallMetrics {
-  readonly retries: Readonly<Record<'read' | 'write', Counter>>;
-  readonly hedges: Readonly<Record<'won' | 'lost', Counter>>;
-  readonly budgetRefusals: Counter;
-  readonly overloadRefusals: Counter;
-  readonly breakersOpened: Counter;
-  readonly openBreakers: Gauge;
-  readonly halfOpenBreakers: Gauge;
-}
+export type CallMetrics = Readonly<ReturnType<typeof defineCallMetrics>>;
 
-export function defineCallMetrics(arena: MetricsArena): CallMetrics {
+export function defineCallMetrics(arena: MetricsArena) {
   const retries = (methods: string): Counter =>
     arena.counter('themis_rpc_retries_total', 'Calls to peers that were sent again.', { methods });
   const hedges = (result: string): Counter =>

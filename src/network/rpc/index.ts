@@ -37,7 +37,6 @@ export { failureLog } from './server/failure-log.js';
 export { RpcServer } from './server/rpc-server.js';
 export { peerText } from './server-stream.js';
 export { healthService, ServingStatus } from './services/health-service.js';
-export { type LeaseHandlers, leaseService } from './services/lease-service.js';
 export { metadataService } from './services/metadata-service.js';
 export { startOf, startText } from './services/node-start.js';
 export { reflectionService } from './services/reflection-service.js';
@@ -45,4 +44,9 @@ export {
   type ShardingHandlers,
   shardingService,
 } from './services/sharding-service.js';
-export { type TransactionHandlers, transactionService } from './services/transaction-service.js';
+export {
+  type LeaseHandlers,
+  leaseService,
+  type TransactionHandlers,
+  transactionService,
+} from './services/unary-services.js';

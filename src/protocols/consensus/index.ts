@@ -30,11 +30,9 @@ export type { GroupEvent, MembershipChange, RecoveredGroup } from './group-event
 export { GroupLog } from './group-log.js';
 export type { GroupObserver } from './group-observer.js';
 export type { GroupReplica } from './group-replica.js';
-export type { GroupDeps } from './group-state.js';
 export { readRecord, recordBytes, writeRecord } from './journal-codec.js';
 export type { BaseRecord, JournalRecord } from './journal-record.js';
 export { JournalReplay, type LostSequences } from './journal-replay.js';
-export type { LogStorage, LogStorageListener } from './log-storage.js';
 export {
   type Member,
   type MemberName,

@@ -36,12 +36,7 @@ export {
   writesByShard,
   writtenKeys,
 } from './attempts.js';
-export {
-  type CommitProtocol,
-  commitProtocols,
-  defaultProtocol,
-  type Isolation,
-} from './commit-protocol.js';
+export { commitProtocols, defaultProtocol, type Isolation } from './commit-protocol.js';
 export {
   type CommandOperation,
   commandOperationBytes,
@@ -95,8 +90,6 @@ export { Participant } from './participant/participant.js';
 export { RecordedFor } from './participant/recorded-for.js';
 export type {
   CommitRequest,
-  RangeRead,
-  ReadsAtPoint,
   ShardCommits,
   ShardPart,
   TrackedPoint,

@@ -15,11 +15,6 @@ export class KeyOrder {
     return this.#last.size === 0;
   }
 
-  /** The keys that have a write in flight. */
-  keys(): Buffer[] {
-    return Array.from(this.#last.keys(), (name) => Buffer.from(name, 'latin1'));
-  }
-
   /** Resolves when the writes in flight to these keys have ended; null if there are none. */
   before(keys: readonly OrderedKey[]): Promise<unknown> | null {
     if (this.#last.size === 0) return null;

@@ -5,7 +5,6 @@
  * bounded; their text cannot end a line or steer a terminal.
  */
 export {
-  type EventDetails,
   type EventLevel,
   type EventQuery,
   type EventRecorder,

@@ -1,7 +1,6 @@
 /**
  * A bounded pool of threads for short tasks (piscina). Every task has a name, so that an error
- * says which one failed; the queue has a limit; a task can be aborted or given a deadline, which
- * ends its thread (the pool replaces it).
+ * says which one failed, and the queue has a limit.
  */
 
 import { Piscina } from 'piscina';
@@ -20,19 +19,12 @@ export interface ThreadPoolOptions {
   readonly queueMax: number;
 }
 
-export interface RunOptions {
-  readonly signal?: AbortSignal;
-  /** Milliseconds from now, waiting included. */
-  readonly deadlineMs?: number;
-}
-
 export interface ThreadPool {
   /**
    * Runs one task. A pool with one thread runs tasks in call order. Rejects with the task's own
-   * error, or with THEMIS_OVERLOADED, THEMIS_ABORTED, THEMIS_DEADLINE_EXCEEDED, THEMIS_CLOSED, or
-   * THEMIS_TASK_FAILED if its thread exited.
+   * error, or with THEMIS_OVERLOADED, THEMIS_CLOSED, or THEMIS_TASK_FAILED if its thread exited.
    */
-  run<T>(task: string, argument: unknown, options?: RunOptions): Promise<T>;
+  run<T>(task: string, argument: unknown): Promise<T>;
   /** Tasks waiting for a thread. */
   readonly queued: number;
   /** Ends the threads; running tasks fail with THEMIS_CLOSED. */
@@ -62,22 +54,16 @@ class PiscinaPool implements ThreadPool {
     return this.#piscina?.queueSize ?? 0;
   }
 
-  async run<T>(task: string, argument: unknown, options: RunOptions = {}): Promise<T> {
+  async run<T>(task: string, argument: unknown): Promise<T> {
     if (this.#closed) throw this.#closedError(task);
-    const deadline =
-      options.deadlineMs === undefined ? undefined : AbortSignal.timeout(options.deadlineMs);
-    const signals = [options.signal, deadline].filter((signal) => signal !== undefined);
     let outcome: Outcome<T>;
     this.#piscina ??= this.#start();
     try {
-      const running = this.#piscina.run(
-        { task, argument },
-        signals.length === 0 ? {} : { signal: AbortSignal.any(signals) },
-      );
+      const running = this.#piscina.run({ task, argument });
       this.#loading.watch(this.#piscina.threads);
       outcome = await running;
     } catch (error) {
-      throw this.#translate(task, error, options.signal, deadline);
+      throw this.#translate(task, error);
     }
     return outcomeValue(outcome, task);
   }
@@ -121,27 +107,14 @@ class PiscinaPool implements ThreadPool {
     void piscina.destroy();
   }
 
-  #translate(
-    task: string,
-    error: unknown,
-    signal: AbortSignal | undefined,
-    deadline: AbortSignal | undefined,
-  ): ThemisError {
-    const where = `task ${task} of pool ${this.#name}`;
-    if (signal?.aborted === true) {
-      return new ThemisError('THEMIS_ABORTED', `The caller aborted ${where}.`, error);
-    }
-    if (deadline?.aborted === true) {
-      const message = `The deadline of ${where} passed; allow more time or reduce the load.`;
-      return new ThemisError('THEMIS_DEADLINE_EXCEEDED', message, error);
-    }
+  #translate(task: string, error: unknown): ThemisError {
     if (this.#closed) return this.#closedError(task);
     const text = messageOf(error);
     if (/queue is at limit/i.test(text)) {
       const message = `Pool ${this.#name} has ${this.#queueMax} tasks waiting; retry ${task} later.`;
       return new ThemisError('THEMIS_OVERLOADED', message, error);
     }
-    const message = `The thread of ${where} died: ${whyNoThreads() ?? text}`;
+    const message = `The thread of task ${task} of pool ${this.#name} died: ${whyNoThreads() ?? text}`;
     return new ThemisError('THEMIS_TASK_FAILED', message, error);
   }
 

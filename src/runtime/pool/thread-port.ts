@@ -20,7 +20,6 @@ export interface ThreadPort {
   refuse(request: ThreadRequest, error: unknown): void;
   /** Sends an event without a request: to a part's listener, or to that of the whole thread. */
   report(event: unknown, part?: number): void;
-  close(): void;
 }
 
 export function createThreadPort(port: MessagePort): ThreadPort {
@@ -30,7 +29,6 @@ export function createThreadPort(port: MessagePort): ThreadPort {
     answer: (request, value) => send(request.id, { kind: 'ok', value }),
     refuse: (request, error) => send(request.id, failure(error)),
     report: (event, part = 0) => port.postMessage({ event, part }),
-    close: () => port.close(),
   };
 }
 

@@ -125,18 +125,6 @@ export class LiveSnapshots {
     throw new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message);
   }
 
-  /** The lowest live version, or -1. */
-  oldest(): number {
-    const versions = this.versions();
-    return versions.length === 0 ? -1 : (versions[0] as number);
-  }
-
-  /** The highest live version, or -1. */
-  newest(): number {
-    const versions = this.versions();
-    return versions.length === 0 ? -1 : (versions[versions.length - 1] as number);
-  }
-
   /** All live versions, ascending, each once. */
   versions(): Float64Array {
     if (this.count === 0) return nothing;

@@ -4,18 +4,18 @@
  * damaged records are never treated as absent.
  * May import: base, config, io, telemetry, kernel, pool.
  */
-export type { Damage, LostRange, RecordName, StreamRange } from './damage.js';
+export type { Damage } from './damage.js';
 export { checkIdentity, type Identity, identityBytes } from './identity.js';
 export { InlineCommit } from './inline-commit.js';
-export { Log, type LogListener } from './log.js';
+export { Log } from './log.js';
 export type { LogDriver } from './log-driver.js';
 export { LogInlineDriver } from './log-inline-driver.js';
-export { LogLoop, type LogLoopDeps, type LogMeter, type StepResult } from './log-loop.js';
-export { LogReader, type LogReaderDeps, positionOf } from './log-reader.js';
+export { LogLoop, type LogMeter } from './log-loop.js';
+export { LogReader, positionOf } from './log-reader.js';
 export type { LogRecord } from './log-record.js';
-export type { LogTail, SegmentExtent } from './log-tail.js';
-export { LogThread, type LogThreadDeps } from './log-thread.js';
-export { LogThreadDriver, type LogThreadEvent } from './log-thread-driver.js';
+export type { LogTail } from './log-tail.js';
+export { LogThread } from './log-thread.js';
+export { LogThreadDriver } from './log-thread-driver.js';
 export {
   LogWriter,
   type LogWriterDeps,
@@ -24,19 +24,13 @@ export {
 export { giveUpSegments, missingText } from './missing-segments.js';
 export { createPreparationPool, makeBallast, type PreparationPool } from './preparation.js';
 export {
-  type RecordHeader,
   readRecordHeader,
   recordBytes,
   recordHeaderBytes,
   recordKinds,
   writeRecordHeader,
 } from './record.js';
-export {
-  type RecoveredLog,
-  type RecoverLogDeps,
-  type RemovedTail,
-  recoverLog,
-} from './recovery.js';
+export { type RecoveredLog, recoverLog } from './recovery.js';
 export {
   isShortOfSpace,
   logDirectory,
@@ -53,30 +47,21 @@ export {
   unitsBetween,
 } from './ring.js';
 export { type LogIdentity, segmentName, segmentSequence } from './segment.js';
-export { checkSegment, type SegmentCheck } from './segment-check.js';
+export { checkSegment } from './segment-check.js';
 export { segmentBytesOf } from './segment-files.js';
 export { historySequence } from './segment-history.js';
 export { serveLogs } from './serve-logs.js';
-export type { SnapshotHeader, SnapshotManifest } from './snapshot-file.js';
 export {
   adoptSnapshot,
-  type ListOptions,
   listSnapshots,
   prepareSnapshots,
   pruneSnapshots,
-  type SnapshotFile,
-  type SnapshotList,
   type SnapshotSetAside,
   setSnapshotAside,
   snapshotPath,
 } from './snapshot-folder.js';
-export {
-  openSnapshot,
-  type SnapshotEntry,
-  type SnapshotReader,
-  verifySnapshot,
-} from './snapshot-reader.js';
-export { type SnapshotOptions, SnapshotWriter } from './snapshot-writer.js';
+export { openSnapshot, type SnapshotEntry, verifySnapshot } from './snapshot-reader.js';
+export { SnapshotWriter } from './snapshot-writer.js';
 export { type SpaceLevel, spaceLevels } from './space-plan.js';
 export { StateHash } from './state-hash.js';
 export {
@@ -84,7 +69,6 @@ export {
   raiseLogPosition,
   readSuperblock,
   type Superblock,
-  type SuperblockRead,
   superblockPath,
   writeSuperblock,
 } from './superblock.js';

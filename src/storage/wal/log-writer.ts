@@ -42,7 +42,6 @@ export interface LogWriterDeps extends SegmentStoreDeps {
 
 export interface LogWriterStatus {
   readonly state: 'open' | 'failed' | 'closed';
-  readonly requestedMode: SyncMode;
   /** The effective mode; `fdatasync` where the file system lacks the requested one. */
   readonly mode: SyncMode;
   readonly sequence: number;
@@ -334,7 +333,6 @@ export class LogWriter {
   status(): LogWriterStatus {
     return {
       state: this.#state.kind,
-      requestedMode: this.#deps.syncMode,
       mode: this.#mode,
       sequence: this.#sequence,
       position: this.position,

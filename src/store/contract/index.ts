@@ -21,14 +21,13 @@ export {
   commitsOf,
   isChangeOf,
   isOfTerritory,
-  type LoggedChange,
   type PackedPage,
   PageCommands,
   packPage,
   putsLarge,
   unpackPage,
 } from './change-page.js';
-export type { ChangeStream, RawCommit } from './change-stream.js';
+export type { ChangeStream } from './change-stream.js';
 export type {
   CommitOutcome,
   Cut,
@@ -72,7 +71,7 @@ export {
   skipLostVersions,
   writeVersionFloor,
 } from './public-store.js';
-export type { LeaderTransaction, ShardTransactions, TrackedValues } from './remote-transactions.js';
+export type { LeaderTransaction, TrackedValues } from './remote-transactions.js';
 export { RemoteTransactions } from './remote-transactions.js';
 export {
   nothingRepaired,

@@ -1,5 +1,6 @@
 /** The real program under a low limit of open files, with more clients than that. */
 // real-time: the node elects itself by the real clock
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
@@ -9,6 +10,7 @@ import { connect } from '../../../src/api/client/index.js';
 import { RpcClient } from '../../../src/network/rpc/index.js';
 import { nodeTimers } from '../../../src/runtime/io/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { checkHealth } from '../../network/rpc/rpc-fixture.js';
 import { program } from '../../tools/cli/spawn-cli.js';
 import { freeAddresses } from './free-ports.js';
 
@@ -28,7 +30,7 @@ onLinux('clients leave a node the descriptors for its files, and it says so once
     const db = await connect(address, { insecure: true });
     await db.put('a', 'b');
     await db.events();
-    await Promise.allSettled(leaked.map((channel) => channel.check(10_000)));
+    await Promise.allSettled(leaked.map((channel) => checkHealth(channel, 10_000)));
     assert.ok(readdirSync(`/proc/${node.pid}/fd`).length < limit * 0.75);
     await db.put('large', 'x'.repeat(300_000));
     await db.takeSnapshot();

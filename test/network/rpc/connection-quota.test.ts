@@ -18,7 +18,7 @@ import { codeOf, isThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { connectionBoundsOf, nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
 import { client, issueFor, node, TestFolder } from '../security/certificates.js';
-import { echoes, startFixture } from './rpc-fixture.js';
+import { checkHealth, echoes, startFixture } from './rpc-fixture.js';
 
 const timers = nodeTimers();
 const timeoutMs = 10_000;
@@ -47,7 +47,7 @@ test('certificates decide which places a caller may take', async () => {
     const certificates = await new TestFolder(identity.kind, issueFor(identity)).open();
     const rpc = new RpcClient({ certificates, timers });
     clients.push(rpc);
-    const checked = rpc.shared(`127.0.0.1:${server.port}`).check(timeoutMs);
+    const checked = checkHealth(rpc.shared(`127.0.0.1:${server.port}`), timeoutMs);
     return checked.then(() => 'OK', codeOf);
   };
   const [web, admin] = [client('web', 'read'), client('admin', 'admin')];
@@ -64,8 +64,8 @@ test('a full node says why on both carriers, takes a node, and keeps those it ha
   const first = await channel();
   const http2 = connectHttp2(`http://127.0.0.1:${server.port}`);
   try {
-    await first.check(timeoutMs);
-    const error = await (await channel()).check(timeoutMs).catch((reason: unknown) => reason);
+    await checkHealth(first, timeoutMs);
+    const error = await checkHealth(await channel(), timeoutMs).catch((reason: unknown) => reason);
     assert.ok(isThemisError(error, 'THEMIS_UNAVAILABLE') && error.hints.wasSent === false);
     assert.match(String(error), /takes 1 of clients with its limit of 256 open files.*ulimit/);
     const path = '/grpc.health.v1.Health/Check';
@@ -77,7 +77,7 @@ test('a full node says why on both carriers, takes a node, and keeps those it ha
     const silent = Array.from({ length: bounds.rpc }, () => connect(server.port, '127.0.0.1'));
     await Promise.race(silent.map((socket) => once(socket, 'close')));
     assert.is(await echoes((await channel()).openSession('2.1.1'))('hello'), 'hello');
-    await first.check(timeoutMs);
+    await checkHealth(first, timeoutMs);
     for (const socket of silent) socket.destroy();
   } finally {
     http2.destroy();

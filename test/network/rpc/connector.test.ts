@@ -1,4 +1,5 @@
 /** Connections that never come about. */
+
 import { Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -8,6 +9,7 @@ import { RpcClient } from '../../../src/network/rpc/client/rpc-client.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
+import { checkHealth } from './rpc-fixture.js';
 
 test('a dial that throws leaves no timer behind', () => {
   const { clock, timers } = new VirtualTime();
@@ -21,7 +23,7 @@ test('a client that closes gives up a silent address, and its call fails', async
   silent.cork();
   const { timers } = new VirtualTime();
   const client = new RpcClient({ certificates: null, timers, dial: () => silent });
-  const call = client.shared('127.0.0.1:1').check(limits.rpcConnectMs);
+  const call = checkHealth(client.shared('127.0.0.1:1'), limits.rpcConnectMs);
   assert.not.ok(silent.destroyed);
   client.close();
   assert.ok(silent.destroyed);

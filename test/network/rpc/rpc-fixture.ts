@@ -1,5 +1,6 @@
 /** A server over a Map on a real socket of the loopback interface, and channels to it. */
 
+import { HealthDefinition } from '../../../src/network/rpc/generated/grpc/health/v1/health.js';
 import {
   healthService,
   type RpcChannel,
@@ -135,4 +136,14 @@ export function echoes(session: FramePort): (text: string) => Promise<string> {
     if (text !== '') session.send(Buffer.from(text));
     return answer;
   };
+}
+
+/** Resolves when the peer answers. */
+export async function checkHealth(channel: RpcChannel, timeoutMs: number): Promise<void> {
+  await channel.call(
+    HealthDefinition,
+    HealthDefinition.methods.check,
+    { service: '' },
+    { timeoutMs },
+  );
 }

@@ -19,7 +19,7 @@ import { type FramePort, nodeTimers } from '../../../src/runtime/io/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { issueFor, node, TestFolder } from '../security/certificates.js';
 import { GrpcJsClient } from './grpc-js.js';
-import { startFixture } from './rpc-fixture.js';
+import { checkHealth, startFixture } from './rpc-fixture.js';
 
 const service = ShardingServiceDefinition;
 const { methods } = service;
@@ -37,7 +37,7 @@ test('a value that was put is returned, and a key that is not there has none', a
   const other = { key: Buffer.from('other'), maxStalenessMs: 0 };
   const missing = await peer.call(service, methods.get, other, { timeoutMs });
   assert.is(missing.value, undefined);
-  await peer.check(timeoutMs);
+  await checkHealth(peer, timeoutMs);
   await close();
 });
 
@@ -51,9 +51,9 @@ test('connections that cannot be accepted are counted, and end no others', async
     },
   });
   const peer = await channel();
-  await peer.check(timeoutMs);
+  await checkHealth(peer, timeoutMs);
   for (let i = 0; i < 2; i++) listening.emit('error', new Error('accept EMFILE'));
-  await peer.check(timeoutMs);
+  await checkHealth(peer, timeoutMs);
   assert.is(refused, 2);
   await close();
 });
@@ -101,7 +101,7 @@ test('a call whose time is up ends, at the client and at the server', async () =
   const peer = await channel();
   const put = { key: Buffer.from('a'), value: Buffer.from('b'), ttlMs: 0 };
   // Connected first: a call that ends before it is sent never reaches the server.
-  await peer.check(timeoutMs);
+  await checkHealth(peer, timeoutMs);
   const error = await peer.call(service, methods.put, put, { timeoutMs: 200 }).catch(codeOf);
   assert.is(error, 'THEMIS_DEADLINE_EXCEEDED');
   await aborted;
@@ -216,7 +216,10 @@ test('the handshake of TLS names the server, unless its address is a number', as
   const client = new RpcClient({ certificates, timers: nodeTimers() });
   for (const host of ['localhost', '127.0.0.1']) {
     const address = `${host}:${(router.address() as AddressInfo).port}`;
-    assert.is(await client.channel(address).check(timeoutMs).catch(codeOf), 'THEMIS_UNAVAILABLE');
+    assert.is(
+      await checkHealth(client.channel(address), timeoutMs).catch(codeOf),
+      'THEMIS_UNAVAILABLE',
+    );
     assert.equal([...new Set(names.splice(0))], [host === 'localhost' && host]);
   }
   router.close();

@@ -76,18 +76,6 @@ test('the queue is bounded: one task too many is refused at once', async () => {
   await threads.close();
 });
 
-test('a deadline ends the task; so does an abort', async () => {
-  const threads = pool();
-  const late = await rejection(threads.run('wait', flag(), { deadlineMs: 30 }));
-  assert.is(late.code, 'THEMIS_DEADLINE_EXCEEDED');
-  const controller = new AbortController();
-  const aborted = rejection(threads.run('wait', flag(), { signal: controller.signal }));
-  controller.abort();
-  assert.is((await aborted).code, 'THEMIS_ABORTED');
-  assert.is(await threads.run('echo', 3), 3);
-  await threads.close();
-});
-
 test('closing fails what runs and what comes later', async () => {
   const threads = pool();
   const running = rejection(threads.run('wait', flag()));

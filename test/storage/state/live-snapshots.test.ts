@@ -24,8 +24,6 @@ test('another view of the memory sees the held versions, sorted and once each', 
         }
         const expected = [...new Set(held)].sort((a, b) => a - b);
         assert.equal([...seen.versions()], expected);
-        assert.is(seen.oldest(), expected[0] ?? -1);
-        assert.is(seen.newest(), expected.at(-1) ?? -1);
         assert.is(seen.count, expected.length);
         assert.is(live.holds(version), held.includes(version));
       }

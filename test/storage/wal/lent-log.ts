@@ -134,6 +134,6 @@ export class LentLog {
   #port(): ThreadPort {
     const ignore = () => undefined;
     const receive = () => this.#requests.shift() ?? null;
-    return { receive, answer: ignore, refuse: ignore, report: ignore, close: ignore };
+    return { receive, answer: ignore, refuse: ignore, report: ignore };
   }
 }

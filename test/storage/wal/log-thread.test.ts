@@ -65,10 +65,6 @@ class ScriptedPort implements ThreadPort {
   report(event: unknown): void {
     this.reports.push(event);
   }
-
-  close(): void {
-    throw new RangeError('the port is not the thread to close');
-  }
 }
 
 /** Time that passes when it is looked at. */

@@ -6,7 +6,6 @@ import { limits } from '../../../runtime/config/index.js';
 import type { FramePort } from '../../../runtime/io/index.js';
 import { FrameMessages } from '../bytes-message.js';
 import type { ClientTls } from '../credentials.js';
-import { HealthDefinition } from '../generated/grpc/health/v1/health.js';
 import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.js';
 import { timeoutText } from '../server/grpc-timeout.js';
 import type { ServiceDefinition } from '../server/method.js';
@@ -120,16 +119,6 @@ export class RpcChannel {
     call.accepted = onOpen;
     this.#begin(call);
     return call;
-  }
-
-  /** Resolves when the peer answers. */
-  async check(timeoutMs: number): Promise<void> {
-    await this.call(
-      HealthDefinition,
-      HealthDefinition.methods.check,
-      { service: '' },
-      { timeoutMs },
-    );
   }
 
   /** Closes the connections after the calls in flight. */

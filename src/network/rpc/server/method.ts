@@ -29,7 +29,7 @@ interface MessageCodec<T> {
 }
 
 /** The part of ts-proto's definition of a method that matters here. */
-interface ServedMethodDefinition<Request, Response> {
+export interface ServedMethodDefinition<Request, Response> {
   readonly name: string;
   readonly requestType: MessageCodec<Request>;
   readonly responseType: MessageCodec<Response>;

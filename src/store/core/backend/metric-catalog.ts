@@ -6,20 +6,16 @@
  * lane `log`, themis_state_* in lane `state`.
  */
 
-import { defineSagaMetrics, type SagaMeter } from '../../../protocols/saga/index.js';
-import {
-  defineTransactionMetrics,
-  type TransactionMeter,
-} from '../../../protocols/transaction/index.js';
+import { defineSagaMetrics } from '../../../protocols/saga/index.js';
+import { defineTransactionMetrics } from '../../../protocols/transaction/index.js';
 import { codeOf, errorCodes } from '../../../runtime/base/index.js';
 import {
   type Counter,
   type Gauge,
-  type Histogram,
   logLinearBounds,
   type MetricsArena,
 } from '../../../runtime/telemetry/index.js';
-import { defineRepairMetrics, type RepairMetrics, shardId } from '../../../storage/blob/index.js';
+import { defineRepairMetrics, shardId } from '../../../storage/blob/index.js';
 import type { ReadCacheMeter } from '../../../storage/state/index.js';
 import {
   type Health,
@@ -43,37 +39,7 @@ export const operationKinds = [
 
 export type OperationKind = (typeof operationKinds)[number];
 
-export interface EngineMetrics {
-  /** From the start of a batch's write until it is durable. */
-  readonly logSyncSeconds: Histogram;
-  readonly logBatchBytes: Histogram;
-  readonly logBatchRecords: Histogram;
-  readonly ringUsedBytes: Gauge;
-  readonly pendingOperations: Gauge;
-  readonly applyLagOperations: Gauge;
-  readonly appliedBatches: Counter;
-  readonly computeQueued: Gauge;
-  readonly operations: Readonly<Record<OperationKind, Counter>>;
-  readonly recoverySeconds: Gauge;
-  readonly recoveryRecords: Gauge;
-  readonly recoveryCutBytes: Gauge;
-  /** Updates the age gauges of open snapshots, iterators and streams. */
-  showPins(pins: Pick<SnapshotPins, 'agesMs'>): void;
-  readonly showHealth: ShowHealth;
-  readonly snapshotsTaken: Counter;
-  readonly stateRebuilds: Counter;
-  readonly stateDivergences: Counter;
-  readonly checksumFailures: Counter;
-  readonly cachedReads: ReadCacheMeter;
-  readonly cacheBytes: Gauge;
-  readonly repair: RepairMetrics;
-  readonly sagas: SagaMeter;
-  readonly transactions: TransactionMeter;
-  /** Counts an error by its code; an unknown code counts as `other`. */
-  countError(code: string): void;
-  /** Counts the error of an operation; a damaged record also counts as a checksum failure. */
-  countFailure(error: unknown): void;
-}
+export type EngineMetrics = Readonly<ReturnType<typeof defineMetrics>>;
 
 /** Syncs take from a few microseconds (a disk with a battery) to seconds (a failing one). */
 const syncSeconds = logLinearBounds(0.00001, 10);
@@ -83,10 +49,7 @@ const batchBytes = [4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096, 32768].ma
 const batchRecords = Array.from({ length: 14 }, (_, power) => 2 ** power);
 
 /** `failed` receives every error that `countFailure` does. */
-export function defineMetrics(
-  arena: MetricsArena,
-  failed?: (error: unknown) => void,
-): EngineMetrics {
+export function defineMetrics(arena: MetricsArena, failed?: (error: unknown) => void) {
   const gauge = (name: string, help: string): Gauge => arena.gauge(name, help);
   const counter = (name: string, help: string): Counter => arena.counter(name, help);
   return {
@@ -149,15 +112,13 @@ export function defineMetrics(
   };
 }
 
-function defineFailures(
-  arena: MetricsArena,
-  failed: ((error: unknown) => void) | undefined,
-): Pick<EngineMetrics, 'checksumFailures' | 'countError' | 'countFailure'> {
+function defineFailures(arena: MetricsArena, failed: ((error: unknown) => void) | undefined) {
   const checksumFailures = arena.counter(
     'themis_state_checksum_failures_total',
     'Reads of the applied state whose checksum did not match.',
   );
   const countError = defineErrors(arena);
+  // A damaged record also counts as a checksum failure.
   const countFailure = (error: unknown): void => {
     const code = codeOf(error) ?? 'other';
     countError(code);
@@ -195,7 +156,8 @@ function defineOperations(arena: MetricsArena): Record<OperationKind, Counter> {
   };
 }
 
-function definePins(arena: MetricsArena): EngineMetrics['showPins'] {
+/** The returned function updates the age gauges of open snapshots, iterators and streams. */
+function definePins(arena: MetricsArena): (pins: Pick<SnapshotPins, 'agesMs'>) => void {
   const help = 'Age of the oldest open one of a kind; what was replaced since stays on disk.';
   const define = (kind: LeaseKind) => {
     return [kind, arena.gauge('themis_oldest_snapshot_age_seconds', help, { kind })] as const;
@@ -206,6 +168,7 @@ function definePins(arena: MetricsArena): EngineMetrics['showPins'] {
   };
 }
 
+/** The returned function counts an error by its code; an unknown code counts as `other`. */
 function defineErrors(arena: MetricsArena): (code: string) => void {
   const define = (code: string): Counter =>
     arena.counter('themis_engine_errors_total', 'Operations that failed, by code.', { code });

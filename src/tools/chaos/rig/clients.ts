@@ -1,7 +1,7 @@
 /** The client processes of a run, and their records, kept in files that survive a kill. */
 
 import { must } from '../../../runtime/base/index.js';
-import { readWhole, within } from '../../../runtime/io/index.js';
+import { readWhole, withFile, within } from '../../../runtime/io/index.js';
 import type { ClientJob, ClientOrder, ClientReply } from '../workloads/client.js';
 import type { RecordSource } from '../workloads/workload.js';
 import type { ChildProgram } from './child-program.js';
@@ -116,8 +116,7 @@ export class Clients {
 
   /** Leaves an incomplete last line for the next time. */
   #readOn(path: string, offset: number): void {
-    const file = this.#site.deps.fileSystem.open(path, { access: 'read' });
-    try {
+    withFile(this.#site.deps.fileSystem, path, { access: 'read' }, (file) => {
       const bytes = Buffer.allocUnsafe(file.size() - offset);
       const read = bytes.subarray(0, readWhole(file, bytes, bytes.length, offset));
       const length = read.lastIndexOf('\n') + 1;
@@ -128,8 +127,6 @@ export class Clients {
         this.#records.set(source, own);
         own.push(record);
       }
-    } finally {
-      file.close();
-    }
+    });
   }
 }
