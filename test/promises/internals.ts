@@ -1,4 +1,5 @@
-/** The suite's only import from below the public API: it moves the leader of a group. */
+/** The suite's only imports from below the public API: it moves the leaders of groups. */
+import { LeaderTransfers } from '../../src/cluster/member/directory/leader-transfers.js';
 import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
 
 /** No public call moves a leader, so every node of this process is recorded as it starts. */
@@ -9,13 +10,20 @@ ReplicaNode.prototype.addGroup = function (this: ReplicaNode, group) {
   return addGroup.call(this, group);
 };
 
-/** Hands a group to the next of three nodes. False if it has no leader, or kept it. */
-export async function moveLeader(group: number): Promise<boolean> {
+/** Hands a group to a node, by default the next of three. False if that node has not taken it. */
+export async function moveLeader(group: number, to?: number): Promise<boolean> {
   for (const node of nodes) {
     if (!node.isRunning) nodes.delete(node);
     else if (node.replica(group)?.role.kind === 'leader') {
-      return node.transfer(group, (node.self.node % 3) + 1);
+      return node.self.node === to || node.transfer(group, to ?? (node.self.node % 3) + 1);
     }
   }
   return false;
+}
+
+const { balance } = LeaderTransfers.prototype;
+
+/** Whether the nodes of this process move leaders by themselves. */
+export function letNodesPlaceLeaders(isOn: boolean): void {
+  LeaderTransfers.prototype.balance = isOn ? balance : () => undefined;
 }

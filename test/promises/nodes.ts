@@ -7,6 +7,7 @@ import { connect, type RunningNode, startNode, type Themis } from '../../src/ind
 import { freeAddresses } from '../api/server/free-ports.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
+import { letNodesPlaceLeaders, moveLeader } from './internals.js';
 import { shardOf, shards, spreadKeys } from './keys.js';
 
 /** Small enough to create quickly, large enough for the longest batch. */
@@ -64,12 +65,33 @@ export class Nodes {
     return Math.max(0, this.#running.findIndex(leads));
   }
 
+  get hasOneLeader(): boolean {
+    return this.#running.some((node) => {
+      return node.status().groups.every(({ group, isServing }) => group === 0 || isServing);
+    });
+  }
+
+  /** Gives every node a shard to lead, as under high load, until the result is closed. */
+  async spreadLeaders(db: Themis): Promise<{ close(): Promise<void> }> {
+    const place = async (nodeOf: (shard: number) => number): Promise<void> => {
+      const all = Array.from({ length: shards }, (_, at) => at + 1);
+      await Promise.all(all.map((shard) => moveLeader(shard, nodeOf(shard))));
+      // This waits for the leaders.
+      await db.hasMany([...spreadKeys('')]);
+    };
+    letNodesPlaceLeaders(false);
+    await place((shard) => (shard % this.addresses.length) + 1);
+    return { close: () => place(() => 1).finally(() => letNodesPlaceLeaders(true)) };
+  }
+
   async lateClient(options: { readonly timeoutMs?: number } = {}): Promise<LateClient> {
     const sockets: Socket[] = [];
     const record = (message: unknown) => sockets.push((message as { socket: Socket }).socket);
     subscribe('net.client.socket', record);
     const db = await connect(this.addresses, { ...options, insecure: true });
-    await db.getMany([...spreadKeys('')]).finally(() => unsubscribe('net.client.socket', record));
+    // `info` connects to every node.
+    const used = Promise.all([db.getMany([...spreadKeys('')]), db.info()]);
+    await used.finally(() => unsubscribe('net.client.socket', record));
     const hold: LateClient['hold'] = (key) => {
       const address = this.addresses[this.leaderOf(key)];
       const toLeader = sockets.filter(

@@ -12,7 +12,7 @@ import { changing, type Form, LeaderChanges, openBy, Site } from './forms.js';
 import { spreadKeys } from './keys.js';
 import { knownFailures } from './known-failures.js';
 import { promises } from './topics.js';
-import { type Check, codeOf, type Trial } from './trial.js';
+import { type Check, codeOf, type Trial, until } from './trial.js';
 
 const trialMs = 150_000;
 /** Runs of a check that a change of leader ends in a documented way. */
@@ -29,6 +29,8 @@ export function runPromises(form: Form): void {
   const atEnd: (() => void)[] = [];
   test.before(async () => {
     site = await Site.start(form);
+    // The first promises count calls, which a change of leader would repeat.
+    await until('the leaders are together', () => site.nodes?.hasOneLeader ?? true);
     if (changing.includes(form)) changes = new LeaderChanges();
   });
   test.after(async () => {
@@ -141,9 +143,10 @@ async function runTrial(site: Site, check: Check): Promise<void> {
     takeSnapshot: (db = site.db) => usableSnapshot(db, trial),
     another: async () => (site.nodes === null ? site.db : own(await openBy(site.access))),
     late: async () => {
-      const client = await site.nodes?.lateClient();
-      if (client === undefined)
+      if (site.nodes === null)
         return { db: site.db, hold: () => () => undefined, areApart: () => true };
+      own(await site.nodes.spreadLeaders(site.db));
+      const client = await site.nodes.lateClient();
       own(client.db);
       return client;
     },

@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import {
+  LoopLoad,
   type NodeOptions,
   type RunningNode,
   startNodeOn,
@@ -17,6 +18,7 @@ import {
   connectionBounds,
   type HttpApi,
   holdProcess,
+  loopWorkMeter,
   nodeClock,
   nodeJsonCalls,
   nodeTimers,
@@ -74,7 +76,7 @@ export async function startWithSockets(
   const nodeLostMs = (options.lostAfterSeconds ?? limits.nodeLostMs / 1000) * 1000;
   try {
     const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
-    const own = { archiver, events, power, isObserved: true };
+    const own = { archiver, events, power, loop: new LoopLoad(loopWorkMeter()), isObserved: true };
     const node = await startNodeOn({ ...options, directory }, { ...environment, ...own });
     // Keeps the process alive until the stop has ended: the sockets close before that.
     void node.whenStopped().finally(holdProcess());

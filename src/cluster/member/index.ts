@@ -25,6 +25,7 @@ export { openClusterOn } from './embedded/open-cluster.js';
 export { openScratchCluster } from './embedded/scratch-cluster.js';
 export { FenceAgent } from './failover/fence-agent.js';
 export type { PowerPolicy } from './failover/power-switch.js';
+export { LoopLoad } from './loop-load.js';
 export type {
   NodeCheck,
   NodeFailure,

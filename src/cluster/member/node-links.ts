@@ -15,6 +15,7 @@ import type { Archiver } from '../../store/backup/index.js';
 import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../replica/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { PowerPolicy } from './failover/power-switch.js';
+import type { LoopLoad } from './loop-load.js';
 
 /** The whole cluster's store, as one node serves it to gRPC clients. */
 export interface NodeData extends RoutedStore {
@@ -84,6 +85,8 @@ export interface NodeEnvironment extends Omit<Runtime, 'hold'> {
   readonly isObserved?: boolean;
   /** A node that is silent for this long is declared lost, and its replicas are rebuilt. */
   readonly nodeLostMs: number;
+  /** Absent where the node has no event loop of its own; it then counts as idle. */
+  readonly loop?: Pick<LoopLoad, 'percent' | 'isBusy' | 'sample'>;
   /** Absent without a fence agent. */
   readonly power?: PowerPolicy | null;
   /** Absent or null without an archive. */

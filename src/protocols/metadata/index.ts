@@ -23,6 +23,7 @@ export {
   type Introduction,
   isOlderStart,
   isTakingPart,
+  type LoadReport,
   type MemberPhase,
   type NodeBoot,
   type NodeJournals,

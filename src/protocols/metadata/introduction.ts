@@ -98,6 +98,16 @@ export interface NodeVitals {
   readonly risks: readonly ValueRisk[];
 }
 
+/** The facts by which nodes place the leaders of shards. */
+export interface LoadReport {
+  /** The share of time in which the node's event loop has lately worked. */
+  readonly percent: number;
+  /** The node wants the leaders of its shards spread over their voters. */
+  readonly isBusy: boolean;
+  /** The state of one of its replicas is being restored, so that replica cannot lead. */
+  readonly isRestoring: boolean;
+}
+
 export interface Introduction {
   readonly address: string;
   readonly zone: string;
@@ -117,6 +127,8 @@ export interface Introduction {
   readonly journals?: readonly NodeJournals[];
   /** Absent for 0.1.0b. */
   readonly vitals?: NodeVitals;
+  /** Absent below feature level 2. */
+  readonly load?: LoadReport;
 }
 
 /** Whether the node takes part in consensus. False while it still waits for its incarnation. */

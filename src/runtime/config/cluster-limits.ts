@@ -26,6 +26,14 @@ export const calmGossipRounds = 5;
 export const calmDutyRounds = 15;
 /** Consecutive rounds with writes that end the calm; one probe touches two at most. */
 export const loadRounds = 3;
+/** A node whose event loop works this share of the time, for this long, spreads its leaders. */
+export const spreadFromPercent = 90;
+export const spreadAfterMs = 30_000;
+/** They are gathered again when the loops of a shard's voters add up to less, for this long. */
+export const gatherBelowPercent = 60;
+export const gatherAfterMs = 60_000;
+/** Longest pause of a node's placement of leaders after failed transfers, in milliseconds. */
+export const transferPauseMsMax = 60_000;
 /** How long a call about the cluster's nodes may take, in milliseconds. */
 export const metadataCallMs = 2_000;
 /** How long a starting node waits for another process with the same identity to exit. */

@@ -44,6 +44,26 @@ export function nodeHostMeter(): HostMeter {
   };
 }
 
+/**
+ * Returns a function that gives the total working time of the event loop, in milliseconds. Between
+ * two calls it counts no more than the process's CPU time: on a crowded host a loop also waits for
+ * a core, and moving its work to another process there would not help.
+ */
+export function loopWorkMeter(): () => number {
+  let last = { activeMs: 0, cpuMs: 0 };
+  let workedMs = 0;
+  return () => {
+    const { user, system } = process.cpuUsage();
+    const now = {
+      activeMs: performance.eventLoopUtilization().active,
+      cpuMs: (user + system) / 1e3,
+    };
+    workedMs += Math.min(now.activeMs - last.activeMs, now.cpuMs - last.cpuMs);
+    last = now;
+    return workedMs;
+  };
+}
+
 async function processUse(): Promise<ProcessUse> {
   const { user, system } = process.cpuUsage();
   const { rss, heapUsed } = process.memoryUsage();

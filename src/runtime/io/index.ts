@@ -59,7 +59,13 @@ export { answerCalls, callOwner } from './folder-socket.js';
 export { type FrameListener, type FramePort, noListener } from './frame-port.js';
 export { memoryFramePorts } from './frame-port-memory.js';
 export { socketFramePort } from './frame-port-socket.js';
-export { type DiskSpace, type HostMeter, nodeHostMeter, type ProcessUse } from './host-meter.js';
+export {
+  type DiskSpace,
+  type HostMeter,
+  loopWorkMeter,
+  nodeHostMeter,
+  type ProcessUse,
+} from './host-meter.js';
 export {
   type HttpApi,
   type HttpPages,

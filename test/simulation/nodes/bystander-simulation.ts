@@ -30,7 +30,7 @@ const calm = {
   ...{ bufferBytes: 1024 * KiB, snapshotLogBytes: 64 * KiB },
 };
 const livenessMs = 60_000;
-/** Until the nodes have spread the leaders among them. */
+/** Until the leaders are in their places: together or apart, as the seed says. */
 const settleMs = 6_000;
 const phaseMs = 2_000;
 const putEveryMs = 25;

@@ -80,6 +80,8 @@ export interface NodesSwarm {
   readonly hasWatch: boolean;
   /** Three clients race writes against reads of several shards. */
   readonly hasAudits: boolean;
+  /** The nodes count as busy, and so spread the leaders among them. */
+  readonly areBusy: boolean;
   /** Faults happen at this node only, and cost no client an answer; 0: at all. */
   readonly onlyNode: number;
 }
@@ -142,6 +144,7 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
     hasLargeValues: has(0.2),
     hasWatch: has(0.3),
     hasAudits: false,
+    areBusy: false,
     onlyNode: 0,
   };
   const drawn = has(0.4) ? atOneNode(swarm, 1 + random.below(swarm.nodes)) : swarm;
@@ -150,7 +153,7 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
   // An operator who removes a node removes no copy of it.
   const twinMs = every(has(0.3) && drawn.leaveMs === never, 500, 3_000);
   const lateMs = every(drawn.hasTransactions && drawn.onlyNode === 0, 200, 800);
-  return { ...drawn, splitMs, copyMs, twinMs, lateMs };
+  return { ...drawn, splitMs, copyMs, twinMs, lateMs, areBusy: has() };
 }
 
 /**
@@ -162,7 +165,7 @@ export function readsSwarmOf(random: RandomStream): NodesSwarm {
     ...nodesSwarmOf(random),
     ...{ spares: 0, shards: 3, clients: 3, users: 0, safetyMs: 2_000, onlyNode: 0 },
     ...{ delayMaxMs: 2, syncMaxMs: 2, computeDeath: 0, foundsInTrouble: false },
-    ...{ hasAudits: true, hasLargeValues: false, hasWatch: false },
+    ...{ hasAudits: true, hasLargeValues: false, hasWatch: false, areBusy: true },
     ...{ killMs: never, powerCutMs: never, partitionMs: never, pauseMs: never, drainMs: never },
     ...{ clockStepMs: never, vanishMs: never, clientPauseMs: never, slowDiskMs: never },
     ...{ diskErrorMs: never, fullDiskMs: never, stateFaultMs: never, damageMs: never },

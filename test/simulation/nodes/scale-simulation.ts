@@ -36,6 +36,7 @@ const healthy = {
   ...{ bufferBytes: 1024 * KiB, snapshotLogBytes: 1024 * KiB, nodeLostMs: 600_000 },
   // The journals of 256 groups fill several small segments, and would be written again forever.
   segmentBytes: 4096 * KiB,
+  areBusy: false,
 };
 const livenessMs = 120_000;
 /** A whole cycle of a calm node's duties. */
@@ -117,7 +118,7 @@ export class ScaleSimulation {
     this.#until('a cluster is founded', () => {
       return this.#machines.every(({ isUsed }) => isUsed) ? whyNotVoters(this.#machines) : 'starts';
     });
-    // They first spread the leaders among them, one a second.
+    // They first move the leaders to their places.
     this.#until('the nodes are calm', () => {
       const restless = this.#machines.find(
         ({ node }) => !(node instanceof NodeProcess && node.isCalm),

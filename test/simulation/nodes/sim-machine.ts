@@ -192,6 +192,7 @@ export class SimMachine {
         random,
         events: running.events,
         nodeLostMs: swarm.nodeLostMs,
+        loop: { percent: 0, isBusy: swarm.areBusy, sample: () => undefined },
         isObserved: this.#deps.isObserved === true,
       },
     );

@@ -1,11 +1,18 @@
 /**
- * Balances shard leaders over the nodes, since a leader does most of the work. A pure function of
- * the groups that each node last reported leading.
+ * Places the leaders of shards. A pure function of the groups that each node last reported leading.
  *
- * A node transfers only if no voter of its groups leads more shards, and only to a voter that leads
- * at least two fewer. So transfers converge, and nodes without a common group can act in parallel.
+ * Shards with the same voters form a *bundle*, which one node leads: their entries then share
+ * packets and syncs. A shard is a bundle of its own while one of its voters wants leaders apart.
+ *
+ *   gather    a node hands its part of a bundle to the voter that leads the largest part
+ *   balance   a node that leads at least as many shards as each voter of its groups hands a bundle
+ *             to a voter that then leads fewer shards than the node did before
+ *
+ * Transfers end: gathering never splits a bundle, and balancing lowers the sum of the squares of
+ * the nodes' shard counts. Nodes without a common group can act in parallel.
  */
 import type { GroupMembers, Introduction } from '../../../protocols/metadata/index.js';
+import { groupBy, must } from '../../../runtime/base/index.js';
 
 /** A reachable node, and the groups that it leads. */
 export interface LeadingNode {
@@ -14,9 +21,14 @@ export interface LeadingNode {
 }
 
 export interface HandOver {
-  readonly group: number;
-  /** Voters that lead fewer shards, the best one first. */
-  readonly to: readonly number[];
+  readonly groups: readonly number[];
+  readonly to: number;
+}
+
+/** The groups of one bundle that a node leads. */
+interface Bundle {
+  readonly groups: readonly number[];
+  readonly voters: readonly number[];
 }
 
 /** Whether the node would be a bad leader: it is starting or stopping, or has a bad disk. */
@@ -24,7 +36,13 @@ export function isImpaired({ vitals }: Introduction): boolean {
   return vitals !== undefined && (!vitals.isServing || vitals.isSlow || vitals.isStalled);
 }
 
-/** Plans a transfer of each group that `self` leads, to the healthy voter that leads fewest. */
+/** The busy nodes, and those of an earlier release, which would spread the leaders again. */
+export function wantingApart(introductions: readonly Introduction[]): Set<number> {
+  const wanting = introductions.filter(({ load }) => load?.isBusy ?? true);
+  return new Set(wanting.flatMap(({ membership }) => membership?.self.node ?? []));
+}
+
+/** Plans a transfer of each bundle that `self` leads, to the healthy voter that leads fewest. */
 export function reliefOf(
   self: number,
   introductions: readonly Introduction[],
@@ -36,37 +54,78 @@ export function reliefOf(
   }
   const loadOf = (node: number): number => loads.get(node) ?? 0;
   const own = introductions.find(({ membership }) => membership?.self.node === self);
-  return (own?.led ?? []).flatMap(({ group, voters }) => {
-    const able = voters.map(({ node }) => node).filter((node) => node !== self && loads.has(node));
+  const bundles = bundlesOf(own?.led ?? [], wantingApart(introductions));
+  return [...bundles.values()].flatMap(({ groups, voters }) => {
+    const able = voters.filter((node) => node !== self && loads.has(node));
     const [to] = able.sort((a, b) => loadOf(a) - loadOf(b));
     if (to === undefined) return [];
-    loads.set(to, loadOf(to) + 1);
-    return [{ group, to }];
+    loads.set(to, loadOf(to) + groups.length);
+    return groups.map((group) => ({ group, to }));
   });
 }
 
-/** The leadership transfer that this node should start, or null. */
-export function handOverOf(self: number, nodes: readonly LeadingNode[]): HandOver | null {
-  const led = new Map<number, readonly GroupMembers[]>();
-  // The metadata shard has little load.
-  for (const one of nodes)
-    led.set(
-      one.node,
-      one.led.filter(({ group }) => group > 0),
-    );
+/** The transfers that this node could start, the best one first. `apart`: see `wantingApart`. */
+export function handOversOf(
+  self: number,
+  nodes: readonly LeadingNode[],
+  apart: ReadonlySet<number>,
+): HandOver[] {
+  const led = ledShards(self, nodes);
+  const own = bundlesOf(led.get(self) ?? [], apart);
+  const gathering = [...own].flatMap(([name, { groups, voters }]) => {
+    const partOf = (node: number): number => {
+      return bundlesOf(led.get(node) ?? [], apart).get(name)?.groups.length ?? 0;
+    };
+    const [to = self] = voters.toSorted((a, b) => partOf(b) - partOf(a) || a - b);
+    return to === self || partOf(to) === 0 ? [] : [{ groups, to }];
+  });
+  return gathering.length > 0 ? gathering : balancing(self, [...own.values()], led);
+}
+
+function balancing(
+  self: number,
+  bundles: readonly Bundle[],
+  led: ReadonlyMap<number, readonly GroupMembers[]>,
+): HandOver[] {
   const countOf = (node: number): number => led.get(node)?.length ?? 0;
   const own = countOf(self);
-  const rivals = (led.get(self) ?? []).flatMap(({ voters }) => voters);
-  const isFirst = rivals.every(({ node }) => {
+  const rivals = bundles.flatMap(({ voters }) => voters);
+  const isFirst = rivals.every((node) => {
     return countOf(node) < own || (countOf(node) === own && node >= self);
   });
-  if (!isFirst) return null;
-  for (const { group, voters } of led.get(self) ?? []) {
-    const to = voters
-      .map(({ node }) => node)
-      .filter((node) => led.has(node) && own - countOf(node) >= 2)
-      .sort((a, b) => countOf(a) - countOf(b) || a - b);
-    if (to.length > 0) return { group, to };
-  }
-  return null;
+  if (!isFirst) return [];
+  return bundles.flatMap(({ groups, voters }) => {
+    return voters
+      .filter((node) => led.has(node) && countOf(node) + groups.length < own)
+      .sort((a, b) => countOf(a) - countOf(b) || a - b)
+      .map((to) => ({ groups, to }));
+  });
+}
+
+/**
+ * The shards of each node, without the metadata shard, which has little load. Another node's claim
+ * to a shard of `self` is outdated.
+ */
+function ledShards(self: number, nodes: readonly LeadingNode[]): Map<number, GroupMembers[]> {
+  const own = new Set(nodes.find(({ node }) => node === self)?.led.map(({ group }) => group));
+  return new Map(
+    nodes.map(({ node, led }) => {
+      return [node, led.filter(({ group }) => group > 0 && (node === self || !own.has(group)))];
+    }),
+  );
+}
+
+/** The bundles among these groups, by a name that is the same at every node. */
+function bundlesOf(led: readonly GroupMembers[], apart: ReadonlySet<number>): Map<string, Bundle> {
+  const votersOf = ({ voters }: GroupMembers): number[] => voters.map(({ node }) => node);
+  const named = groupBy(led, (one) => {
+    const voters = votersOf(one);
+    return voters.some((node) => apart.has(node)) ? `group ${one.group}` : voters.sort().join();
+  });
+  return new Map(
+    Array.from(named, ([name, members]) => {
+      const voters = votersOf(must(members[0], 'a bundle has a group'));
+      return [name, { groups: members.map(({ group }) => group), voters }];
+    }),
+  );
 }

@@ -4,12 +4,16 @@
  * leader-spread.ts chooses the groups and their receivers.
  */
 
-import type { Introduction, NodeRecord } from '../../../protocols/metadata/index.js';
+import type { Introduction, LoadReport, NodeRecord } from '../../../protocols/metadata/index.js';
 import { isThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import type { NodeEngine } from '../../replica/index.js';
-import { sharesShard } from './known-nodes.js';
-import { handOverOf, isImpaired, reliefOf } from './leader-spread.js';
+import { addressOf, sharesShard } from './known-nodes.js';
+import { type HandOver, handOversOf, isImpaired, reliefOf, wantingApart } from './leader-spread.js';
 import { Duty, type NodeContext } from './node-context.js';
+
+/** Transfers that one call of `balance` tries in turn. */
+const transfersTriedMax = 2;
 
 /** Invariant: `balance` and `whileDraining` never have transfers under way at the same time. */
 export class LeaderTransfers {
@@ -17,26 +21,36 @@ export class LeaderTransfers {
   readonly #duty: Duty;
   /** The number of groups that this node led at the last `balance`. */
   #ledCount = 0;
+  /** Consecutive calls of `balance` whose transfers all failed. */
+  #failures = 0;
+  /** Monotonic time before which `balance` starts no transfer. */
+  #pausedUntilMs = 0;
 
   constructor(node: NodeContext) {
     this.#node = node;
     this.#duty = new Duty(node);
   }
 
-  /** Transfers one group if this node leads too many. The next call sees the result. */
+  /** This node's load, for its introduction. */
+  get load(): LoadReport {
+    const { percent = 0, isBusy = false } = this.#node.environment.loop ?? {};
+    const hosts = this.#node.engine?.node.hosts ?? [];
+    const isRestoring = hosts.some((host) => host.isRestoring && !host.isDormant);
+    return { percent, isBusy, isRestoring };
+  }
+
+  /** Transfers one bundle of groups if another node should lead it. The next call sees the result. */
   balance(): void {
     const engine = this.#node.readyEngine;
     if (engine === null) return;
     this.#duty.run(async () => {
       const introductions = this.#node.introductions();
+      this.#sampleLoop(introductions);
       this.#announceLoad(introductions);
-      const nodes = introductions.filter(canLead).flatMap(({ membership, led }) => {
-        return membership === null ? [] : [{ node: membership.self.node, led }];
-      });
-      const wanted = handOverOf(engine.node.self.node, nodes);
-      if (wanted === null) return;
-      for (const node of wanted.to) {
-        if (await engine.handOver(wanted.group, node)) return;
+      const planned = this.#plan(engine).slice(0, transfersTriedMax);
+      if (planned.length === 0) this.#failures = 0;
+      else if (this.#node.environment.clock.monotonicMs() >= this.#pausedUntilMs) {
+        await this.#handOver(engine, planned);
       }
     });
   }
@@ -64,6 +78,43 @@ export class LeaderTransfers {
     for (const { node } of others) if (await this.#node.startedEngine?.handOver(0, node)) return;
   }
 
+  #plan(engine: NodeEngine): HandOver[] {
+    const introductions = this.#node.introductions();
+    const nodes = introductions.filter(canLead).flatMap(({ membership, led }) => {
+      return membership === null ? [] : [{ node: membership.self.node, led }];
+    });
+    return handOversOf(engine.node.self.node, nodes, wantingApart(introductions));
+  }
+
+  async #handOver(engine: NodeEngine, planned: readonly HandOver[]): Promise<void> {
+    const { record, gossip, environment } = this.#node;
+    // A receiver may have given these groups away since its last answer, because it cannot lead.
+    await gossip.ask(planned.flatMap(({ to }) => addressOf(record.current, to) ?? []));
+    const moves = this.#node.readyEngine === engine ? this.#plan(engine) : [];
+    for (const { groups, to } of moves.slice(0, transfersTriedMax)) {
+      const done = await Promise.all(groups.map((group) => engine.handOver(group, to)));
+      if (!done.includes(true)) continue;
+      this.#failures = 0;
+      return;
+    }
+    if (moves.length === 0) return;
+    // A transfer that fails may have held up the writes of its shard.
+    const pauseMs = Math.min(limits.gossipMs * 2 ** this.#failures++, limits.transferPauseMsMax);
+    this.#pausedUntilMs = environment.clock.monotonicMs() + pauseMs;
+  }
+
+  #sampleLoop(introductions: readonly Introduction[]): void {
+    const { environment, record } = this.#node;
+    const { self, shards } = record.membership;
+    const percents = new Map(
+      introductions.slice(1).map(({ membership, load }) => [membership?.self.node, load?.percent]),
+    );
+    const sums = shards
+      .filter(({ shard, members }) => shard > 0 && members.includes(self.node))
+      .map(({ members }) => members.reduce((sum, node) => sum + (percents.get(node) ?? 0), 0));
+    environment.loop?.sample(environment.clock.monotonicMs(), Math.max(0, ...sums));
+  }
+
   /**
    * Sends a changed number of led groups to the nodes that share a shard with this node. In a large
    * cluster, gossip would take many rounds to reach them.
@@ -77,7 +128,10 @@ export class LeaderTransfers {
   }
 }
 
-/** A node that is catching up would be a slow leader: replies to it queue behind its backlog. */
+/**
+ * A node that is catching up would be a slow leader: replies to it queue behind its backlog. A
+ * replica that is being restored would let a transfer time out.
+ */
 function canLead(one: Introduction): boolean {
-  return !isImpaired(one) && !one.vitals?.isCatchingUp;
+  return !isImpaired(one) && !one.vitals?.isCatchingUp && !one.load?.isRestoring;
 }

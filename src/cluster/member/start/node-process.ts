@@ -455,6 +455,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       ...introductionOf(this, this.#address, this.record.current, this.#engine),
       journals: this.#journals.all(),
       vitals: this.#failover.vitals(),
+      load: this.#transfers.load,
     };
   }
 

@@ -52,6 +52,7 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
     fragments,
     splitsShards,
     journals: [...journals],
+    load: introduction.load,
     vitals: vitals && {
       isCatchingUp: false,
       isDiskFull: false,
@@ -78,6 +79,7 @@ export function introductionOf(message: IntroductionMessage | undefined): Introd
     splitsShards,
     journals,
     ...(told.vitals && { vitals: told.vitals }),
+    ...(told.load && { load: told.load }),
   };
 }
 
