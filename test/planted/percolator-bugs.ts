@@ -11,7 +11,37 @@ function bug(
   return { name, file: `src/protocols/transaction/${file}`, find, replace, test, expects };
 }
 
+const oneRound = {
+  file: 'src/cluster/router/one-round-commit.js',
+  test: 'test/simulation/nodes/one-round.test.js',
+};
+
 export const percolatorBugs: readonly PlantedBug[] = [
+  {
+    ...oneRound,
+    name: 'a serializable commit in one round has reads that no record locks',
+    find: 'if (!areReadsCovered(part, keys))',
+    replace: 'if (false)',
+    filter: 'only a transaction',
+    expects: 'only a transaction whose write locks cover its reads',
+  },
+  {
+    ...oneRound,
+    name: 'a serializable commit in one round validates nothing',
+    find: 'unchangedCheck(shard, reads)();',
+    replace: '',
+    filter: 'concurrent transfers',
+    expects: 'concurrent transfers lose no update',
+  },
+  {
+    ...oneRound,
+    name: 'a new leader aborts a transaction whose last entries waited for a round',
+    file: 'src/protocols/transaction/participant/orphans.js',
+    find: 'isCommitted: !missing.has(transaction)',
+    replace: 'isCommitted: false',
+    filter: 'a power cut of the leader',
+    expects: 'a power cut of the leader leaves all of a transfer or nothing',
+  },
   bug(
     'home forgets a shard of its transaction',
     'coordinator/percolator.js',

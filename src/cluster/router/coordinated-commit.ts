@@ -5,7 +5,7 @@
 
 import {
   type CommittingShard,
-  commandOperationBytes,
+  commandBytesOf,
   commitProtocols,
   isNeverLogged,
   type TransactionOperation,
@@ -21,9 +21,9 @@ import {
   type ShardService,
   type TransactionCommit,
 } from '../../store/contract/index.js';
+import { commitAtOneLeader, type NodeCommitDeps, type NumberedPart } from './one-round-commit.js';
 import type { Route } from './shard-route.js';
 
-type NumberedPart = TransactionCommit['parts'][number];
 type RouteTo = (shard: number) => Route;
 
 const unchecked: WriteCheck = { check: () => undefined };
@@ -31,15 +31,17 @@ const unchecked: WriteCheck = { check: () => undefined };
 /** Throws THEMIS_NOT_LEADER synchronously unless this node leads the first shard. */
 export function coordinate(
   transaction: TransactionCommit,
-  routeTo: RouteTo,
+  deps: NodeCommitDeps,
 ): Promise<ThemisError | null> {
-  const [first] = transaction.parts;
+  const { routeTo } = deps;
+  const [first, second] = transaction.parts;
   if (first === undefined) return Promise.resolve(null);
   const home = routeTo(first.shard).leader.services.find(({ isRemote }) => !isRemote);
   if (home === undefined) throw notLeader(null);
   // Throws unless this replica leads.
   home.transactionShard();
-  return commitAtHome(transaction, home, routeTo).then(
+  const inOneRound = second === undefined ? null : commitAtOneLeader(transaction, deps);
+  return (inOneRound ?? commitAtHome(transaction, home, routeTo)).then(
     () => null,
     (error: unknown) => {
       if (isThemisError(error)) return error;
@@ -91,7 +93,8 @@ async function commitAtHome(
     ...routed,
     lock: (id) => home.commits.prepare(id, { ...first, home: null }),
     decide: async (id, others) => {
-      const writes = isShort(first.operations);
+      // Longer writes go into the record first, whose size limit is the same at every shard.
+      const writes = commandBytesOf(first.operations) <= limits.decisionWritesBytesMax;
       await commits.write(ballot, unchecked, (check) =>
         participant.decide(id, others, check, writes),
       );
@@ -104,16 +107,6 @@ async function commitAtHome(
   };
   const others = parts.slice(1).map((part) => partAt(part, routeTo));
   return commitProtocols[protocol].commit({ name, home: own, others });
-}
-
-/**
- * Whether the writes fit into the entry of the decision. Longer writes go into the transaction's
- * record first, whose size limit is the same at every shard.
- */
-function isShort(operations: NumberedPart['operations']): boolean {
-  let bytes = 0;
-  for (const operation of operations) bytes += commandOperationBytes(operation);
-  return bytes <= limits.decisionWritesBytesMax;
 }
 
 /** A part of a transaction at whichever node leads its shard. */

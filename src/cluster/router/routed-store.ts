@@ -77,6 +77,8 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly sagaMeter?: SagaMeter;
   /** Times the commits that a node coordinates. */
   readonly commitCalls?: CallMeter;
+  /** At a node: see NodeCommitDeps. */
+  readonly isEarlier?: (node: number) => boolean;
   readonly inlineBytesMax?: number | undefined;
   readonly conflicted?: () => void;
 }
@@ -115,7 +117,9 @@ export class RoutedStore implements Routed {
   readonly coordinator: NodeCoordinator = {
     cut: (range) => this.#cuts.take(range),
     commit: async (transaction) => {
-      const commit = () => coordinate(transaction, (shard) => this.routeTo(shard));
+      const { isEarlier = () => false } = this.#deps;
+      const routeTo = (shard: number) => this.routeTo(shard);
+      const commit = () => coordinate(transaction, { routeTo, isEarlier });
       const timed = () => timedCommit(this.#deps.commitCalls, transaction, commit);
       return this.#recentCommits.once(transaction.name, timed);
     },

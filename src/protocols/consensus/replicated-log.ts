@@ -33,8 +33,13 @@ export interface ReplicatedLog {
   checkGrowth?(): void;
   /** Throws as `reserve` does for a command that only deletes. */
   checkDeletes?(): void;
-  /** Proposes the reserved command, for a session if it has one; returns its index. */
-  propose(commandBytes: number, number?: WriteNumber): number;
+  /**
+   * Proposes the reserved command, for a session if it has one; returns its index. With `canWait`
+   * its replication may begin a few milliseconds later, together with that of other commands.
+   */
+  propose(commandBytes: number, number?: WriteNumber, canWait?: boolean): number;
+  /** Replicates the commands up to this index without that wait. Absent where none waits. */
+  hurry?(index: number): void;
   /** Frees room up to a committed position, once it was applied. */
   release(position: number): void;
   listener: ReplicatedLogListener;

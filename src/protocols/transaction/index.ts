@@ -39,14 +39,15 @@ export {
 export { commitProtocols, defaultProtocol, type Isolation } from './commit-protocol.js';
 export {
   type CommandOperation,
+  commandBytesOf,
   commandOperationBytes,
   readCommand,
   writeCommand,
   writeCommandOperation,
 } from './common/command-operations.js';
-export type { ProtocolName } from './common/cross-shard-commit.js';
+export type { ProtocolName, StagingShard } from './common/cross-shard-commit.js';
 export { type CommittingShard, isNeverLogged, isRefused } from './common/cross-shard-commit.js';
-export type { Claim } from './common/key-locks.js';
+export type { Claim, LockedKeys } from './common/key-locks.js';
 export { KeyLocks } from './common/key-locks.js';
 export {
   isInRange,
@@ -80,8 +81,8 @@ export {
 export type { VotingAnswer, VotingMessage } from './common/voting-messages.js';
 export { votingAnswer, votingMessage } from './common/voting-wire.js';
 export type { WriteCheck } from './common/write-check.js';
+export { commitInOneRound } from './coordinator/percolator.js';
 export { localAttempts } from './local-attempts.js';
-export { unwritten } from './local-part.js';
 export { likelyShare, MergedCursor } from './merged-cursor.js';
 export { committedWrites } from './participant/committed-writes.js';
 export { LeaderTurns } from './participant/leader-turns.js';
@@ -100,7 +101,7 @@ export type {
   VersionedReads,
   VersionRead,
 } from './participant/shard-commits.js';
-export { namesOf, trackedRead, whileUnchanged } from './remote-reads.js';
+export { lockedKeysOf, trackedRead, unchangedCheck, whileUnchanged } from './remote-reads.js';
 export { ResultGroups } from './result-groups.js';
 export { TransactionAttempt } from './transaction-attempt.js';
 export { TransactionCursor } from './transaction-cursor.js';

@@ -2,9 +2,16 @@
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { expiredBy } from '../../storage/state/index.js';
+import type { LockedKeys } from './common/key-locks.js';
 import { nameOf, rangeOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
-import type { TrackedRead, TrackRequest, VersionedReads } from './participant/shard-commits.js';
+import { unwritten } from './local-part.js';
+import type {
+  ShardPart,
+  TrackedRead,
+  TrackRequest,
+  VersionedReads,
+} from './participant/shard-commits.js';
 import type { TransactionShard } from './transaction-shard.js';
 
 /**
@@ -68,10 +75,34 @@ async function readOnce(
   };
 }
 
-export function namesOf({ keys, ranges, tracked }: VersionedReads): Reads {
+function namesOf({ keys, ranges, tracked }: VersionedReads): Reads {
   return {
     keys: [...keys.map(({ key }) => nameOf(key)), ...(tracked?.keys ?? [])],
     spans: [...ranges.map(({ span }) => span), ...(tracked?.spans ?? [])],
+  };
+}
+
+/** The locks that a part needs: a key that it writes needs no shared lock. */
+export function lockedKeysOf({ reads, operations, ticket }: ShardPart): LockedKeys {
+  const writes = operations.map(({ key }) => nameOf(key));
+  return { writes, reads: unwritten(namesOf(reads), writes), ticket: ticket ?? undefined };
+}
+
+/**
+ * Returns a function that throws THEMIS_TRANSACTION_CONFLICT if a value that was read is locked or
+ * expired, or if a tracked one is overwritten.
+ */
+export function unchangedCheck(shard: TransactionShard, reads: VersionedReads): () => void {
+  const { tracked, expiresMs } = reads;
+  const { recentWrites, locks, ballot } = shard;
+  const names = namesOf(reads);
+  return () => {
+    // The caller may hold locks, too, so waiting for another transaction's could deadlock.
+    if (shard.ballot !== ballot || !locks.isReadable(names)) throw changed();
+    if (expiresMs !== undefined && expiresMs <= shard.wallMs) throw changed();
+    if (tracked === null) return;
+    const isRecorded = ballot === tracked.ballot && recentWrites.floor <= tracked.version;
+    if (!isRecorded || !recentWrites.isUnchanged(tracked.version, tracked)) throw changed();
   };
 }
 
@@ -85,18 +116,10 @@ export async function whileUnchanged(
   reads: VersionedReads,
   work: (check: () => void) => Promise<void>,
 ): Promise<void> {
-  const { keys, ranges, tracked, expiresMs } = reads;
-  const { recentWrites, locks, ballot } = shard;
+  const check = unchangedCheck(shard, reads);
+  if (reads.keys.length === 0 && reads.ranges.length === 0) return work(check);
+  const { recentWrites } = shard;
   const names = namesOf(reads);
-  const check = (): void => {
-    // The caller may hold locks, too, so waiting for another transaction's could deadlock.
-    if (shard.ballot !== ballot || !locks.isReadable(names)) throw changed();
-    if (expiresMs !== undefined && expiresMs <= shard.wallMs) throw changed();
-    if (tracked === null) return;
-    const isRecorded = ballot === tracked.ballot && recentWrites.floor <= tracked.version;
-    if (!isRecorded || !recentWrites.isUnchanged(tracked.version, tracked)) throw changed();
-  };
-  if (keys.length === 0 && ranges.length === 0) return work(check);
   check();
   const reader = shard.beginTransaction();
   try {

@@ -135,6 +135,8 @@ export const phaseOneMs = 500;
 export const acceptRetryMs = 300;
 /** A leader steps down after this long without answers from a quorum. */
 export const quorumLossMs = 500;
+/** Longest wait of a transaction's last entries for the node's next round, in milliseconds. */
+export const roundWaitMs = 5;
 /** Longest delay before the leader notifies followers of a commit. */
 export const commitNoticeMs = 50;
 /** A transfer of leadership that takes longer is aborted, in milliseconds. */

@@ -56,6 +56,11 @@ export const readOrderMs = 5_000;
 export const lockedSessionMs = 20;
 /** Bytes of a transaction's first shard that a node writes with the entry of its decision. */
 export const decisionWritesBytesMax = 64 * KiB;
+/**
+ * Bytes of its first shard up to which a transaction commits in one round. That logs them twice
+ * instead of once, and saves a block of the log of this size.
+ */
+export const oneRoundBytesMax = 4 * KiB;
 /** Default of `maxStalenessMs` for reads at the nearest replica. */
 export const staleReadMs = 1_000;
 /** Upper bound of `maxStalenessMs`. */

@@ -231,7 +231,7 @@ export class Committer {
     const offset = isFirst ? this.#roomAhead(size) : this.#room(size, isLocked);
     if (offset >= 0) {
       check();
-      const index = this.#propose(operations, bytes, offset, numberOf());
+      const index = this.#propose(operations, bytes, offset, numberOf(), options.canWait);
       return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
     }
     const operationsAt = () => {
@@ -260,6 +260,7 @@ export class Committer {
   whenCommitted(index: number): Promise<void> {
     if (index <= this.#log.committedIndex) return Promise.resolve();
     if (this.#ended !== null) return Promise.reject(this.#ended);
+    this.#log.hurry?.(index);
     return new Promise((resolve, reject) => {
       this.#onCommitted.push({ index, resolve, reject });
     });
@@ -278,6 +279,7 @@ export class Committer {
 
   /** Resolves when every proposal is committed or has failed. */
   async answered(): Promise<void> {
+    this.#log.hurry?.(this.#log.proposedIndex);
     if (this.#open.size > 0) await this.#onAnswered.wait();
   }
 
@@ -424,6 +426,7 @@ export class Committer {
     bytes: number,
     offset: number,
     number?: WriteNumber,
+    canWait?: boolean,
   ): number {
     const { memory } = this.#log;
     const index = this.#log.proposedIndex + 1;
@@ -440,7 +443,7 @@ export class Committer {
       at = next;
     }
     if (isExpiryCommand(memory, offset)) indexLapsed(this.#pending, memory, offset, index);
-    const proposed = this.#log.propose(bytes, number);
+    const proposed = this.#log.propose(bytes, number, canWait);
     assert(proposed === index, 'a command gets the index that it was encoded for');
     return proposed;
   }

@@ -52,6 +52,7 @@ async function watchesOnlyLater(db: Themis): Promise<void> {
 
 test('every kind of call is ordered after it', async () => {
   const world = new NodeWorld(3);
+  world.areBusy = true;
   const { finishAll } = Participant.prototype;
   Participant.prototype.finishAll = async function (ends) {
     await pause(nodeTimers(), lateMs);

@@ -30,6 +30,8 @@ export class NodeWorld {
   /** Of the nodes that are started next. */
   owner: NodeOwner | null = null;
   isObserved = false;
+  /** Busy nodes spread the leaders among them. */
+  areBusy = false;
   archiver: Archiver | null = null;
   machine = nodeMachine(undefined);
 
@@ -66,6 +68,7 @@ export class NodeWorld {
         archiver: this.archiver,
         events: new EventLog(clock),
         isObserved: this.isObserved,
+        loop: { percent: 0, isBusy: this.areBusy, sample: () => undefined },
         ...(this.owner && { owner: this.owner }),
       },
     );

@@ -41,7 +41,12 @@ test(`a put through connect() runs ${filesMax} files at most`, async () => {
   session.post('Profiler.enable');
   session.post('Profiler.startPreciseCoverage', { callCount: true });
   const simulation = new ScaleSimulation(3, 3, loadKernel());
-  const measure = () => simulation.measureCalls(puts, (db) => db.put('key', 'value'), callsOf);
+  const measure = () =>
+    simulation.use(({ db, answer }) => {
+      const put = () => answer(() => db.put('key', 'value'));
+      put();
+      return Array.from({ length: puts }, () => callsOf(put));
+    });
   const all = await atTask(() => withoutMachine(measure));
   // Some puts coincide with a heartbeat or a round of gossip.
   const median = all.sort((a, b) => a.size - b.size)[puts >> 1] ?? new Map<string, number>();

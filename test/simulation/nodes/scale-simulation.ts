@@ -1,5 +1,6 @@
 /** Healthy clusters of any size: the cost of a put, and that of an idle second. */
 
+import type { ClientStore } from '../../../src/api/client/client-store.js';
 import { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
 import type { Themis } from '../../../src/index.js';
 import { KiB, must } from '../../../src/runtime/base/index.js';
@@ -31,6 +32,16 @@ export interface ScaleResult {
   readonly states: number;
 }
 
+export interface SimSite {
+  readonly db: Themis;
+  readonly store: ClientStore;
+  readonly client: SimClientProcess;
+  readonly machines: readonly SimMachine[];
+  /** Lets time pass until the call has its result. */
+  answer<Result>(call: () => Promise<Result>): Result;
+  pass(ms: number): void;
+}
+
 const healthy = {
   ...{ delayMaxMs: 1, syncMaxMs: 1, computeMaxMs: 0.5, computeDeath: 0, drift: 0 },
   ...{ bufferBytes: 1024 * KiB, snapshotLogBytes: 1024 * KiB, nodeLostMs: 600_000 },
@@ -42,6 +53,7 @@ const livenessMs = 120_000;
 /** A whole cycle of a calm node's duties. */
 const idleMs = limits.calmDutyRounds * limits.gossipMs;
 const loadMs = 1_000;
+const placingMs = 4 * limits.gossipMs;
 
 class CountingLand extends SimLand {
   messages = 0;
@@ -57,17 +69,20 @@ export class ScaleSimulation {
   readonly #machines: readonly SimMachine[];
   readonly #client: SimClientProcess;
   readonly #shards: number;
+  readonly #isObserved: boolean;
 
-  constructor(nodes: number, shards: number, kernel: LoadedKernel) {
+  /** Without `isObserved` the nodes collect no reports and write no probes. */
+  constructor(nodes: number, shards: number, kernel: LoadedKernel, isObserved = true) {
     const { random, scheduler, trace, note, fail, seed } = this.#run;
     const swarm = { ...nodesSwarmOf(random.stream('swarm')), ...healthy, nodes, shards };
     const land = new CountingLand({ ...swarm, scheduler, trace, random: random.stream('net') });
     this.#land = land;
     this.#shards = shards;
+    this.#isObserved = isObserved;
     const shared = { scheduler, land, note, fail };
     const ended = (_: SimMachine, error: unknown) => fail(error);
     const times = random.stream('times');
-    const deps = { ...shared, swarm, kernel, seed, random, ended, times, isObserved: true };
+    const deps = { ...shared, swarm, kernel, seed, random, ended, times, isObserved };
     this.#machines = Array.from({ length: nodes }, (_, at) => new SimMachine(at + 1, deps));
     // Not all at one time, or their timers would be in phase.
     for (const one of this.#machines) scheduler.after(one.number * 1.37, () => one.start());
@@ -89,36 +104,39 @@ export class ScaleSimulation {
     return { put, idle, states: folders.length };
   }
 
-  /** Gives `measure` one awaited call of a warm client after the other, and returns its results. */
-  measureCalls<T>(
-    count: number,
-    call: (db: Themis) => Promise<unknown>,
-    measure: (run: () => void) => T,
-  ): T[] {
+  /** Gives `work` the settled cluster and a client that has written to every shard. */
+  use<T>(work: (site: SimSite) => T): T {
     const { scheduler, fail } = this.#run;
-    this.#found();
-    this.#put(8 * this.#shards);
-    const db = publicStoreOf(must(this.#client.store, 'the client is connected'), scheduler);
-    const run = (): void => {
-      let isAnswered = false;
-      const answered = (): void => {
-        isAnswered = true;
-      };
-      scheduler.after(0, () => void db.then(call).then(answered, fail));
-      scheduler.run(scheduler.nowMs + livenessMs, () => isAnswered);
+    const answer = <Result>(call: () => Promise<Result>): Result => {
+      const results: Result[] = [];
+      scheduler.after(0, () => void call().then((result) => results.push(result), fail));
+      scheduler.run(scheduler.nowMs + livenessMs, () => results.length > 0 || this.#run.hasFailed);
+      if (results.length === 0) throw new Error(this.#run.failure ?? 'liveness: a call waits');
+      return results[0] as Result;
     };
-    run();
-    const results = Array.from({ length: count }, () => measure(run));
-    for (const machine of this.#machines) machine.end('killed');
-    if (this.#run.failure !== null) throw new Error(this.#run.failure);
-    return results;
+    try {
+      this.#found();
+      this.#put(8 * this.#shards);
+      const [client, machines] = [this.#client, this.#machines];
+      const store = must(client.store, 'the client is connected');
+      const db = answer(() => publicStoreOf(store, scheduler));
+      const result = work({ db, store, client, machines, answer, pass: (ms) => this.#pass(ms) });
+      if (this.#run.failure !== null) throw new Error(this.#run.failure);
+      return result;
+    } finally {
+      for (const machine of this.#machines) machine.end('killed');
+    }
   }
 
   #found(): void {
     this.#until('a cluster is founded', () => {
       return this.#machines.every(({ isUsed }) => isUsed) ? whyNotVoters(this.#machines) : 'starts';
     });
-    // They first move the leaders to their places.
+    // They first move the leaders to their places. Only an observed node then becomes calm.
+    if (!this.#isObserved) {
+      this.#pass(placingMs);
+      return;
+    }
     this.#until('the nodes are calm', () => {
       const restless = this.#machines.find(
         ({ node }) => !(node instanceof NodeProcess && node.isCalm),

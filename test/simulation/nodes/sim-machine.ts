@@ -8,7 +8,12 @@ import type { NodeEngine, NodeMachine } from '../../../src/cluster/replica/index
 import type { ThemisEvent } from '../../../src/runtime/base/index.js';
 import { validateOptions } from '../../../src/runtime/config/index.js';
 import { EventLog } from '../../../src/runtime/events/index.js';
-import { backgroundFilesOver, type Random, seededRandom } from '../../../src/runtime/io/index.js';
+import {
+  backgroundFilesOver,
+  type Network,
+  type Random,
+  seededRandom,
+} from '../../../src/runtime/io/index.js';
 import type { FaultRule } from '../../doubles/index.js';
 import { EngineDisk, location } from '../engine/engine-disk.js';
 import { HealingOracle, type Repair } from '../engine/healing-oracle.js';
@@ -50,6 +55,8 @@ export class SimMachine {
   /** The faults of its disk. */
   readonly drive: NodeDrive;
   readonly healing: HealingOracle;
+  /** The packets of consensus that its nodes have sent, without heartbeats. */
+  packets = 0;
   #running: Running | null = null;
   #starts = 0;
   #isUsed = false;
@@ -174,6 +181,7 @@ export class SimMachine {
       dial: land.dialOf(life),
       serve: land.serveOf(life),
     });
+    this.#countPackets(links);
     const peers = Array.from({ length: swarm.nodes }, (_, at) => addressOf(at + 1));
     const random = seededRandom(seed * 1_000_000 + this.number * 1_000 + this.#starts++);
     const node = await startNodeOn(
@@ -205,6 +213,22 @@ export class SimMachine {
       () => undefined, // It has stopped.
     );
     node.whenStopped().then((error) => this.#ended(running, error));
+  }
+
+  #countPackets(links: GrpcLinks): void {
+    const networkOf = links.network.bind(links);
+    const counted = (network: Network): Network => ({
+      connect: (node) => {
+        const transport = network.connect(node);
+        const send = transport.send.bind(transport);
+        transport.send = (to, packet, isUrgent) => {
+          if (isUrgent !== true) this.packets++;
+          send(to, packet, isUrgent);
+        };
+        return transport;
+      },
+    });
+    links.network = (places) => counted(networkOf(places));
   }
 
   #look({ node }: Running): void {

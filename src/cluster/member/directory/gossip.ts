@@ -28,6 +28,8 @@ export class Gossip {
   readonly fullNodes = new Set<number>();
   /** Full nodes whose log had space left only for elections. */
   readonly exhaustedNodes = new Set<number>();
+  /** Nodes that ran a release before 0.2.0 when they last answered. */
+  readonly earlierNodes = new Set<number>();
   /** By node: `NodeVitals.fragmentLosses` of its last answer. */
   readonly fragmentLosses = new Map<number, number>();
   /** By address: why the last query failed, if a certificate was refused. */
@@ -63,6 +65,8 @@ export class Gossip {
     if (membership === null || !isTakingPart(other)) return;
     const { node } = membership.self;
     this.fragmentLosses.set(node, vitals?.fragmentLosses ?? 0);
+    if (other.load === undefined) this.earlierNodes.add(node);
+    else this.earlierNodes.delete(node);
     if (vitals?.isDiskFull === true) this.fullNodes.add(node);
     else this.fullNodes.delete(node);
     if (vitals?.isLogExhausted === true) this.exhaustedNodes.add(node);

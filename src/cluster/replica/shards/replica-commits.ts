@@ -2,8 +2,7 @@
 
 import {
   type CommitRequest,
-  nameOf,
-  namesOf,
+  lockedKeysOf,
   type PartEnd,
   type PartsWanted,
   type Reads,
@@ -13,7 +12,6 @@ import {
   type TransactionPart,
   type TransactionShard,
   trackedRead,
-  unwritten,
   type ValueRead,
   type VersionedReads,
   type VotingAnswer,
@@ -78,13 +76,8 @@ export class ReplicaCommits implements ShardCommits {
   prepare(transaction: string, request: CommitRequest): Promise<void> {
     return this.#deps.atLeader(async () => {
       const shard = this.#deps.ownShard();
-      const { home, reads, operations, ticket } = request;
-      const writes = operations.map(({ key }) => nameOf(key));
-      const keys = {
-        writes,
-        reads: unwritten(namesOf(reads), writes),
-        ticket: ticket ?? undefined,
-      };
+      const { home, reads, operations } = request;
+      const keys = lockedKeysOf(request);
       const { participant, locks } = shard;
       if (home !== null) {
         return whileUnchanged(shard, reads, (check) => {

@@ -31,12 +31,19 @@ import {
   PaxosNode,
   type RecoveredGroup,
 } from '../../../protocols/consensus/index.js';
-import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import {
+  assert,
+  isThemisError,
+  messageOf,
+  ThemisError,
+  Waiters,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   queueMicrotask,
   type Runtime,
   type TimerHandle,
+  type Timers,
   type Transport,
 } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
@@ -105,6 +112,7 @@ export class ReplicaNode {
   readonly #pinnedCheck: TimerHandle;
   readonly fitness: Fitness;
   readonly losses = new LeaderLosses();
+  readonly rounds: ProposalRounds;
   readonly #hosted = new Map<number, HostedReplica>();
   /**
    * Durable records by group. Kept here because a replacement replica assumes that its first
@@ -139,6 +147,7 @@ export class ReplicaNode {
     });
     const { transport, clusterId, endOfTurn = queueMicrotask } = options;
     this.#outbox = new Outbox({ transport, clusterId, kernel, endOfTurn });
+    this.rounds = new ProposalRounds(options.timers, endOfTurn);
     log.listener = {
       durable: (stream, index, position) => this.#durable(stream, index, position),
       failed: (error) => this.#fail(error),
@@ -272,6 +281,8 @@ export class ReplicaNode {
 
   /** Transfers leadership; resolves with whether that succeeded. */
   async transfer(group: number, to: number): Promise<boolean> {
+    // A leader accepts no proposal during a transfer.
+    while (!this.rounds.isEmpty) await this.rounds.next();
     const hosted = this.#hostedOf(group);
     return new Promise((resolve) => {
       hosted.requests.transfers.push(resolve);
@@ -281,6 +292,8 @@ export class ReplicaNode {
 
   /** Resolves when the change is committed; rejects with THEMIS_UNAVAILABLE when it is refused. */
   async changeMembership(group: number, change: MembershipChange): Promise<void> {
+    // The change takes the next index, which a waiting command may have been encoded for.
+    while (!this.rounds.isEmpty) await this.rounds.next();
     const hosted = this.#hostedOf(group);
     return new Promise((resolve, reject) => {
       hosted.requests.changes.push({ resolve, reject });
@@ -533,7 +546,70 @@ export class ReplicaNode {
     this.#journal.end();
     this.#inbox.close();
     this.#outbox.close();
+    this.rounds.close();
     for (const { requests } of this.#hosted.values()) requests.fail(why);
+  }
+}
+
+/**
+ * Passes the commands of all shards of a node to their groups together, at the end of a tick, so
+ * that they share packets and syncs. A command that can wait starts no round for `roundWaitMs`.
+ *
+ * Invariant: while a log has joined, a round is due or its timer runs.
+ */
+export class ProposalRounds {
+  readonly #timers: Timers;
+  readonly #endOfTurn: (task: () => void) => void;
+  readonly #ended = new Waiters();
+  #logs = new Set<{ flush(): void }>();
+  #timer: TimerHandle | null = null;
+  #isDue = false;
+
+  constructor(timers: Timers, endOfTurn: (task: () => void) => void) {
+    this.#timers = timers;
+    this.#endOfTurn = endOfTurn;
+  }
+
+  get isEmpty(): boolean {
+    return this.#logs.size === 0;
+  }
+
+  /** The next round flushes this log. */
+  join(log: { flush(): void }, canWait: boolean): void {
+    this.#logs.add(log);
+    if (!canWait) this.#start();
+    else if (!this.#isDue) {
+      this.#timer ??= this.#timers.after(limits.roundWaitMs, () => this.#start());
+    }
+  }
+
+  /** Starts a round, and resolves when it has flushed the logs. */
+  next(): Promise<void> {
+    this.#start();
+    return this.#ended.wait();
+  }
+
+  /** The logs of a stopped node propose nothing; the next leader ends their transactions. */
+  close(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#logs.clear();
+  }
+
+  #start(): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    this.#endOfTurn(() => this.#run());
+  }
+
+  #run(): void {
+    const logs = this.#logs;
+    this.#logs = new Set();
+    this.#isDue = false;
+    this.#timer?.cancel();
+    this.#timer = null;
+    for (const log of logs) log.flush();
+    this.#ended.wake();
   }
 }
 

@@ -2,7 +2,7 @@
  * The log that the store of a replicated shard proposes to: a ring of commands in shared memory,
  * backed by a replica of the shard's group.
  *
- *   leader      writes commands into the ring, and proposes those of one tick as one block
+ *   leader      writes commands into the ring, and proposes them as one block in the node's round
  *   follower    copies committed entries into the ring, as far as it has room
  *   both        the state applies committed records, which frees their room
  *
@@ -33,6 +33,7 @@ import {
   writeRecordHeader,
 } from '../../../storage/wal/index.js';
 import { notLeader } from '../../../store/contract/index.js';
+import type { ProposalRounds } from './replica-node.js';
 
 export type LoggedReplica = Pick<
   GroupReplica,
@@ -55,8 +56,7 @@ export interface ShardLogOptions {
   readonly checkGrowth?: () => void;
   /** Throws THEMIS_DISK_FULL while the group refuses deletes too. */
   readonly checkDeletes?: () => void;
-  /** Runs a task at the end of this tick. */
-  readonly endOfTurn: (task: () => void) => void;
+  readonly rounds: Pick<ProposalRounds, 'join'>;
 }
 
 /** While it lasts, the log reports no commit after its index. */
@@ -98,6 +98,8 @@ export class ShardLog implements ReplicatedLog {
   #backlogBytes = 0;
   #drafts: EntryDraft[] = [];
   #draftBytes = 0;
+  /** The drafts are in the round of this tick. */
+  #isDue = false;
   #reserved = 0;
   #takenBytes = 0;
   /** In the order of their indexes. */
@@ -186,19 +188,31 @@ export class ShardLog implements ReplicatedLog {
     return offset + recordHeaderBytes;
   }
 
-  propose(commandBytes: number, number = noNumber): number {
+  propose(commandBytes: number, number = noNumber, canWait = false): number {
     const offset = this.#reserved + recordHeaderBytes;
     const index = this.#take(this.#reserved, commandBytes, this.#ballot);
     const payload = this.memory.subarray(offset, offset + commandBytes);
     const { client, sequence: clientSequence } = number;
     this.#drafts.push({ kind: entryKinds.command, payload, client, clientSequence });
     this.#draftBytes += commandBytes;
-    if (this.#drafts.length === 1) this.#options.endOfTurn(() => this.flush());
+    this.#joinRound(canWait);
     return index;
   }
 
-  /** Proposes the commands of this tick. */
+  hurry(index: number): void {
+    const firstDraft = this.#ringIndex - this.#drafts.length + 1;
+    if (this.#drafts.length > 0 && index >= firstDraft) this.#joinRound(false);
+  }
+
+  #joinRound(canWait: boolean): void {
+    if (this.#isDue) return;
+    this.#isDue = !canWait;
+    this.#options.rounds.join(this, canWait);
+  }
+
+  /** Passes the proposed commands to the group. */
   flush(): void {
+    this.#isDue = false;
     if (this.#drafts.length === 0) return;
     const drafts = this.#drafts;
     const replica = this.#options.replica();

@@ -526,7 +526,7 @@ export class ShardReplica {
   }
 
   #createLog(): ShardLog {
-    const { group, node, state, blockBytesMax, backend } = this.#deps;
+    const { group, node, state, blockBytesMax } = this.#deps;
     return new ShardLog({
       memory: state.ring,
       stream: group,
@@ -537,7 +537,7 @@ export class ShardReplica {
       isOverloaded: () => node.isOverloaded,
       checkGrowth: () => node.room?.checkGrowth(group),
       checkDeletes: () => node.room?.checkDeletes(group),
-      endOfTurn: (task) => backend.endOfTurn(task),
+      rounds: node.rounds,
     });
   }
 

@@ -91,3 +91,10 @@ export function readCommand(memory: Uint8Array, offset: number): CommandOperatio
   }
   return operations;
 }
+
+/** The length of the command that has these operations. */
+export function commandBytesOf(operations: readonly CommandOperation[]): number {
+  let bytes = commandHeaderBytes;
+  for (const operation of operations) bytes += commandOperationBytes(operation);
+  return bytes;
+}

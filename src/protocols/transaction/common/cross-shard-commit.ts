@@ -31,16 +31,19 @@ export interface CommittingShard {
   ask(transaction: string, message: VotingMessage): Promise<VotingAnswer>;
 }
 
-export interface CrossShardCommit {
+/** The steps that a commit in one round needs. */
+export type StagingShard = Omit<CommittingShard, 'prepare' | 'decide' | 'ask'>;
+
+export interface CrossShardCommit<Shard = CommittingShard> {
   /** Unique among all transactions. */
   readonly name: string;
-  readonly home: CommittingShard;
-  readonly others: readonly CommittingShard[];
+  readonly home: Shard;
+  readonly others: readonly Shard[];
 }
 
 /** Applies the writes in all shards within this tick. Calls `written` once all are committed. */
 export function finishAll(
-  shards: readonly CommittingShard[],
+  shards: readonly StagingShard[],
   name: string,
   written: () => void,
 ): void {
@@ -63,7 +66,7 @@ export function allEnded<T>(calls: readonly Promise<T>[]): Promise<T[]> {
   });
 }
 
-export function abortAll({ name, home, others }: CrossShardCommit): void {
+export function abortAll({ name, home, others }: CrossShardCommit<StagingShard>): void {
   for (const shard of [home, ...others]) shard.finish(name, false).catch(ignoreThemisError);
 }
 

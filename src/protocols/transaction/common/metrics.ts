@@ -21,6 +21,8 @@ export interface TransactionMeter {
   answered(phase: 'prepare' | 'commit', seconds: number): void;
   readonly voting: VotingMeter;
   readonly percolator: PercolatorMeter;
+  /** For staged parts of the default protocol, which count as two-phase commits. */
+  readonly oneRound: StagingMeter;
 }
 
 export function defineTransactionMetrics(arena: MetricsArena): TransactionMeter {
@@ -66,22 +68,30 @@ export function defineTransactionMetrics(arena: MetricsArena): TransactionMeter 
     'Transactions that a shard gave up because nobody ended them.',
     { type: '2pc' },
   );
+  const committed = (seconds: number): void => {
+    successes.inc();
+    prepareSeconds.observe(seconds);
+  };
+  const aborted = (reason: AbortReason): void => {
+    failures.inc();
+    aborts[reason].inc();
+    if (reason === 'abandoned') timeouts.inc();
+  };
   return {
     active: (change) => active.add(change),
     blocked: (change) => blocked.add(change),
-    committed: (seconds) => {
-      successes.inc();
-      prepareSeconds.observe(seconds);
-    },
+    committed,
     written: (seconds) => commitSeconds.observe(seconds),
-    aborted: (reason) => {
-      failures.inc();
-      aborts[reason].inc();
-      if (reason === 'abandoned') timeouts.inc();
-    },
+    aborted,
     answered: (phase, seconds) => latencies[phase].observe(seconds),
     voting: defineVotingMetrics(arena, bounds),
     percolator: definePercolatorMetrics(arena, bounds),
+    oneRound: {
+      intents: () => undefined,
+      staged: (seconds) => latencies.prepare.observe(seconds),
+      released: () => undefined,
+      ended: (isCommitted, seconds) => (isCommitted ? committed(seconds) : aborted('refused')),
+    },
   };
 }
 
@@ -127,16 +137,19 @@ function defineVotingMetrics(arena: MetricsArena, bounds: readonly number[]): Vo
   };
 }
 
-/** Percolator commits, counted by the leaders of the shards that they write. */
-interface PercolatorMeter {
+/** Commits in one round, counted by the leaders of the shards that they write. */
+export interface StagingMeter {
   /** Change in the number of keys logged for unfinished transactions. */
   intents(change: number): void;
   /** A shard has logged its part, `seconds` after it locked the keys. */
   staged(seconds: number): void;
   /** A shard has released the locks of a staged part. */
   released(): void;
-  /** The home shard has committed or aborted its part. */
-  ended(isCommitted: boolean): void;
+  /** The home shard has committed or aborted its part, `seconds` after it locked the keys. */
+  ended(isCommitted: boolean, seconds: number): void;
+}
+
+interface PercolatorMeter extends StagingMeter {
   /** An attempt has met a conflict. */
   readonly conflicted: () => void;
 }

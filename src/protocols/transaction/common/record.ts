@@ -30,14 +30,10 @@ import {
   varint,
 } from '../../../runtime/codec/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import {
-  commandHeaderBytes,
-  type KeyRange,
-  transactionKeysStart,
-} from '../../../storage/state/index.js';
+import { type KeyRange, transactionKeysStart } from '../../../storage/state/index.js';
 import {
   type CommandOperation,
-  commandOperationBytes,
+  commandBytesOf,
   readCommand,
   writeCommand,
 } from './command-operations.js';
@@ -167,10 +163,4 @@ export function encodeRecord(record: TransactionRecord): Uint8Array {
 
 export function decodeRecord(value: Buffer): TransactionRecord {
   return records.read(bodyReader(value));
-}
-
-function commandBytesOf(operations: Operations): number {
-  let bytes = commandHeaderBytes;
-  for (const operation of operations) bytes += commandOperationBytes(operation);
-  return bytes;
 }

@@ -16,7 +16,7 @@ export interface TickWritesDeps {
   readonly hasRoom: (operations: readonly CommandOperation[]) => boolean;
 }
 
-export interface TickWrite extends Pick<WriteCheck, 'check' | 'number' | 'session'> {
+export interface TickWrite extends Pick<WriteCheck, 'check' | 'number' | 'session' | 'canWait'> {
   readonly operations: readonly CommandOperation[];
   /** Called once the write is proposed. It may release locks, whose waiters then propose. */
   readonly proposed?: () => void;
@@ -108,7 +108,8 @@ export class TickWrites {
       hasEnded ||= one.write.proposed !== undefined;
     }
     if (proposed.length === 0) return;
-    const options: WriteCheck = { check: () => undefined, isAhead: true };
+    const canWait = proposed.every(({ write }) => write.canWait === true);
+    const options: WriteCheck = { check: () => undefined, isAhead: true, canWait };
     const last = number;
     const written = this.#deps.write(
       operations,
@@ -133,8 +134,8 @@ export class TickWrites {
       write.check();
       if (write.proposed !== undefined) queueMicrotask(write.proposed);
     };
-    const { operations, number } = write;
-    const options: WriteCheck = { check, isAhead: true };
+    const { operations, number, canWait = false } = write;
+    const options: WriteCheck = { check, isAhead: true, canWait };
     try {
       this.#deps
         .write(operations, number === undefined ? options : { ...options, number })

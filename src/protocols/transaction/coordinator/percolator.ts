@@ -16,9 +16,10 @@ import {
   ignoreThemisError,
   isNeverLogged,
   nothingWritten,
+  type StagingShard,
 } from '../common/cross-shard-commit.js';
 
-export async function commitInOneRound(commit: CrossShardCommit): Promise<void> {
+export async function commitInOneRound(commit: CrossShardCommit<StagingShard>): Promise<void> {
   const { name, home, others } = commit;
   const shards = [home, ...others];
   try {

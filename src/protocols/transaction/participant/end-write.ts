@@ -14,6 +14,7 @@ import {
   isStagedAtHome,
   type LoggedState,
   type Part,
+  stagingMeter,
   stateAfter,
 } from './part-state.js';
 
@@ -123,7 +124,9 @@ export class EndWriter {
         locks.release(part.lock, isCommitted ? endsAt : null);
     };
     try {
-      await writes.add({ operations, check, proposed, delayed });
+      // The caller has its answer without this write. The recovery of an orphan waits for it.
+      const canWait = ends.every(({ part }) => !part.isOrphan);
+      await writes.add({ operations, check, proposed, delayed, canWait });
     } catch (error) {
       const open = ends.filter((end) => this.#isOpen(end));
       if (endsAt > 0 || startTerm !== term() || open.length === ends.length) {
@@ -148,10 +151,12 @@ export class EndWriter {
 
   #advance({ transaction, part, ended, isCommitted }: EndWrite): void {
     if (part.state.kind === 'staged') {
-      const { percolator } = this.#deps.meter;
-      percolator.intents(-part.operations.length);
-      percolator.released();
-      if (isStagedAtHome(part.state)) percolator.ended(isCommitted);
+      const meter = stagingMeter(this.#deps.meter, part);
+      const nowMs = this.#deps.nowMs();
+      meter.intents(-part.operations.length);
+      meter.released();
+      if (isStagedAtHome(part.state)) meter.ended(isCommitted, (nowMs - part.sinceMs) / 1000);
+      part.sinceMs = nowMs;
     }
     if (ended === null) this.#deps.drop(transaction);
     else part.state = ended;

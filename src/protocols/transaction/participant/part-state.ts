@@ -2,11 +2,12 @@
 
 import type { CommandOperation } from '../common/command-operations.js';
 import type { Lock } from '../common/key-locks.js';
+import type { StagingMeter, TransactionMeter } from '../common/metrics.js';
 import type { DecidedRecord } from '../common/record.js';
 import type { TransactionPart } from '../common/unfinished-transactions.js';
 import type { LockedPart } from '../three-phase/voting-parts.js';
 
-/** `staged` is Percolator's logged state. `others` is empty except at the home shard. */
+/** `staged` is the logged state of a commit in one round. `others` is empty except at the home shard. */
 export type PartState =
   | { readonly kind: 'locked'; readonly part: LockedPart }
   | { readonly kind: 'deciding'; readonly written: Promise<void> }
@@ -20,11 +21,15 @@ export type EndedState =
 
 export type LoggedState = Exclude<PartState, { kind: 'locked' | 'deciding' }>;
 
+export type StagingProtocol = 'two-phase' | 'percolator';
+
 export interface Part {
   readonly number: number;
   readonly begunMs: number;
   readonly lock: Lock;
   state: PartState;
+  /** The protocol that metrics and lists name for a staged part. Its record does not store it. */
+  stagedFor: StagingProtocol;
   /** The writes that are not applied yet. */
   operations: readonly CommandOperation[];
   /** The shards finish the transaction independently, so they may apply it at different times. */
@@ -48,6 +53,10 @@ export interface PartEnd {
 /** Whether this is the home shard's staged part, which determines the outcome. */
 export function isStagedAtHome(state: PartState): boolean {
   return state.kind === 'staged' && state.others.length > 0;
+}
+
+export function stagingMeter(meter: TransactionMeter, { stagedFor }: Part): StagingMeter {
+  return stagedFor === 'percolator' ? meter.percolator : meter.oneRound;
 }
 
 /** Interns the states of restored parts: 100,000 parts have only a few distinct states. */
@@ -87,12 +96,13 @@ export function stateAfter(state: LoggedState, isCommitted: boolean): EndedState
 }
 
 /** The state as operators see it. */
-export function statusOfState(
-  state: PartState,
-): Pick<TransactionPart, 'protocol' | 'state' | 'home' | 'others'> {
+export function statusOfState({
+  state,
+  stagedFor,
+}: Part): Pick<TransactionPart, 'protocol' | 'state' | 'home' | 'others'> {
   const isStaged = state.kind === 'staged' || state.kind === 'written';
   return {
-    protocol: isStaged ? 'percolator' : 'two-phase',
+    protocol: isStaged ? stagedFor : 'two-phase',
     state: isStagedAtHome(state) ? 'preparing' : statusElsewhere[state.kind],
     home: 'home' in state && !isStagedAtHome(state) ? state.home : null,
     others: 'others' in state ? state.others : [],

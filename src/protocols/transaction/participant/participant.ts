@@ -4,7 +4,7 @@
  *
  *   at home     locked -> deciding -> committed -> written -> forgotten
  *   elsewhere   prepared -> written, or aborted
- *   percolator  locked -> staged -> written -> forgotten, or aborted
+ *   one round   locked -> staged -> written -> forgotten, or aborted
  *
  * Keys are locked in memory. `prepared` and `committed` parts also have a log record, from which
  * the next leader restores the locks before it serves. A transaction commits only under a lock
@@ -45,6 +45,8 @@ import {
   type PartEnd,
   type PartState,
   RestoredStates,
+  type StagingProtocol,
+  stagingMeter,
   statusOfState,
 } from './part-state.js';
 import type { TransactionPeer } from './shard-commits.js';
@@ -116,7 +118,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
     });
     this.#forgotten = new ForgottenRecords({
       timers,
-      write: (operations) => this.#writes.add({ operations, check: () => undefined }),
+      write: (operations) =>
+        this.#writes.add({ operations, check: () => undefined, canWait: true }),
     });
     this.#orphans = new Orphans({
       partOf: (transaction) => this.#parts.get(transaction),
@@ -182,8 +185,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#reach = null;
     const { meter } = this.#deps;
     meter.active(-this.#parts.size);
-    for (const { state, operations } of this.#parts.values()) {
-      if (state.kind === 'staged') meter.percolator.intents(-operations.length);
+    for (const part of this.#parts.values()) {
+      if (part.state.kind === 'staged') stagingMeter(meter, part).intents(-part.operations.length);
     }
     this.#parts.clear();
     this.#restored.clear();
@@ -264,25 +267,27 @@ export class Participant implements TransactionPeer, PartsOfShard {
     }
   }
 
-  /** Percolator: logs a part whose keys are already locked. See coordinator/percolator.ts. */
+  /** Logs a part whose keys are already locked. See coordinator/percolator.ts. */
   async stage(
     transaction: string,
     home: number,
     others: readonly number[],
     options: WriteCheck,
+    protocol: StagingProtocol = 'percolator',
   ): Promise<void> {
     const part = this.#parts.get(transaction);
     if (part?.state.kind !== 'locked') throw keysLocked();
+    part.stagedFor = protocol;
     const state = { kind: 'staged', home, others } as const;
     const value = encodeRecord({ ...state, operations: part.operations });
-    const { meter, nowMs } = this.#deps;
+    const meter = stagingMeter(this.#deps.meter, part);
     const check = (): void => {
       options.check();
       part.state = state;
-      meter.percolator.intents(part.operations.length);
+      meter.intents(part.operations.length);
     };
     await this.#log(transaction, part, value, { ...options, check });
-    meter.percolator.staged((nowMs() - part.sinceMs) / 1000);
+    meter.staged((this.#deps.nowMs() - part.sinceMs) / 1000);
   }
 
   /** Logs the record of a part whose keys are locked, unless it was aborted meanwhile. */
@@ -429,6 +434,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       begunMs: nowMs,
       lock,
       state,
+      stagedFor: 'percolator',
       operations,
       isOrphan: false,
       isQueued: false,
@@ -443,12 +449,13 @@ export class Participant implements TransactionPeer, PartsOfShard {
     return part;
   }
 
-  #statusOf(id: string, { number, begunMs, state, lock }: Part): TransactionPart {
+  #statusOf(id: string, part: Part): TransactionPart {
+    const { number, begunMs, lock } = part;
     const { locks, nowMs } = this.#deps;
     return {
       id,
       number,
-      ...statusOfState(state),
+      ...statusOfState(part),
       ageMs: Math.floor(nowMs() - begunMs),
       waiting: locks.waitingFor(lock),
     };

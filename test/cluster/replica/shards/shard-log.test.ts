@@ -1,6 +1,7 @@
 /** The log of a shard: a ring before a group, with a scripted replica in the group's place. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { ProposalRounds } from '../../../../src/cluster/replica/shards/replica-node.js';
 import { PositionQueue, ShardLog } from '../../../../src/cluster/replica/shards/shard-log.js';
 import {
   blockOf,
@@ -11,6 +12,7 @@ import {
   logStart,
 } from '../../../../src/protocols/consensus/index.js';
 import { KiB, ThemisError } from '../../../../src/runtime/base/index.js';
+import { limits } from '../../../../src/runtime/config/index.js';
 import { portableKernel } from '../../../../src/runtime/kernel/index.js';
 import { checkCommand } from '../../../../src/storage/state/index.js';
 import {
@@ -18,6 +20,7 @@ import {
   readRecordHeader,
   recordHeaderBytes,
 } from '../../../../src/storage/wal/index.js';
+import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 import { codeThrown } from '../../../fixtures/failures.js';
 import { commandOf } from '../../../storage/state/commands.js';
 
@@ -55,6 +58,8 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
   const memory = new Uint8Array(ringBytes);
   const tasks: (() => void)[] = [];
   const told: [number, number][] = [];
+  const clock = new ManualClock();
+  const rounds = new ProposalRounds(memoryTimers(clock), (task) => tasks.push(task));
   const log = new ShardLog({
     memory,
     stream: 3,
@@ -64,7 +69,7 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
     blockBytesMax,
     isOverloaded: () => false,
     checkDeletes,
-    endOfTurn: (task) => tasks.push(task),
+    rounds,
   });
   log.listener = {
     committed: (index, position) => told.push([index, position]),
@@ -73,14 +78,14 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
   const endTurn = (): void => {
     for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) task();
   };
-  const put = (key: string): number => {
+  const put = (key: string, canWait = false): number => {
     const command = commandOf([{ key: Buffer.from(key), value: Buffer.from(key) }]);
     const offset = log.reserve(command.length);
     if (offset < 0) return -1;
     memory.set(command, offset);
-    return log.propose(command.length);
+    return log.propose(command.length, undefined, canWait);
   };
-  return { replica, memory, log, told, endTurn, put };
+  return { clock, rounds, replica, memory, log, told, endTurn, put };
 }
 
 const noop: EntryDraft = {
@@ -299,5 +304,29 @@ test('a cleared queue of positions continues at the given index', () => {
   queue.push(9);
   assert.is(queue.takeUpTo(20), 9);
 });
+
+type World = ReturnType<typeof world>;
+const roundStarters: Record<string, (world: World, index: number) => unknown> = {
+  'another command of its shard': ({ put }) => put('b'),
+  'a command of another shard': ({ rounds }) => rounds.join({ flush: () => undefined }, false),
+  'a reader of its index': ({ log }, index) => log.hurry(index),
+  'the end of the wait': ({ clock }) => clock.advance(limits.roundWaitMs),
+};
+
+for (const [name, start] of Object.entries(roundStarters)) {
+  test(`a command that can wait is replicated with ${name}`, () => {
+    const one = world();
+    one.log.serve(20);
+    const index = one.put('a', true);
+    one.log.hurry(index - 1);
+    one.clock.advance(limits.roundWaitMs - 1);
+    one.endTurn();
+    assert.is(one.replica.blocks.length, 0);
+    start(one, index);
+    one.endTurn();
+    assert.is(one.replica.blocks.length, 1);
+    assert.ok(one.rounds.isEmpty);
+  });
+}
 
 test.run();

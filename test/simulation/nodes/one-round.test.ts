@@ -1,0 +1,114 @@
+/** Commits at a node that leads all their shards: their cost, their limits, and crashes. */
+import { test as anyTest } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Themis } from '../../../src/index.js';
+import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
+import { codeOf } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { countCalls, keysOfTwoShards, onNodes, spyOn, transfer } from './call-counts.js';
+import type { SimSite } from './scale-simulation.js';
+
+/** An argument selects the tests whose names have it. */
+const test: (name: string, run: () => Promise<void>) => void = (name, run) => {
+  if (name.includes(process.argv[2] ?? '')) anyTest(name, run);
+};
+
+type Transaction = Parameters<Parameters<Themis['transaction']>[0]>[0];
+
+test('a transfer over two shards takes 3 syncs and 4 packets, and a scan one call', async () => {
+  const { transfer, scan, connect } = await onNodes(3, 4, countCalls);
+  assert.ok(transfer.syncs <= 3 && transfer.packets <= 4, JSON.stringify(transfer));
+  assert.is(scan.calls, 1);
+  // The node may ask another node whether a restore is unfinished.
+  assert.ok(connect.calls <= 2, JSON.stringify(connect));
+});
+
+test('only a transaction whose write locks cover its reads commits in one round', async () => {
+  await onNodes(3, 4, (site) => {
+    const { db, answer } = site;
+    const [a, b] = keysOfTwoShards(site, 'written/');
+    const [beside] = keysOfTwoShards(site, 'read/');
+    const isStaged = (read: (tx: Transaction) => Promise<unknown>, value = 'v'): boolean => {
+      let staged = 0;
+      const end = spyOn(Participant.prototype, 'stage', () => staged++);
+      const write = (tx: Transaction) => Promise.all([tx.put(a, value), tx.put(b, value)]);
+      answer(() => db.transaction((tx) => read(tx).then(() => write(tx))).finally(end));
+      return staged > 0;
+    };
+    const nothing = async () => undefined;
+    const range = { gte: '{tag}a', lt: '{tag}b' };
+    const writingIn = (tx: Transaction) => tx.put('{tag}a', 'v');
+    assert.ok(isStaged(nothing), 'no read');
+    assert.ok(
+      isStaged((tx) => tx.getMany([a, b])),
+      'reads of the written keys',
+    );
+    assert.not(
+      isStaged((tx) => tx.get(beside)),
+      'a key that is only read',
+    );
+    assert.not(
+      isStaged((tx) =>
+        tx
+          .keys(range)
+          .all()
+          .then(() => writingIn(tx)),
+      ),
+      'a range',
+    );
+    assert.not(isStaged(nothing, 'v'.repeat(limits.oneRoundBytesMax)), 'long writes');
+  });
+});
+
+test('concurrent transfers lose no update', async () => {
+  await onNodes(3, 4, (site) => {
+    const { db, answer } = site;
+    const [a, b] = keysOfTwoShards(site, 'account/');
+    answer(() => Promise.all(Array.from({ length: 10 }, () => transfer(db, a, b))));
+    assert.equal(
+      answer(() => db.getMany([a, b])),
+      ['-10', '10'],
+    );
+  });
+});
+
+const crashes: Record<string, (site: SimSite) => SimSite['machines']> = {
+  'the leader': ({ machines }) =>
+    machines.filter(({ node }) => node?.status().groups[1]?.role === 'leader'),
+  'all nodes': ({ machines }) => machines,
+};
+/** From the call of a transfer until after its last entries; null: right after its answer. */
+const crashTimesMs = [null, 1.5, 2.25, 3, 3.75, 9];
+
+for (const [name, victimsOf] of Object.entries(crashes)) {
+  test(`a power cut of ${name} leaves all of a transfer or nothing, as answered`, async () => {
+    await onNodes(3, 4, (site) => {
+      const { db, answer, pass } = site;
+      const [a, b] = keysOfTwoShards(site, 'account/');
+      const balances = () => answer(() => db.getMany([a, b])).map(Number);
+      for (const afterMs of crashTimesMs) {
+        // Opens the leaders' sessions, which would delay the next commit.
+        answer(() => transfer(db, a, b));
+        const [, before = 0] = balances();
+        const { outcome } = answer(async () => {
+          return { outcome: transfer(db, a, b).then(() => 'committed', codeOf) };
+        });
+        if (afterMs === null) answer(() => outcome);
+        else pass(afterMs);
+        const victims = victimsOf(site);
+        for (const machine of victims) machine.end('power');
+        for (const machine of victims) machine.start();
+        const result = answer(() => outcome);
+        const [taken = 0, given = 0] = balances();
+        assert.is(taken + given, 0, `after ${afterMs} ms`);
+        const allowed =
+          result === 'committed' ? [1] : result === 'THEMIS_OUTCOME_UNKNOWN' ? [0, 1] : [0];
+        assert.ok(allowed.includes(given - before), `${result} after ${afterMs} ms`);
+        // The nodes gather the leaders again.
+        pass(3 * limits.gossipMs);
+      }
+    });
+  });
+}
+
+anyTest.run();
