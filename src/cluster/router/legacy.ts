@@ -1,7 +1,8 @@
 /**
- * The router's fallbacks for nodes of feature level 0 (release 0.1.0b), which refuse newer calls
- * with THEMIS_CALL_UNKNOWN. Such a node coordinates no commit and no cut, tracks no reads, and does
- * not report where a split shard began. network/session/legacy has the fallbacks of single calls.
+ * The router's fallbacks for nodes of earlier feature levels, which refuse newer calls with
+ * THEMIS_CALL_UNKNOWN. A node of level 0 coordinates no commit and no cut, tracks no reads, and
+ * does not report where a split shard began. One of level 1 scans shard by shard.
+ * network/session/legacy has the fallbacks of single calls.
  */
 import {
   commitProtocols,
@@ -11,7 +12,14 @@ import {
   type VersionRead,
 } from '../../protocols/transaction/index.js';
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
-import { shardSplit, type TransactionCommit } from '../../store/contract/index.js';
+import {
+  type OpenedRanges,
+  openRanges,
+  type RangesRequest,
+  type ShardService,
+  shardSplit,
+  type TransactionCommit,
+} from '../../store/contract/index.js';
 import { partAt } from './coordinated-commit.js';
 import type { Route } from './shard-route.js';
 
@@ -50,6 +58,20 @@ function adviseOnSize(error: unknown): never {
  */
 export function needsEarlierCut(error: unknown): boolean {
   return isThemisError(error, 'THEMIS_CALL_UNKNOWN');
+}
+
+/** Opens ranges in one call to the node of `first`, or else in one call for each shard. */
+export function openRangesAt(
+  first: ShardService,
+  serviceOf: (shard: number) => ShardService,
+  request: RangesRequest,
+): Promise<OpenedRanges> {
+  const each = () => openRanges(serviceOf, request);
+  const opened = first.openRanges?.(request).catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
+    return each();
+  });
+  return opened ?? each();
 }
 
 /** Rethrows the failure of `origin`. A watch cannot follow a split without it, and ends. */

@@ -3,22 +3,29 @@
  * each shard from an earlier answer. Each leader reads the range, unless a key of it is locked or
  * was written after that version. So all answers held at the moment when the calls were sent.
  *
+ * Each node gets one call, and merges the shards that it leads. A node that leads all of them needs
+ * no earlier version: it takes their committed versions within one tick.
+ *
  * The same round trip confirms the leaders: nodes that are called anyway report the ballot that
  * they have promised for the other shards. A leader with too few such voters confirms by itself.
  */
 
-import { likelyShare, MergedCursor, type TrackedPoint } from '../../protocols/transaction/index.js';
-import { assert, must, ThemisError } from '../../runtime/base/index.js';
+import { likelyShare, type TrackedPoint } from '../../protocols/transaction/index.js';
+import { assert, groupBy, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
 import {
   type Cut,
+  closeRange,
+  mergedCursor,
   type OpenedRange,
-  type RangeRequest,
+  type OpenedRanges,
+  type ReplicaPromise,
   type ShardService,
   WaitingCursor,
 } from '../../store/contract/index.js';
+import { openRangesAt } from './legacy.js';
 import type { ShardLeader } from './shard-leader.js';
 
 /** The state that a client keeps between its scans. */
@@ -53,6 +60,20 @@ export interface UnchangedRangeDeps {
   readonly wanted: () => number;
 }
 
+interface ScannedShard {
+  readonly leader: ShardLeader;
+  readonly service: ShardService;
+  /** The followers that confirm the leader; null if it confirms by itself. */
+  readonly witnesses: readonly ShardService[] | null;
+}
+
+/** The call to one node. */
+interface NodeCall {
+  readonly led: readonly ScannedShard[];
+  readonly witnessed: readonly ShardService[];
+  readonly answer: Promise<OpenedRanges>;
+}
+
 /** A cut for one cursor over its range. `taken` rejects with THEMIS_TRANSACTION_CONFLICT. */
 export class UnchangedRange implements Cut {
   readonly taken: Promise<void>;
@@ -73,12 +94,15 @@ export class UnchangedRange implements Cut {
     assert(!this.#isIterated, 'a range is opened for one cursor');
     this.#isIterated = true;
     const isReverse = this.#deps.range.reverse === true;
-    return new WaitingCursor(this.#cursors.then((all) => new MergedCursor(all, isReverse)));
+    return new WaitingCursor(this.#cursors.then((all) => mergedCursor(all, isReverse)));
   }
 
   release(): void {
     if (this.#isIterated) return;
-    this.#cursors.then(closeAll, () => undefined); // A failure has closed them.
+    const close = (cursors: StoreCursor[]): void => {
+      for (const cursor of cursors) closeRange({ cursor });
+    };
+    this.#cursors.then(close, () => undefined); // A failure has closed them.
   }
 
   getMany = onlyIterated;
@@ -86,68 +110,105 @@ export class UnchangedRange implements Cut {
   places = onlyIterated;
 
   async #open(services: readonly ShardService[]): Promise<StoreCursor[]> {
-    const { range, leaders, wanted } = this.#deps;
     const called = new Set(services.map(({ node }) => node));
-    const count = likelyShare(wanted(), services.length);
-    const request = { range, count, isAlone: services.length === 1 };
-    const cursors: StoreCursor[] = [];
-    const asked: Promise<void>[] = [];
-    const opened = services.map(async (service, at) => {
-      const leader = must(leaders[at], 'a service has its leader');
-      const answer = this.#openAt(
-        service,
-        witnessesOf(leader, service, called),
-        request,
-        cursors,
-        at,
-      );
-      asked.push(answer);
-      try {
-        await leader.unlessDeposed(service, answer);
-      } catch (error) {
-        leader.isLost(service, error);
-        throw error;
-      }
+    const shards = services.map((service, at): ScannedShard => {
+      const leader = must(this.#deps.leaders[at], 'a service has its leader');
+      return { leader, service, witnesses: witnessesOf(leader, service, called) };
     });
+    const witnesses = groupBy(
+      shards.flatMap((shard) => shard.witnesses ?? []),
+      ({ node }) => node,
+    );
+    const calls = Array.from(
+      groupBy(shards, ({ service }) => service.node),
+      ([node, led]) => this.#call(led, witnesses.get(node) ?? [], shards.length),
+    );
     try {
-      await Promise.all(opened);
-      if (services.every((_, at) => at in cursors)) return cursors;
-      throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'The range was written meanwhile.');
-    } catch (error) {
-      for (const [at, answer] of asked.entries()) {
-        const close = () => closeAll([cursors[at]]);
-        answer.then(close, close);
+      const answers = await Promise.all(calls.map(unlessDeposed));
+      const cursors = answers.flatMap(({ cursor }) => cursor ?? []);
+      if (cursors.length < answers.length) {
+        throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'The range was written meanwhile.');
       }
+      if (witnesses.size > 0) await confirmByWitnesses(calls, answers);
+      return cursors;
+    } catch (error) {
+      for (const { answer } of calls) answer.then(closeRange, () => undefined);
       throw error;
     }
   }
 
-  async #openAt(
-    service: ShardService,
-    witnesses: readonly ShardService[] | null,
-    request: Omit<RangeRequest, 'since' | 'confirms'>,
-    cursors: StoreCursor[],
-    at: number,
-  ): Promise<void> {
-    const { points } = this.#deps.scans;
-    const since = points.get(service.group) ?? null;
-    const answer = service.openRange({ ...request, since, confirms: witnesses === null });
-    // The leader confirms in place of a witness that fails.
-    const promises = witnesses?.map((witness) => witness.promised().catch(() => null)) ?? [];
-    const { point, voters, cursor } = await answer;
-    points.set(service.group, point);
-    if (cursor === null) return;
-    cursors[at] = cursor;
-    if (witnesses === null) return;
-    const promised = await Promise.all(promises);
-    const agreeing = voters.filter(({ node, incarnation }) => {
-      const own = promised[witnesses.findIndex((witness) => witness.node === node)];
-      return (
-        node === service.node || (own?.incarnation === incarnation && own.ballot === point.ballot)
+  #call(
+    led: readonly ScannedShard[],
+    witnessed: readonly ShardService[],
+    shards: number,
+  ): NodeCall {
+    const { range, scans, wanted } = this.#deps;
+    const services = [...led.map(({ service }) => service), ...witnessed];
+    const serviceOf = (shard: number): ShardService => {
+      return must(
+        services.find(({ group }) => group === shard),
+        'the node has the shard',
       );
+    };
+    const share = Math.min(wanted(), led.length * likelyShare(wanted(), shards));
+    const answer = openRangesAt(must(services[0], 'a called node leads'), serviceOf, {
+      range,
+      // One entry more shows that a range of just the wanted entries has ended, which saves the
+      // call that closes it. The stream of a value wants one entry, and counts as one read.
+      count: share > 1 ? share + 1 : share,
+      hasAll: led.length === shards,
+      led: led.map(({ service: { group }, witnesses }) => {
+        return {
+          shard: group,
+          since: scans.points.get(group) ?? null,
+          confirms: witnesses === null,
+        };
+      }),
+      witnessed: witnessed.map(({ group }) => group),
+    }).then((opened) => {
+      for (const [at, { service }] of led.entries()) {
+        scans.points.set(service.group, leaderAt(opened, at).point);
+      }
+      return opened;
     });
-    if (2 * agreeing.length <= voters.length) await confirm(service, point);
+    return { led, witnessed, answer };
   }
+}
+
+/** The node's answer. Rejects as soon as one of its shards has another leader. */
+function unlessDeposed({ led, answer }: NodeCall): Promise<OpenedRanges> {
+  return Promise.race(led.map(({ leader, service }) => leader.unlessDeposed(service, answer)));
+}
+
+function leaderAt({ leaders }: OpenedRanges, at: number): Omit<OpenedRange, 'cursor'> {
+  return must(leaders[at], 'each shard has an answer');
+}
+
+/** A leader with too few agreeing witnesses confirms by itself. */
+async function confirmByWitnesses(
+  calls: readonly NodeCall[],
+  answers: readonly OpenedRanges[],
+): Promise<void> {
+  const promised = new Map<ShardService, ReplicaPromise | null | undefined>();
+  for (const [node, { witnessed }] of calls.entries()) {
+    for (const [at, witness] of witnessed.entries())
+      promised.set(witness, answers[node]?.promises[at]);
+  }
+  const confirmed = calls.flatMap(({ led }, node) => {
+    return led.flatMap(({ leader, service, witnesses }, at) => {
+      if (witnesses === null) return [];
+      const { point, voters } = leaderAt(must(answers[node], 'each node has answered'), at);
+      const agreeing = voters.filter((voter) => {
+        const witness = witnesses.find((one) => one.node === voter.node);
+        const own = witness && promised.get(witness);
+        const agrees = own?.incarnation === voter.incarnation && own.ballot === point.ballot;
+        return agrees || voter.node === service.node;
+      });
+      if (2 * agreeing.length > voters.length) return [];
+      return [leader.unlessDeposed(service, confirm(service, point))];
+    });
+  });
+  await Promise.all(confirmed);
 }
 
 /** Followers at nodes that are called anyway, enough for a majority with the leader; else null. */
@@ -163,10 +224,6 @@ function witnessesOf(
 
 function confirm({ commits }: ShardService, point: OpenedRange['point']): Promise<void> {
   return commits.checkReads({ keys: [], ranges: [], tracked: { ...point, keys: [], spans: [] } });
-}
-
-function closeAll(cursors: readonly (StoreCursor | undefined)[]): void {
-  for (const cursor of cursors) cursor?.close().catch(() => undefined); // It has no reader.
 }
 
 function onlyIterated(): never {

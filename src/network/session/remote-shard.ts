@@ -2,14 +2,21 @@
 
 import type { ShardCommits, TransactionShard } from '../../protocols/transaction/index.js';
 import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { type KeyRange, readBy, type StoreCursor } from '../../storage/state/index.js';
+import {
+  type KeyRange,
+  readBy,
+  type StoreCursor,
+  type StoreEntry,
+} from '../../storage/state/index.js';
 import {
   type ChangeFeed,
   ListCursor,
   type NodeCoordinator,
   type OpenedRange,
+  type OpenedRanges,
   type PausedShard,
   type RangeRequest,
+  type RangesRequest,
   type ReadPoint,
   type ScanPoint,
   type SessionWrite,
@@ -129,20 +136,14 @@ export class RemoteShard implements ShardService {
   }
 
   openRange(request: RangeRequest): Promise<OpenedRange> {
-    return this.#answered(async (caller) => {
-      const number = caller.newResource();
-      // Keeps the connection from the answer until the cursor has its own pin.
-      const unpin = caller.pin();
-      try {
-        const answer = await caller.call(methods.openRange, this.group, number, request);
-        const { state, page, ...leader } = answer;
-        if (state === 'refused') return { ...leader, cursor: null };
-        if (state === 'whole') return { ...leader, cursor: new ListCursor(page, request.range) };
-        const cursor = new RemoteCursor(caller, number, Promise.resolve()).from(page);
-        return { ...leader, cursor: this.#answeredCursor(cursor) };
-      } finally {
-        unpin();
-      }
+    return this.#withCursor(request.range, (caller, number) => {
+      return caller.call(methods.openRange, this.group, number, request);
+    });
+  }
+
+  openRanges(request: RangesRequest): Promise<OpenedRanges> {
+    return this.#withCursor(request.range, (caller, number) => {
+      return caller.call(methods.openRanges, this.group, number, request);
     });
   }
 
@@ -192,6 +193,27 @@ export class RemoteShard implements ShardService {
   transactionShard(): TransactionShard {
     const message = 'The shard is behind a connection; its transactions are run there.';
     throw new ThemisError('THEMIS_ASSERTION', message);
+  }
+
+  /** Makes a call that opens a cursor under a new number, and answers with its first page. */
+  #withCursor<Answer extends codecs.FirstPage<StoreEntry[]>>(
+    range: KeyRange,
+    call: (caller: Caller, number: number) => Promise<Answer>,
+  ): Promise<Omit<Answer, 'state' | 'page'> & { readonly cursor: StoreCursor | null }> {
+    return this.#answered(async (caller) => {
+      const number = caller.newResource();
+      // Keeps the connection from the answer until the cursor has its own pin.
+      const unpin = caller.pin();
+      try {
+        const { state, page, ...head } = await call(caller, number);
+        if (state === 'refused') return { ...head, cursor: null };
+        if (state === 'whole') return { ...head, cursor: new ListCursor(page, range) };
+        const cursor = new RemoteCursor(caller, number, Promise.resolve()).from(page);
+        return { ...head, cursor: this.#answeredCursor(cursor) };
+      } finally {
+        unpin();
+      }
+    });
   }
 
   #reads(): RemoteReads {

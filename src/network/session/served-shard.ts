@@ -9,7 +9,8 @@ import {
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
-import type { PausedShard, ShardService } from '../../store/contract/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
+import { openRanges, type PausedShard, type ShardService } from '../../store/contract/index.js';
 import type { Handlers, Resource } from '../frames/index.js';
 import * as codecs from './calls/codecs.js';
 import { handlersOf, methods } from './calls/table.js';
@@ -94,17 +95,35 @@ function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
     },
     resume: (number) => resources.get(number, ServedPause).paused.resume(),
     openRange: async (shard, number, request) => {
-      const { point, voters, cursor } = await serviceAt(shard).openRange(request);
-      if (cursor === null) return { point, voters, state: 'refused', page: new Uint8Array(0) };
-      const served = calls.addCursor(number, cursor, calls.holder('iterator'));
-      const { page, isWhole } = await served.first(request.count).catch((error: unknown) => {
-        resources.close(number);
-        throw error;
-      });
-      if (isWhole) resources.close(number);
-      return { point, voters, state: isWhole ? 'whole' : 'open', page };
+      const { cursor, ...leader } = await serviceAt(shard).openRange(request);
+      return { ...leader, ...(await firstPage(calls, number, cursor, request.count)) };
+    },
+    openRanges: async (_, number, request) => {
+      const { led } = request;
+      if (led.length === 0 || new Set(led.map(({ shard }) => shard)).size < led.length) {
+        throw new ThemisError('THEMIS_MESSAGE_INVALID', 'A scan names each of its shards once.');
+      }
+      const { cursor, ...opened } = await openRanges(serviceAt, request);
+      return { ...opened, ...(await firstPage(calls, number, cursor, request.count)) };
     },
   });
+}
+
+/** Keeps the cursor under this number, unless its first page has all entries. */
+async function firstPage(
+  calls: ServedCalls,
+  number: number,
+  cursor: StoreCursor | null,
+  count: number,
+): Promise<codecs.FirstPage<Uint8Array>> {
+  if (cursor === null) return { state: 'refused', page: new Uint8Array(0) };
+  const served = calls.addCursor(number, cursor, calls.holder('iterator'));
+  const { page, isWhole } = await served.first(count).catch((error: unknown) => {
+    calls.resources.close(number);
+    throw error;
+  });
+  if (isWhole) calls.resources.close(number);
+  return { state: isWhole ? 'whole' : 'open', page };
 }
 
 /** A replica as all connections of its node read it. */

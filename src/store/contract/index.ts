@@ -58,6 +58,7 @@ export type {
 } from './health-report.js';
 export type { Latch, Latches } from './latches.js';
 export { noDevices } from './no-devices.js';
+export { closeRange, mergedCursor, openRanges } from './node-ranges.js';
 export type { NodeAnswer, NodeReport, SplitReport } from './node-report.js';
 export { orInline } from './or-inline.js';
 export { OrderedWrites, type WriteHooks } from './ordered-writes.js';
@@ -95,9 +96,11 @@ export {
 export { committing, foreignCause, notLeader } from './shard-errors.js';
 export type {
   OpenedRange,
+  OpenedRanges,
   PausedShard,
   PendingVersion,
   RangeRequest,
+  RangesRequest,
   ReadPoint,
   ReplicaPromise,
   ScanPoint,

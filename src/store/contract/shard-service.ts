@@ -133,6 +133,8 @@ export interface ShardService {
   getSync(key: Uint8Array, held: number | null): Buffer | undefined;
   iterate(range: KeyRange, at: ScanPoint): StoreCursor;
   openRange(request: RangeRequest): Promise<OpenedRange>;
+  /** Behind a connection: the function `openRanges`, run by this shard's node in one call. */
+  openRanges?(request: RangesRequest): Promise<OpenedRanges>;
   /** The replica's highest promise, whether or not it leads. */
   promised(): Promise<ReplicaPromise>;
   /**
@@ -190,6 +192,30 @@ export interface RangeRequest {
   readonly since: TrackedPoint | null;
   /** The leader confirms its leadership. Otherwise the caller must: see `voters`. */
   readonly confirms: boolean;
+  /**
+   * Within a process: all shards of the scan are opened in this tick, so the committed version
+   * replaces `since`.
+   */
+  readonly isOneTick?: true;
+}
+
+/** The part of one node in such a scan. */
+export interface RangesRequest extends Pick<RangeRequest, 'range' | 'count'> {
+  /** The node leads all shards of the scan. */
+  readonly hasAll: boolean;
+  /** The shards that the node leads; at least one. */
+  readonly led: readonly (Pick<RangeRequest, 'since' | 'confirms'> & { readonly shard: number })[];
+  /** Shards of other leaders, for which the node reports its promise. */
+  readonly witnessed: readonly number[];
+}
+
+export interface OpenedRanges {
+  /** One for each shard of `led`. */
+  readonly leaders: readonly Omit<OpenedRange, 'cursor'>[];
+  /** One for each shard of `witnessed`; null where the node has none. */
+  readonly promises: readonly (ReplicaPromise | null)[];
+  /** Over all shards of `led`; null if one of them has refused. */
+  readonly cursor: StoreCursor | null;
 }
 
 export interface OpenedRange {

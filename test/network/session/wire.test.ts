@@ -90,6 +90,12 @@ function openRange(count: number): Promise<unknown> {
   return shard.openRange(request).then(async (one) => ({ ...one, cursor: await scan(one.cursor) }));
 }
 
+async function openRanges(count: number, shards: readonly number[]): Promise<unknown> {
+  const led = shards.map((one) => ({ shard: one, since: point, confirms: true }));
+  const one = await shard.openRanges({ range, count, hasAll: false, led, witnessed: [130, 9] });
+  return { ...one, cursor: await scan(one.cursor) };
+}
+
 const shardSteps: Steps = {
   get: () => Promise.all(keys.map((key) => shard.getMany([key], newest))),
   getMany: () => shard.getMany(keys, { kind: 'applied', from: 200 }),
@@ -257,9 +263,17 @@ const storeSteps: Steps = {
   },
 };
 
+const rangesSteps: Steps = {
+  'refused ranges': () => openRanges(0, [130]),
+  'open ranges': () => openRanges(1, [130]),
+  'whole ranges': () => openRanges(5, [130]),
+  'ranges of a missing shard': () => openRanges(5, [130, 9]),
+  'ranges of one shard twice': () => openRanges(5, [130, 130]),
+};
+
 test('every call and its answer have the recorded bytes, and arrive as sent', async () => {
   const lines: string[] = [];
-  const steps = { ...shardSteps, ...commitSteps, ...nodeSteps, ...storeSteps };
+  const steps = { ...shardSteps, ...commitSteps, ...nodeSteps, ...storeSteps, ...rangesSteps };
   const release = holdProcess();
   try {
     for (const [name, step] of Object.entries(steps)) {

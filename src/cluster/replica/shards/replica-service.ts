@@ -522,7 +522,8 @@ async function openRange(replica: ShardReplica, request: RangeRequest): Promise<
 
 function cursorOf(replica: ShardReplica, request: RangeRequest): StoreCursor | null {
   const { log, store, appliedIndex } = replica;
-  const { range, since, isAlone } = request;
+  const { range, isAlone, isOneTick } = request;
+  const since = isOneTick ? { ballot: log.ballot, version: log.committedIndex } : request.since;
   if (isAlone) return store.iterate(range, log.proposedIndex);
   if (since?.ballot !== log.ballot || since.version > log.committedIndex) return null;
   const { recentWrites } = store.transactionShard;

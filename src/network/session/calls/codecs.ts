@@ -2,7 +2,6 @@
  * Arguments and answers of reads, writes, watches and large values as bytes. A codec returns copies
  * unless its comment says that it returns views of the message.
  */
-import type { MemberName } from '../../../protocols/consensus/index.js';
 import {
   keySpan,
   type TrackedPoint,
@@ -39,8 +38,11 @@ import {
   type FeedPosition,
   type FollowedPage,
   type KeyTotals,
+  type OpenedRange,
+  type OpenedRanges,
   PageCommands,
   type RangeRequest,
+  type RangesRequest,
   type ReadPoint,
   type RepairRequest,
   repairSteps,
@@ -285,7 +287,7 @@ export const cursorPage: AnswerCodec<StoreEntry[], Uint8Array | undefined> = {
 
 export const trackedPoint = fields<TrackedPoint>({ ballot: varint, version: varint });
 
-export const rangeRequest = fields<RangeRequest>({
+export const rangeRequest = fields<Omit<RangeRequest, 'isOneTick'>>({
   range,
   count: varint,
   isAlone: flag,
@@ -293,32 +295,54 @@ export const rangeRequest = fields<RangeRequest>({
   confirms: flag,
 });
 
-/** See OpenedRange. */
-export interface RangeAnswer<Page> {
-  readonly point: TrackedPoint;
-  readonly voters: readonly MemberName[];
+export const rangesRequest = fields<RangesRequest>({
+  range,
+  count: varint,
+  hasAll: flag,
+  led: listOf(fields({ shard: varint, since: orNull(trackedPoint), confirms: flag })),
+  witnessed: listOf(varint),
+});
+
+/** Replaces the cursor of an opened range in its answer. */
+export interface FirstPage<Page> {
   /** `whole`: the page has all entries of the range, and the node has closed the cursor. */
   readonly state: 'refused' | 'whole' | 'open';
   readonly page: Page;
 }
 
-const rangeHead = fields<Omit<RangeAnswer<never>, 'page'>>({
+const cursorState = oneOf(['refused', 'whole', 'open'], 'The state of the cursor is unknown.');
+
+function withFirstPage<Head>(head: Codec<Head>) {
+  return answerOf<Head & FirstPage<StoreEntry[]>, Head & FirstPage<Uint8Array>>({
+    write: (body, answer) => {
+      head.write(body, answer);
+      cursorState.write(body, answer.state);
+      body.rest(answer.page);
+    },
+    read: (body) => ({
+      ...head.read(body),
+      state: cursorState.read(body),
+      page: entries.read(body),
+    }),
+  });
+}
+
+export const replicaPromise = fields({ incarnation: varint, ballot: varint });
+const rangeLeader = fields<Omit<OpenedRange, 'cursor'>>({
   point: trackedPoint,
   voters: listOf(fields({ node: varint, incarnation: varint })),
-  state: oneOf(['refused', 'whole', 'open'], 'The state of the cursor is unknown.'),
 });
 
-export const rangeAnswer = answerOf<RangeAnswer<StoreEntry[]>, RangeAnswer<Uint8Array>>({
-  write: (body, answer) => {
-    rangeHead.write(body, answer);
-    body.rest(answer.page);
-  },
-  read: (body) => ({ ...rangeHead.read(body), page: entries.read(body) }),
-});
+export const rangeAnswer = withFirstPage(rangeLeader);
+export const rangesAnswer = withFirstPage(
+  fields<Omit<OpenedRanges, 'cursor'>>({
+    leaders: listOf(rangeLeader),
+    promises: listOf(orNull(replicaPromise)),
+  }),
+);
 
 export const pausedAt = fields({ version: varint, hasTransactions: flag });
 export const sessionPlace = fields({ client: varint, newest: varint });
-export const replicaPromise = fields({ incarnation: varint, ballot: varint });
 export const slotPage = fields<SlotPage>({ upTo: orNull(bytes), entries });
 
 export const cutPlaces = listOf(

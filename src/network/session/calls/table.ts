@@ -204,6 +204,11 @@ export const methods = {
   resume: row(26, read, [resource], done),
   openRange: row(131, read, [shard, resource, c.rangeRequest], c.rangeAnswer, readsSince1),
   promised: row(132, read, [shard], answerOf(c.replicaPromise), since1),
+  /** Both calls above for all shards of a node. The load limit of the first shard admits it. */
+  openRanges: row(133, read, [shard, resource, c.rangesRequest], c.rangesAnswer, {
+    since: 2,
+    load: 'read',
+  }),
   openCut: row(126, read, [resource, orNull(range)], done, since1),
   readCut: row(127, read, [resource, keys], c.values, since1),
   cursorInCut: row(128, read, [resource, resource, range], done, since1),

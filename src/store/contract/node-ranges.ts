@@ -1,0 +1,49 @@
+/** A node's part in a scan that pauses no shard: see router/unchanged-range.ts. */
+import { likelyShare, MergedCursor } from '../../protocols/transaction/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
+import type { OpenedRange, OpenedRanges, RangesRequest, ShardService } from './shard-service.js';
+
+/**
+ * Opens the range at each shard, all within this tick, and merges the cursors. `serviceOf` gives
+ * the shards of one node.
+ */
+export async function openRanges(
+  serviceOf: (shard: number) => ShardService,
+  { range, count: all, hasAll, led, witnessed }: RangesRequest,
+): Promise<OpenedRanges> {
+  const count = likelyShare(all, led.length);
+  const isAlone = hasAll && led.length === 1;
+  const answers = led.map(async ({ shard, since, confirms }) => {
+    const service = serviceOf(shard);
+    const request = { range, count, isAlone, since, confirms };
+    return service.openRange(
+      hasAll && !service.isRemote ? { ...request, isOneTick: true } : request,
+    );
+  });
+  const promised = witnessed.map(async (shard) => serviceOf(shard).promised());
+  const [opened, promises] = await Promise.all([
+    Promise.all(answers),
+    // The leader confirms in place of a witness that fails.
+    Promise.all(promised.map((promise) => promise.catch(() => null))),
+  ]).catch((error: unknown) => {
+    for (const answer of answers) answer.then(closeRange, () => undefined);
+    throw error;
+  });
+  const leaders = opened.map(({ point, voters }) => ({ point, voters }));
+  const cursors = opened.flatMap(({ cursor }) => cursor ?? []);
+  if (cursors.length === opened.length) {
+    return { leaders, promises, cursor: mergedCursor(cursors, range.reverse === true) };
+  }
+  for (const one of opened) closeRange(one);
+  return { leaders, promises, cursor: null };
+}
+
+export function mergedCursor(cursors: readonly StoreCursor[], isReverse: boolean): StoreCursor {
+  const [first, second] = cursors;
+  return first !== undefined && second === undefined ? first : new MergedCursor(cursors, isReverse);
+}
+
+/** Closes the cursor of an answer that gets no reader. */
+export function closeRange({ cursor }: Pick<OpenedRange, 'cursor'>): void {
+  cursor?.close().catch(() => undefined); // No caller waits for it.
+}
