@@ -11,7 +11,7 @@ import {
   sendSagaCounts,
   simultaneous,
 } from '../../network/session/index.js';
-import { readSlots, type SlotMap } from '../../protocols/metadata/index.js';
+import { groupOf, readSlots, type SlotMap, type Welcome } from '../../protocols/metadata/index.js';
 import { defineSagaMetrics, ReportedSagas } from '../../protocols/saga/index.js';
 import { defineConflicts } from '../../protocols/transaction/index.js';
 import { fellSilent, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
@@ -44,6 +44,8 @@ import { NodeClock } from './node-clock.js';
 
 export interface ClientStoreDeps extends Omit<ClusterAccessDeps, 'cluster' | 'lost'> {
   readonly view: ClusterTracker;
+  /** Monotonic time at which the first description of `view` was requested. */
+  readonly askedMs?: number;
   /** Aborts `open`. */
   readonly signal?: AbortSignal;
   readonly kernel: Kernel;
@@ -108,18 +110,13 @@ export class ClientStore extends RoutedStore {
     deps.signal?.addEventListener('abort', close);
     try {
       deps.signal?.throwIfAborted();
-      const source = new DirectorySlots(
-        metadata,
-        await firstSlots(metadata, deps.slackMs?.() ?? 0),
-      );
+      // Behind a forward, the search for the leaders also finds the routes to them.
+      const welcome = access.hasForwards ? undefined : view.newest.welcome;
+      const slots = welcome?.slots ?? (await firstSlots(metadata, deps.slackMs?.() ?? 0));
+      const source = new DirectorySlots(metadata, slots);
       const store = new ClientStore(deps, { access, sessionMetrics, metadata, source });
-      // Finds the leaders now, so that the first iterator or snapshot starts without a delay.
-      // The wait is bounded, because a shard may lack a leader for a long time.
-      const leftMs = Math.ceil(limits.clientLeadersMs - (deps.clock.monotonicMs() - beganMs));
-      const waitMs = Math.max(leftMs, limits.clientRefreshMs) + (deps.slackMs?.() ?? 0);
-      const sought = store.leaders.map((leader) => leader.seek(waitMs));
-      await Promise.all([...sought, store.expiryClock.whenSet()]);
-      if (deps.restoring !== true) refuseHalfRestored(await store.#restoreAtOpen());
+      if (welcome === undefined) await store.#askShards(beganMs);
+      else store.#accept(welcome);
       return store;
     } catch (error) {
       close();
@@ -266,6 +263,26 @@ export class ClientStore extends RoutedStore {
 
   bounded<T>(call: Promise<T>, kind: BoundedKind = 'write'): Promise<T> {
     return this.#timeout?.of(call, kind) ?? call;
+  }
+
+  #accept({ leaders, wallMs }: Welcome): void {
+    const nodes = new Map(leaders.map(({ shard, node }) => [shard, node]));
+    for (const leader of [this.#metadata, ...this.leaders]) {
+      leader.suggest(nodes.get(groupOf(leader.group)));
+    }
+    this.expiryClock.guess(wallMs, this.#deps.askedMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** Replaces a node's welcome. Throws THEMIS_RESTORE_UNFINISHED. */
+  async #askShards(beganMs: number): Promise<void> {
+    const { clock, slackMs, restoring } = this.#deps;
+    // Finds the leaders now, so that the first iterator or snapshot starts without a delay.
+    // The wait is bounded, because a shard may lack a leader for a long time.
+    const leftMs = Math.ceil(limits.clientLeadersMs - (clock.monotonicMs() - beganMs));
+    const waitMs = Math.max(leftMs, limits.clientRefreshMs) + (slackMs?.() ?? 0);
+    const sought = this.leaders.map((leader) => leader.seek(waitMs));
+    await Promise.all([...sought, this.expiryClock.whenSet()]);
+    if (restoring !== true) refuseHalfRestored(await this.#restoreAtOpen());
   }
 
   /** Also null if the record cannot be read in time: the other shards remain usable. */

@@ -98,6 +98,11 @@ export class ClusterAccess {
     });
   }
 
+  /** With forwards, the listed addresses may be out of reach. */
+  get hasForwards(): boolean {
+    return this.#table.hasForwards;
+  }
+
   /** A session with each listed node. */
   nodes(lane: SessionLane = 'calls'): RemoteNode[] {
     return this.#deps.cluster().nodes.map((listed) => this.#table.session(listed, lane));
@@ -154,7 +159,7 @@ export class ClusterAccess {
   /** Behind a forward, the wait for a listed address must not count as the node's silence. */
   async #connectedNodes(): Promise<RemoteNode[]> {
     const nodes = this.nodes();
-    if (!this.#table.hasForwards) return nodes;
+    if (!this.hasForwards) return nodes;
     const answers = Promise.all(nodes.map((node) => askReport(node)));
     await within(this.#deps.timers, limits.relayAfterMs, answers);
     return nodes;

@@ -1,6 +1,6 @@
 /** The nodes of a cluster, from the newest description that a node has sent. */
 
-import type { NodeState } from '../../protocols/metadata/index.js';
+import type { NodeState, Welcome } from '../../protocols/metadata/index.js';
 import { assert, isThemisError, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
@@ -22,6 +22,8 @@ export interface ClusterDescription {
     readonly nodes: readonly number[];
     readonly slots?: readonly { readonly first: number; readonly last: number }[];
   }[];
+  /** Only in the first description, from a node of feature level 2. */
+  readonly welcome?: Welcome;
 }
 
 export interface ClusterTrackerDeps {

@@ -52,6 +52,18 @@ export class NodeClock implements RemoteClock {
     return this.#isInvalid ? this.#sampling : null;
   }
 
+  /** Estimates from one node's time, read after `askedMs`. `whenSet` still waits for a sample. */
+  guess(wallMs: number, askedMs: number): void {
+    this.#offsetMs ??= this.#offsetOf(wallMs, askedMs);
+  }
+
+  /** The node read its clock during the call, so the client's offset is clamped to that range. */
+  #offsetOf(wallMs: number, sentMs: number): number {
+    const { clock } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    return Math.min(Math.max(clock.wallMs() - nowMs, wallMs - nowMs), wallMs + 1 - sentMs);
+  }
+
   /** A slow round is imprecise and is repeated once. The first round usually opens connections. */
   async #sample(): Promise<void> {
     const { clock } = this.#deps;
@@ -68,13 +80,10 @@ export class NodeClock implements RemoteClock {
 
   /** Resolves at the first answer. Later answers update the median, which ignores one bad clock. */
   #round(sentMs: number): Promise<boolean> {
-    const { clock, timers, ask } = this.#deps;
+    const { timers, ask } = this.#deps;
     const offsets: number[] = [];
     const answers = ask().map(async (asked) => {
-      const wallMs = await asked;
-      const nowMs = clock.monotonicMs();
-      // The node read its clock during the call, so the client's offset is clamped to that range.
-      offsets.push(Math.min(Math.max(clock.wallMs() - nowMs, wallMs - nowMs), wallMs + 1 - sentMs));
+      offsets.push(this.#offsetOf(await asked, sentMs));
       offsets.sort((a, b) => a - b);
       this.#offsetMs = offsets[offsets.length >> 1] ?? null;
       return true;

@@ -141,6 +141,8 @@ async function openOnce(
   signal.addEventListener('abort', close);
   try {
     signal.throwIfAborted();
+    const askedMs = clock.monotonicMs();
+    let isNew = true;
     const finder = new NodeFinder({
       ...machine,
       places,
@@ -148,7 +150,7 @@ async function openOnce(
       zone,
       peers,
       isEncrypted: certificates !== null,
-      ask: (address, call) => clusterOf(client.shared(address), call),
+      ask: (address, call) => clusterOf(client.shared(address), call, isNew),
     });
     closing.push(finder);
     await finder.start();
@@ -158,12 +160,14 @@ async function openOnce(
       changed: (cluster) => finder.update(cluster),
     });
     closing.push(view);
+    isNew = false;
     const { readPreference, maxStalenessMs = limits.staleReadMs } = options;
     const near = { maxStalenessMs, balancer, zone, clock, random, calls: peers };
     return await ClientStore.open({
       ...machine,
       ...sessions,
       view,
+      askedMs,
       policy,
       arena,
       timeoutMs,

@@ -158,6 +158,11 @@ export class ShardLeader {
     }
   }
 
+  /** Sends the first call to this node, without a search. */
+  suggest(node: number | undefined): void {
+    this.#leader ??= this.services.find((service) => service.node === node) ?? null;
+  }
+
   /** Calls back whenever a probe finds the leader. */
   onFound(listener: (service: ShardService) => void): void {
     this.#onFound.add(listener);

@@ -39,6 +39,7 @@ export type {
   MetadataHandlers,
   NodeAddresses,
   NodeFenceRequest,
+  Welcome,
 } from './node-calls.js';
 export {
   foundingMembers,

@@ -2,6 +2,7 @@
 import type { MemberName } from '../consensus/index.js';
 import type { VersionedTopology } from './cluster-directory.js';
 import type { Introduction, NodeMembership, NodeStart } from './introduction.js';
+import type { SlotMap } from './slot-map.js';
 
 export interface JoinRequest {
   readonly address: string;
@@ -38,7 +39,18 @@ export interface MetadataCalls {
   change(change: ClusterChange): Promise<void>;
 }
 
+/** The facts that a new client needs beside the nodes and shards. The store is not half restored. */
+export interface Welcome {
+  readonly slots: SlotMap;
+  /** The last known leader of every group. */
+  readonly leaders: readonly { readonly shard: number; readonly node: number }[];
+  /** The node's time in milliseconds since 1970. */
+  readonly wallMs: number;
+}
+
 export interface MetadataHandlers extends MetadataCalls {
+  /** Null while the client should ask the shards itself. */
+  welcome(): Promise<Welcome | null>;
   /** Resolves when this node has transferred its leaderships and answered its open calls. */
   drain(): Promise<void>;
   /** Yields this node's view of the cluster at every change, until the signal is aborted. */

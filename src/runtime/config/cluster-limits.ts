@@ -36,6 +36,8 @@ export const gatherAfterMs = 60_000;
 export const transferPauseMsMax = 60_000;
 /** How long a call about the cluster's nodes may take, in milliseconds. */
 export const metadataCallMs = 2_000;
+/** How long a node checks for an unfinished restore before it leaves that to a new client. */
+export const welcomeMs = 250;
 /** How long a starting node waits for another process with the same identity to exit. */
 export const duplicateNodeWaitMs = 2_000;
 /** By default a node that is unreachable for longer is lost: its replicas are rebuilt elsewhere. */

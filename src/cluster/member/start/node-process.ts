@@ -61,6 +61,7 @@ import { NodeObserver } from '../observe/node-observer.js';
 import { startProbe } from '../observe/shard-probe.js';
 import { NodePeers } from '../peers/node-peers.js';
 import { NodeStore } from '../peers/node-store.js';
+import { welcomeAt } from '../peers/welcome.js';
 import { PlaceFinder } from './find-place.js';
 import { whyLeaderless } from './leaderless.js';
 import { NodeRounds } from './node-rounds.js';
@@ -286,6 +287,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       change: (one) =>
         one.kind === 'fence' ? this.#failover.fence(one) : this.#directory.change(one),
       drain: () => this.drain(),
+      welcome: () => welcomeAt(this),
       watch: (signal) => this.record.watch(signal),
       status: () => this.observer.grpcStatus(),
     };

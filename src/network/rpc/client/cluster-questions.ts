@@ -1,6 +1,6 @@
 /** Queries that tools send to the nodes of a cluster. */
 
-import type { NodeRecord } from '../../../protocols/metadata/index.js';
+import { type NodeRecord, SlotMap, type Welcome } from '../../../protocols/metadata/index.js';
 import { errorCodes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { retrying } from '../../../runtime/io/index.js';
@@ -20,16 +20,29 @@ export interface KnownCluster {
   readonly clusterId: string;
   readonly nodes: readonly NodeRecord[];
   readonly shards: readonly Shard[];
+  readonly welcome?: Welcome;
 }
 
 /** The peer's view of the cluster, with or without a quorum. */
-export async function clusterOf(channel: RpcChannel, signal?: AbortSignal): Promise<KnownCluster> {
+export async function clusterOf(
+  channel: RpcChannel,
+  signal?: AbortSignal,
+  wantsWelcome = false,
+): Promise<KnownCluster> {
   const service = MetadataServiceDefinition;
-  const request = { knownRevision: 0 };
+  const request = { knownRevision: 0, ...(wantsWelcome && { wantsWelcome }) };
   const options = { ...inTime, signal };
   const answers = channel.list(service, service.methods.watchCluster, request, options);
-  for await (const { revision, clusterId, nodes, shards } of answers) {
-    return { revision, clusterId: clusterId.toString('hex'), nodes: nodes.map(nodeOf), shards };
+  for await (const { revision, clusterId, nodes, shards, welcome } of answers) {
+    const known = {
+      revision,
+      clusterId: clusterId.toString('hex'),
+      nodes: nodes.map(nodeOf),
+      shards,
+    };
+    if (welcome === undefined) return known;
+    const { slotMap, leaders, wallMs } = welcome;
+    return { ...known, welcome: { slots: SlotMap.decode(slotMap), leaders, wallMs } };
   }
   throw new ThemisError('THEMIS_UNAVAILABLE', `${channel.address} does not know its cluster yet.`);
 }

@@ -1,13 +1,20 @@
 /**
  * MetadataService: nodes gossip and join, and clients watch the nodes and shards of the cluster.
  */
-import type { MetadataHandlers, VersionedTopology } from '../../../protocols/metadata/index.js';
+import type {
+  MetadataHandlers,
+  VersionedTopology,
+  Welcome,
+} from '../../../protocols/metadata/index.js';
+import { isThemisError } from '../../../runtime/base/index.js';
 import {
   MetadataServiceDefinition,
   type Shard,
   type WatchClusterResponse,
+  type Welcome as WelcomeMessage,
 } from '../generated/themis/v1/metadata.js';
 import { feed, type Method, unary } from '../server/method.js';
+import type { Peer } from '../server-stream.js';
 import { introduceMethod } from './introduce-method.js';
 import { membershipMessage, nodeMessage } from './membership-messages.js';
 
@@ -16,9 +23,12 @@ const { methods } = service;
 
 export function metadataService(handlers: MetadataHandlers): Method[] {
   return [
-    feed(service, methods.watchCluster, async function* ({ knownRevision }, { signal }) {
+    feed(service, methods.watchCluster, async function* (request, { signal, peer }) {
+      const welcomes = request.wantsWelcome === true && mayRead(peer);
       for await (const topology of handlers.watch(signal)) {
-        if (topology.revision > knownRevision) yield clusterMessage(topology);
+        if (topology.revision <= request.knownRevision) continue;
+        const welcome = welcomes ? await handlers.welcome() : null;
+        yield { ...clusterMessage(topology), ...(welcome && { welcome: welcomeMessage(welcome) }) };
       }
     }),
     unary(service, introduceMethod, (other) => handlers.introduce(other)),
@@ -50,6 +60,20 @@ export function metadataService(handlers: MetadataHandlers): Method[] {
       return {};
     }),
   ];
+}
+
+function mayRead(peer: Peer): boolean {
+  try {
+    peer.authorize(methods.watchCluster.name, ['read']);
+    return true;
+  } catch (error) {
+    if (!isThemisError(error, 'THEMIS_PERMISSION_DENIED')) throw error;
+    return false;
+  }
+}
+
+function welcomeMessage({ slots, leaders, wallMs }: Welcome): WelcomeMessage {
+  return { slotMap: Buffer.from(slots.encode()), leaders: [...leaders], wallMs };
 }
 
 function clusterMessage({

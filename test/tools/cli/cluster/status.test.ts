@@ -69,6 +69,7 @@ async function startServers(count: number): Promise<{ nodes: NodeRecord[]; serve
           status: () => ({ version: '1.2', node, replicas }),
         }),
         ...metadataService({
+          welcome: async () => null,
           introduce: refuse,
           join: refuse,
           change: async (change) => {
