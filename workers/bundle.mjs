@@ -15,7 +15,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { build, transform } from 'esbuild';
 
 const target = 'node20.19';
@@ -37,10 +37,13 @@ const shared = {
   outdir: folder,
   logLevel: 'warning',
 };
-/** Drops unused imports of packages, which each thread would otherwise load at its start. */
-const usedPackagesOnly = {
-  name: 'used-packages-only',
+/** Drops the packages and modules that a thread does not use, but would load at its start. */
+const usedImportsOnly = {
+  name: 'used-imports-only',
   setup: ({ onResolve }) => {
+    onResolve({ filter: /^\./ }, ({ path, resolveDir }) => {
+      return { path: resolve(resolveDir, path), sideEffects: false };
+    });
     onResolve({ filter: /^[^.]/ }, ({ path }) => {
       return path in dependencies ? { path, external: true, sideEffects: false } : null;
     });
@@ -169,7 +172,7 @@ function copyTypes(entry) {
  */
 function namesForTracers() {
   const files = [
-    ...threads.map((name) => `./workers/${name}.js`),
+    ...threads.map((name) => `./workers/${name}.cjs`),
     ...['x64', 'arm64'].map((arch) => `../../prebuilds/linux-${arch}/themis.node`),
   ];
   return `0 && [${files.map((file) => `require.resolve('${file}')`).join(', ')}];\n`;
@@ -179,13 +182,17 @@ function namesForTracers() {
 rmSync(folder, { recursive: true, force: true });
 copyTypes('dist/src/index.d.ts');
 writeFileSync(join(folder, 'types', 'package.json'), '{ "type": "commonjs" }\n');
+const forThreads = { ...shared, outbase: 'dist', plugins: [usedImportsOnly] };
+// CommonJS, so that a thread starts without Node's loader of ES modules.
 await build({
-  ...shared,
-  format: 'esm',
-  outbase: 'dist',
-  plugins: [usedPackagesOnly],
-  entryPoints: [...threads, 'faults'].map((name) => `dist/workers/${name}.js`),
+  ...forThreads,
+  format: 'cjs',
+  outExtension: { '.js': '.cjs' },
+  banner: { js: moduleUrl },
+  define: { 'import.meta.url': 'moduleUrl' },
+  entryPoints: threads.map((name) => `dist/workers/${name}.js`),
 });
+await build({ ...forThreads, format: 'esm', entryPoints: ['dist/workers/faults.js'] });
 const names = await writeSplit({
   index: 'dist/src/index.js',
   'admin/cli/main': 'dist/src/tools/cli/main.js',

@@ -1,7 +1,7 @@
 /** The public way to make this process a node. */
 import type { NodeOptions, RunningNode } from '../../cluster/member/index.js';
 import { type HttpApi, workingFolder } from '../../runtime/io/index.js';
-import { absolute, wholePaths } from '../../store/core/index.js';
+import { absolute, warmNodeThreads, wholePaths } from '../../store/core/index.js';
 
 /** By running node: creates its admin API for an HTTP server on `httpHost`. Not public. */
 export const adminApis = new WeakMap<RunningNode, (httpHost: string) => HttpApi>();
@@ -16,6 +16,7 @@ export const adminApis = new WeakMap<RunningNode, (httpHost: string) => HttpApi>
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const own = withWholePaths(options);
   const folder = workingFolder();
+  if (typeof own?.directory === 'string') warmNodeThreads(own.directory);
   // Loaded lazily: embedded stores need no gRPC.
   const { startWithSockets } = await import('./start-with-sockets.js');
   const { running, adminApi } = await startWithSockets(own, folder);

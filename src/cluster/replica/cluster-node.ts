@@ -21,7 +21,14 @@ import {
   type SlotMap,
 } from '../../protocols/metadata/index.js';
 import type { TransactionPeer } from '../../protocols/transaction/index.js';
-import { assert, isThemisError, must, ThemisError, type Undo } from '../../runtime/base/index.js';
+import {
+  assert,
+  inLanes,
+  isThemisError,
+  must,
+  ThemisError,
+  type Undo,
+} from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import { type Network, pause, systemFailure, type Transport } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
@@ -354,16 +361,17 @@ export class ClusterNode {
         this.#options.failed(this, error);
       },
     });
+    const node = this.#replicaNode;
     const joins: (() => void)[] = [];
-    for (const host of this.hosts) {
-      const { group } = host;
+    await inLanes(this.hosts.length, limits.statesOpenedAtOnce, async (group) => {
+      const host = must(this.hosts[group], 'every group has a host');
       const force = forced.get(group);
       const known = force?.recovered ?? this.#recovered.get(group);
       const recovered = known ?? firstGroup(membershipOf(group));
-      joins.push(await host.open(this.#replicaNode, recovered, force?.records));
+      joins[group] = await host.open(node, recovered, force?.records);
       const own = this.#recovered.get(group);
       if (own !== undefined) this.#recovered.set(group, { ...own, blocks: [] });
-    }
+    });
     await this.largeValues.fragments.admit();
     // Join only now: opening states keeps the disk so busy that a leader would have to step down.
     for (const join of joins) join();

@@ -1,11 +1,12 @@
 /** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
 
 import type { RecoveredGroup } from '../../protocols/consensus/index.js';
-import { ThemisError, Undo } from '../../runtime/base/index.js';
+import { inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
 import {
   type Identity,
+  isShortOfSpace,
   type LogWriterStatus,
   segmentName,
   spendReserve,
@@ -69,11 +70,16 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   const { nodeId, clusterId: found } = openFolder(backend, folder, clusterId);
   const identity: Identity = { clusterId: found, nodeId };
   backend.warmNodeLog?.(directory);
+  // On a full disk, one state at a time: the open of a state needs space before it frees any.
+  let isShort = isShortOfSpace(backend.fileSystem, directory, limits.statesOpenedAtOnce);
   const { prepared, log, ...started } = await withWholeReserve(
     backend.fileSystem,
     directory,
     async () => {
-      const prepared = await prepareShards(options, identity);
+      const lanes = isShort ? 1 : limits.statesOpenedAtOnce;
+      // Only a full disk causes a second attempt.
+      isShort = true;
+      const prepared = await prepareShards(options, identity, lanes);
       return { prepared, ...(await startLog(options, identity, prepared)) };
     },
   );
@@ -188,16 +194,17 @@ async function openValues(
 async function prepareShards(
   options: ClusterNodeOptions,
   identity: Identity,
+  lanes: number,
 ): Promise<(PreparedReplica | null)[]> {
   const { backend, directory } = options;
-  const prepared: (PreparedReplica | null)[] = [];
+  const prepared = new Array<PreparedReplica | null>(options.groups).fill(null);
   makeFolder(backend, `${directory}/shards`);
-  for (let group = 0; group < options.groups; group++) {
+  await inLanes(options.groups, lanes, async (group) => {
     const setting = settingOf(options, identity, group);
-    prepared.push(
-      (await hasData(backend, setting)) ? await prepareReplicaState(backend, setting, 0) : null,
-    );
-  }
+    if (await hasData(backend, setting)) {
+      prepared[group] = await prepareReplicaState(backend, setting, 0);
+    }
+  });
   return prepared;
 }
 

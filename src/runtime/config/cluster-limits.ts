@@ -120,6 +120,9 @@ export const restAfterMs = 1_000;
 /** Slots that keys are hashed to; a shard owns a set of them. */
 export const slots = 4_096;
 
+/** States that a starting node opens side by side, so that their syncs overlap. */
+export const statesOpenedAtOnce = 4;
+
 /** A replica without a leader tries to lead after a random delay between these, in milliseconds. */
 export const electionMinMs = 50;
 export const electionMaxMs = 400;

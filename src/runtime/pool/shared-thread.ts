@@ -22,18 +22,20 @@ interface Running {
 export class ThreadUser {
   readonly #running: Running;
   readonly #left: () => void;
+  readonly #owner: object;
   /** Whether this user keeps the thread so busy that later users get another thread. */
   isBusy: () => boolean = () => false;
 
-  constructor(running: Running, left: () => void) {
+  constructor(running: Running, owner: object, left: () => void) {
     this.#running = running;
+    this.#owner = owner;
     this.#left = left;
     running.users.add(this);
   }
 
-  /** Whether this is the thread's only user, which may then run long operations. */
+  /** Whether all users of the thread have this user's owner, which may then run long operations. */
   get isAlone(): boolean {
-    return this.#running.users.size === 1;
+    return [...this.#running.users].every((user) => user.#owner === this.#owner);
   }
 
   /** Memory that the thread was started with; zeros at first. */
@@ -85,23 +87,29 @@ export class SharedThread {
     this.#timers = timers;
   }
 
-  /** Starts the thread unless it runs. */
-  use(): ThreadUser {
+  /** Starts the thread unless it runs. `owner`: see `isAlone`. */
+  use(owner: object = {}): ThreadUser {
     const isBusy = [...(this.#running?.users ?? [])].some((user) => user.isBusy());
     if (this.#running === null || isBusy) this.#running = this.#start();
-    const running = this.#running;
+    return this.#userOf(this.#running, owner);
+  }
+
+  /** Takes a thread for this user alone: the one that has no user, or else a new one. */
+  useAlone(): ThreadUser {
+    const unused = this.#running?.users.size === 0 ? this.#running : null;
+    if (unused !== null) this.#running = null;
+    return this.#userOf(unused ?? this.#start(), {});
+  }
+
+  /** Starts the thread ahead of its first user. */
+  warm(): void {
+    this.use().leave();
+  }
+
+  #userOf(running: Running, owner: object): ThreadUser {
     running.ending?.cancel();
     running.ending = null;
-    return this.#userOf(running);
-  }
-
-  /** Starts a thread for this user alone. */
-  useAlone(): ThreadUser {
-    return this.#userOf(this.#start());
-  }
-
-  #userOf(running: Running): ThreadUser {
-    return new ThreadUser(running, () => this.#left(running));
+    return new ThreadUser(running, owner, () => this.#left(running));
   }
 
   #start(): Running {

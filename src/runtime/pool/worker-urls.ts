@@ -9,17 +9,17 @@ import { nodeFileSystem, packageFolder } from '../io/index.js';
 
 const compiled = join(packageFolder, 'dist');
 const bundled = join(compiled, 'bundle');
-const isBundled = nodeFileSystem().stat(join(bundled, 'workers')) !== null;
+const isBundled = nodeFileSystem().stat(join(bundled, 'workers', 'log.cjs')) !== null;
 const folder = isBundled ? bundled : compiled;
 
-function urlOf(name: string): URL {
-  return pathToFileURL(join(folder, 'workers', `${name}.js`));
+function urlOf(name: string, extension = isBundled ? 'cjs' : 'js'): URL {
+  return pathToFileURL(join(folder, 'workers', `${name}.${extension}`));
 }
 
 export const workerUrls = {
   compute: urlOf('compute'),
   device: urlOf('device'),
-  faults: urlOf('faults'),
+  faults: urlOf('faults', 'js'),
   log: urlOf('log'),
   preparation: urlOf('preparation'),
   state: urlOf('state'),

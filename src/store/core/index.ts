@@ -5,7 +5,11 @@
  */
 
 export type { Backend } from './backend/backend.js';
-export { type ClusterBackends, createClusterBackends } from './backend/backend-node.js';
+export {
+  type ClusterBackends,
+  createClusterBackends,
+  warmNodeThreads,
+} from './backend/backend-node.js';
 export type { ComputeTarget } from './backend/compute-tasks.js';
 export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';

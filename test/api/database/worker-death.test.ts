@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import type * as WorkerThreads from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/index.js';
+import { open, startNode, type Themis } from '../../../src/index.js';
 import { isThemisError, must } from '../../../src/runtime/base/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
@@ -25,7 +25,7 @@ let onStarted: (role: Role, worker: WorkerThreads.Worker) => void = () => undefi
 class KnownWorker extends threads.Worker {
   override postMessage(message: unknown, transfer?: readonly WorkerThreads.TransferListItem[]) {
     const isStart = typeof message === 'object' && message !== null && 'filename' in message;
-    const role = /workers\/(log|state|compute)\.js/.exec(isStart ? String(message.filename) : '');
+    const role = /workers\/(log|state|compute)\.c?js/.exec(isStart ? String(message.filename) : '');
     if (role !== null) {
       workers.set(role[1] as Role, this);
       onStarted(role[1] as Role, this);
@@ -244,6 +244,34 @@ test('a further store starts no thread before there is work', () =>
     const db = await opened(folder);
     assert.equal(started, []);
     await db.close();
+  }));
+
+test('replicas open without a compute thread', () =>
+  inFolder(async (folder) => {
+    await (await open(folder, { ...options, replicas: 3 })).close();
+    const started: Role[] = [];
+    onStarted = (role) => started.push(role);
+    // No other test has a pool of this size, and a read-only store starts no audit.
+    const db = await open(folder, { computeThreads: 2, readOnly: true });
+    const atOpen = [...started];
+    await db.close();
+    assert.equal(atOpen, ['log', 'log', 'log']);
+  }));
+
+test('a node that restarts starts its log thread first, and only once', () =>
+  inFolder(async (directory) => {
+    const run = async (starting: ReturnType<typeof startNode>): Promise<void> => {
+      const node = await starting;
+      await node.whenReady().finally(() => node.stop());
+    };
+    const own = { directory, certificates: null, shards: 1, listen: '127.0.0.1:0' };
+    await run(startNode(own));
+    const started: Role[] = [];
+    onStarted = (role) => role === 'log' && started.push(role);
+    const starting = startNode(own);
+    const atOnce = [...started];
+    await run(starting);
+    assert.equal([atOnce, started], [['log'], ['log']]);
   }));
 
 test('a compute thread killed while it takes a snapshot: typed, and the next one succeeds', () =>

@@ -72,6 +72,30 @@ test('a busy user keeps its thread, and later ones share another', async () => {
   clock.advance(60_000);
 });
 
+test('users with one owner are alone until another user joins', () => {
+  const { thread, clock } = shared();
+  const owner = {};
+  const users = [thread.use(owner), thread.use(owner)];
+  assert.ok(users.every(({ isAlone }) => isAlone));
+  users.push(thread.use());
+  assert.not(users.some(({ isAlone }) => isAlone));
+  for (const user of users) user.leave();
+  clock.advance(60_000);
+});
+
+test('a user that wants its own thread takes the unused one, and keeps it to itself', async () => {
+  const { thread, clock } = shared();
+  const first = thread.use();
+  const { threadId } = await ask(first);
+  first.leave();
+  const [alone, later] = [thread.useAlone(), thread.use()];
+  clock.advance(60_000);
+  assert.is((await ask(alone)).threadId, threadId);
+  assert.is.not((await ask(later)).threadId, threadId);
+  for (const user of [alone, later]) user.leave();
+  clock.advance(60_000);
+});
+
 test('a part that does not open is closed, and tells why', async () => {
   const { thread, clock } = shared();
   const user = thread.use();

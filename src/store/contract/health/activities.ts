@@ -7,7 +7,7 @@ import type {
   NodeHealth,
   ReportedNode,
 } from '../health-report.js';
-import { counted, groupName, groupsName, named } from './words.js';
+import { counted, groupName, groupsName, named, withCommas } from './words.js';
 
 interface JudgedCluster {
   readonly cluster: ClusterReport;
@@ -49,11 +49,11 @@ export function repairActivities(
 
 function activity(subject: string, facts: Omit<Activity, 'sentence'>): Activity {
   const { done, total, unit, waitsFor } = facts;
-  const of = total === null ? '' : ` of ${total.toLocaleString('en-US')}`;
+  const of = total === null ? '' : ` of ${withCommas(total)}`;
   const waiting = waitsFor === null ? '' : `; waits for ${waitsFor}`;
   return {
     ...facts,
-    sentence: `${subject}: ${done.toLocaleString('en-US')}${of} ${unit}${waiting}.`,
+    sentence: `${subject}: ${withCommas(done)}${of} ${unit}${waiting}.`,
   };
 }
 

@@ -4,10 +4,13 @@ export function groupName(group: number): string {
   return group === 0 ? 'the metadata shard' : `shard ${group}`;
 }
 
+/** `1,234`. The first `toLocaleString` takes 20 ms, and a store judges its health when it opens. */
+export function withCommas(count: number): string {
+  return `${count}`.replace(/\B(?=(\d{3})+$)/g, ',');
+}
+
 export function counted(count: number, what: string): string {
-  // The first `toLocaleString` takes 20 ms, and a store judges its health when it opens.
-  const number = count < 1_000 ? count : count.toLocaleString('en-US');
-  return `${number} ${what}${count === 1 ? '' : 's'}`;
+  return `${withCommas(count)} ${what}${count === 1 ? '' : 's'}`;
 }
 
 /** `node 2`, `nodes 2 and 3`, `shards 1, 2 and 4`. */

@@ -12,6 +12,7 @@ import {
   type Network,
   nodeBackgroundFiles,
   nodeClock,
+  nodeFileSystem,
   nodeHostMeter,
   nodeTimers,
   setImmediate,
@@ -27,6 +28,7 @@ import {
 } from '../../../runtime/kernel/index.js';
 import {
   createThreadPool,
+  outcomeOf,
   PoolShare,
   SharedThread,
   type ThreadPool,
@@ -35,11 +37,11 @@ import {
 } from '../../../runtime/pool/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device/index.js';
 import { openLevelStore, tableFiles } from '../../../storage/state/index.js';
-import { createPreparationPool } from '../../../storage/wal/index.js';
+import { createPreparationPool, logDirectory } from '../../../storage/wal/index.js';
 import type { Backend, StateMemory } from './backend.js';
 import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
 import { acquireFolderLock } from './folder-lock.js';
-import { LogStarter } from './log-starter.js';
+import { LogStarter, logThreadFor } from './log-starter.js';
 import { startState } from './start-state.js';
 import type { StateServe } from './state-service.js';
 import { StateThreadDriver } from './state-thread-driver.js';
@@ -69,6 +71,15 @@ const sharedQueueMax = 64 * limits.computeQueueMax;
 
 interface SharedThreads {
   readonly compute: ThreadPool;
+  readonly opening: Opening;
+}
+
+/**
+ * The open of a store, or of all nodes of a cluster. Until its first state starts, the state thread
+ * is idle and runs its tasks, which saves starting compute threads.
+ */
+interface Opening {
+  usesStateThread: boolean;
 }
 
 const beforeAllExpiries: Clock = { ...nodeClock(), wallMs: () => 0 };
@@ -92,8 +103,8 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   const preparation = createPreparationPool();
   const logs = new LogStarter({ kernel, isNode: !isAlone, prepare: preparation.prepare });
   const devices = deviceThreads.use(options.deviceThreads);
-  const states = stateThread.use();
-  let isOpening = isAlone;
+  const opening = threads?.opening ?? { usesStateThread: true };
+  const states = stateThread.use(opening);
   const fileSystem = loadFileSystem(kernel);
   return {
     fileSystem,
@@ -123,20 +134,19 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     repairsTables: tableFiles(kernel) !== null,
     openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options),
     startState: (serve, shared, renew) => {
-      isOpening = false;
+      opening.usesStateThread = false;
       const start = (started: StateServe) => startStateIn(states, kernel, started, shared);
       return startState(serve, shared.stateControl, start, renew);
     },
-    // The state thread is idle while its only store opens, which saves starting a compute thread.
     compute: (task, argument) =>
-      isOpening && states.isAlone
+      opening.usesStateThread && states.isAlone
         ? states.run('compute', { task, argument })
         : compute.run(task, argument),
     get computeQueued() {
       return compute.queued;
     },
     close: async () => {
-      isOpening = false;
+      opening.usesStateThread = false;
       states.leave();
       logs.leave();
       await preparation.close();
@@ -144,6 +154,18 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
       await devices.close();
     },
   };
+}
+
+/**
+ * Starts the threads of a node that has run before, so that they load their code while the main
+ * thread loads its own. Never throws: the start of the node reports what is wrong with its folder.
+ */
+export function warmNodeThreads(directory: string): void {
+  void outcomeOf(() => {
+    if (nodeFileSystem().stat(logDirectory(directory)) === null) return;
+    stateThread.warm();
+    logThreadFor(directory).warm();
+  });
 }
 
 async function startStateIn(
@@ -172,8 +194,10 @@ export function createClusterBackends(
 ): ClusterBackends {
   const compute = shareOfCompute(options.computeThreads);
   const { cacheBytes } = options.memory;
+  // Without the addon an open verifies whole states, which needs all threads.
+  const opening = { usesStateThread: tableFiles(options.kernel) !== null };
   const member = (): Backend => {
-    const backend = createNodeBackend({ ...options, cacheBytes, shared: { compute } });
+    const backend = createNodeBackend({ ...options, cacheBytes, shared: { compute, opening } });
     return Object.assign(backend, { timers: alignedTimers(backend.timers, backend.clock) });
   };
   const own = member();

@@ -182,7 +182,11 @@ export function runTask(
 export async function runComputeTask(
   message: ComputeMessage | BlobMessage,
 ): Promise<Outcome<unknown>> {
-  if (isBlobMessage(message)) return runBlobTask(message);
+  return isBlobMessage(message) ? runBlobTask(message) : runTaskOnDisk(message);
+}
+
+/** Runs a task over real files. The state thread calls it, and so loads no code for large values. */
+export async function runTaskOnDisk(message: ComputeMessage): Promise<Outcome<unknown>> {
   const deps = await outcomeOf(() => nodeTaskDeps(message.argument));
   return deps.kind === 'ok' ? runTask(message, deps.value) : deps;
 }

@@ -53,7 +53,7 @@ export class LogStarter {
 
   /** Starts the thread early, so that it loads its code while the folder is examined. */
   warm(directory: string): void {
-    if (!this.#options.isNode) this.#user ??= threadFor(directory).use();
+    if (!this.#options.isNode) this.#user ??= logThreadFor(directory).use();
   }
 
   /** `warm` for a node, which gets a thread of its own. */
@@ -93,7 +93,7 @@ export class LogStarter {
   #userFor(directory: string, isLarge: boolean): ThreadUser {
     if (this.#user !== null && (!isLarge || this.#user.isAlone)) return this.#user;
     this.#user?.leave();
-    const user = threadFor(directory).useAlone();
+    const user = logThreadFor(directory).useAlone();
     this.#user = user;
     if (this.#options.isNode && availableParallelism() < coresOfClusterMin) {
       user.words[logWords.crowded] = 1;
@@ -118,7 +118,7 @@ function inlineCommitFor(argument: LogThreadArgument): InlineCommit | undefined 
 }
 
 /** The thread for logs on the disk of this data folder. */
-function threadFor(directory: string): SharedThread {
+export function logThreadFor(directory: string): SharedThread {
   const files = nodeFileSystem();
   const path = [`${directory}/log`, directory].find((one) => files.stat(one) !== null);
   const disk = path === undefined ? '' : files.space(path).fileSystemId;

@@ -1,7 +1,7 @@
 /**
  * The thread that applies the states of all stores and replicas in this process. Each state has a
- * loop over its own ring, and none blocks the others: LevelDB's own threads do the writing. While a
- * plain store is the only user, the thread also runs the tasks of its open.
+ * loop over its own ring, and none blocks the others: LevelDB's own threads do the writing. While
+ * one store or cluster is the only user, the thread also runs the tasks of its open.
  */
 import type { MessagePort } from 'node:worker_threads';
 import { alignedBytes, nodeClock, nodeTimers, pause } from '../../../runtime/io/index.js';
@@ -21,7 +21,7 @@ import {
   StateControl,
   writePace,
 } from '../../../storage/state/index.js';
-import { type ComputeMessage, runComputeTask } from './compute-tasks.js';
+import { type ComputeMessage, runTaskOnDisk } from './compute-tasks.js';
 import { stagingBytes } from './log-service.js';
 import { type ServingState, type StateServe, serveState } from './state-service.js';
 
@@ -44,7 +44,7 @@ export function runStateThread(message: { readonly port: MessagePort }): Promise
     answerRequests(message.port, async (argument, part) => {
       if (part !== 0) return openState(argument as StateThreadArgument, port, part);
       const task = argument as ComputeMessage;
-      return outcomeValue(await runComputeTask(task), task.task);
+      return outcomeValue(await runTaskOnDisk(task), task.task);
     });
     return null;
   });
