@@ -8,6 +8,10 @@ nodes: 3
 # Shards at the founding; `themis shard split` makes more.
 shards: 4
 
+# Copies of each shard at the founding: 3, or 5 to survive a failure while a pod restarts.
+# `themis cluster replicas` changes it later.
+replicas: 3
+
 storage:
   size: 20Gi
   # Empty: the default class.

@@ -2,6 +2,7 @@
 import { plantedBugs } from './bugs.js';
 import { consensusBugs } from './consensus-bugs.js';
 import { engineBugs } from './engine-bugs.js';
+import { fiveBugs } from './five-bugs.js';
 import { leaseBugs } from './lease-bugs.js';
 import { momentBugs } from './moment-bugs.js';
 import { nodeBugs } from './node-bugs.js';
@@ -19,6 +20,7 @@ export const testedBugs = [
   ...momentBugs,
   ...orderBugs,
   ...votingBugs,
+  ...fiveBugs,
 ];
 
 export const simulatedBugs = [...consensusBugs, ...engineBugs, ...nodeBugs, ...valueBugs];

@@ -64,6 +64,8 @@ const seedsOf: Readonly<Record<Profile, readonly [seeds: number, parts: number]>
   transactions: [40, 1],
   nodes: [15, 6],
   reads: [15, 1],
+  five: [4, 1],
+  'two-away': [2, 1],
 };
 
 function seedParts(): Part[] {

@@ -139,7 +139,7 @@ export function simulate(options: SimulationOptions): SimulationResult {
     if (options.profile === 'engine' || options.profile === 'percolator') {
       return simulateEngine(options, loaded);
     }
-    if (options.profile === 'nodes' || options.profile === 'reads') {
+    if (['nodes', 'reads', 'five', 'two-away'].includes(options.profile)) {
       return new NodesSimulation(options, loaded).run();
     }
     if (options.profile === 'values') return new ValuesSimulation(options, loaded).run();

@@ -4,7 +4,7 @@ metadata:
   name: {{ .Release.Name | quote }}
   labels: {{- include "themis.labels" . | nindent 4 }}
 spec:
-  # A shard has three replicas, however many nodes there are.
+  # Three replicas can spare one pod. Five keep their second for a failure meanwhile.
   maxUnavailable: 1
   selector:
     matchLabels: { app: {{ .Release.Name | quote }} }

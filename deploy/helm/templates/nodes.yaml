@@ -9,6 +9,10 @@
 {{- if and (not $archive.url) (or $archive.credentialsSecret $archive.keySecret) }}
 {{- fail "archive.credentialsSecret and archive.keySecret need archive.url" }}
 {{- end }}
+{{- $replicas := .Values.replicas | default 3 | int }}
+{{- if lt (int .Values.nodes) $replicas }}
+{{- fail "nodes must be at least replicas" }}
+{{- end }}
 {{- $memory := include "themis.bytes" .Values.memoryBytes | float64 }}
 {{- if or (lt $memory 301989888.0) (gt $memory 274877906944.0) }}
 {{- fail "memoryBytes must be between 288MiB and 256GiB" }}
@@ -75,6 +79,9 @@ spec:
             - --advertise=$(POD_NAME).{{ include "themis.domain" . }}:7101
             - --peers={{ include "themis.founders" . }}
             - --shards={{ .Values.shards }}
+            {{- if ne $replicas 3 }}
+            - --replicas={{ $replicas }}
+            {{- end }}
             - --memory-bytes={{ .Values.memoryBytes }}
             - --certs=/certs/node
             - --http=0.0.0.0:9101

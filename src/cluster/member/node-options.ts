@@ -1,6 +1,7 @@
 /** Options of a node, checked once. */
 
 import { etcdAddressOf } from '../../network/discovery/index.js';
+import { isReplicaCount } from '../../protocols/metadata/index.js';
 import { hostPortOf, isLoopback, isWildcard, ThemisError } from '../../runtime/base/index.js';
 import {
   limits,
@@ -43,6 +44,9 @@ export function validateNodeOptions(options: NodeOptions): NodeOptions {
   const areShards = Number.isInteger(shards) && Number(shards) >= 1;
   if (shards !== undefined && !(areShards && shards <= limits.shardsOfClusterMax)) {
     throw invalid(`shards must be a number from 1 to ${limits.shardsOfClusterMax}.`);
+  }
+  if (options.replicas !== undefined && !isReplicaCount(options.replicas)) {
+    throw invalid('replicas must be 3 or 5.');
   }
   return options;
 }
@@ -109,6 +113,7 @@ const optionNames: readonly (keyof NodeOptions)[] = [
   'zone',
   'announce',
   'shards',
+  'replicas',
   'engine',
   'callFailed',
   'onEvent',

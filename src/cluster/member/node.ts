@@ -69,6 +69,11 @@ export interface NodeOptions extends FailoverOptions {
   readonly announce?: string | undefined;
   /** Number of shards when the cluster is founded. Default 4. */
   readonly shards?: number | undefined;
+  /**
+   * Replicas of each shard when the cluster is founded: 3, or 5 to let any two nodes fail.
+   * Default 3.
+   */
+  readonly replicas?: number | undefined;
   readonly engine?: NodeStoreOptions | undefined;
   /** Called for calls that failed because of this node, or were denied; at most ten a second. */
   readonly callFailed?: ((failure: CallFailure) => void) | undefined;
@@ -95,6 +100,8 @@ export interface NodeStatus {
   readonly phase: NodePhase;
   readonly nodes: readonly NodeRecord[];
   readonly shards: readonly ShardRecord[];
+  /** The replicas that each shard should have. */
+  readonly replicas: number;
   /** The groups' replicas at this node. */
   readonly groups: readonly ReplicaSummary[];
 }

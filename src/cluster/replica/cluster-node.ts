@@ -19,6 +19,7 @@ import {
   groupOf,
   type NodeBoot,
   type SlotMap,
+  type Topology,
 } from '../../protocols/metadata/index.js';
 import type { TransactionPeer } from '../../protocols/transaction/index.js';
 import {
@@ -83,8 +84,8 @@ export interface ClusterNodeOptions {
   readonly network: Network;
   /** Fragments of large values at the other nodes of the cluster. */
   readonly others: () => readonly FragmentNode[];
-  /** The nodes of the directory, for their zones. Absent: all are in one zone. */
-  readonly records?: (() => readonly { node: number; zone: string }[]) | undefined;
+  /** The node's copy of the directory. Absent: one zone, and the default number of replicas. */
+  readonly topology?: (() => Pick<Topology, 'nodes' | 'replicasWanted'>) | undefined;
   /** The segment size of a new log. */
   readonly newSegmentBytes?: number | undefined;
   /** Space that the log holds back for a full disk. Default limits.nodeReserveBytes. */

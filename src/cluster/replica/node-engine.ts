@@ -52,7 +52,7 @@ import type { LargeValues } from './values/cluster-values.js';
 /** The options that the engine passes on to its storage. */
 type StorageDeps = Pick<
   ClusterNodeOptions,
-  'network' | 'others' | 'records' | 'disks' | 'reserveBytes' | 'peerOf' | 'slots'
+  'network' | 'others' | 'topology' | 'disks' | 'reserveBytes' | 'peerOf' | 'slots'
 >;
 
 export interface NodeEngineDeps extends StorageDeps {

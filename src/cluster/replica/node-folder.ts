@@ -3,17 +3,20 @@
  * the node's name, and its copy of the cluster's directory.
  *
  *   offset  size  field
- *        0    16  magic "THEMISND", format version 1, checksum algorithm
+ *        0    16  magic "THEMISND", format version, checksum algorithm
  *       16     4  length of the text, little-endian
  *       20     n  NodeMembership as JSON; the slot map in base64, and from the first start on
  *                 `nodeId`: that of the folder's identity, in hexadecimal
  *                 zeros up to a whole number of blocks of 4 KiB
  *  end - 4     4  CRC32C of everything before
  *
+ * The version is 2 if the cluster has or had five replicas, or was founded by zones: a release
+ * before 0.2.0 would place its shards elsewhere. Otherwise it is 1.
+ *
  * It is written aside, synced and renamed, so that a crash leaves the old one or the new one.
  */
 
-import { type NodeMembership, SlotMap } from '../../protocols/metadata/index.js';
+import { isPlacedFounding, type NodeMembership, SlotMap } from '../../protocols/metadata/index.js';
 import { isThemisError, messageOf, ThemisError, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { readDamaged, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
@@ -38,7 +41,8 @@ import { lastBootOf, requireMovable, setAside } from './lost-nodes.js';
 import type { NodeMachine } from './node-machine.js';
 import { type ClusterPorts, portsOf } from './sealed-file.js';
 
-const format: BlockFormat = { magic: 'THEMISND', version: 1 };
+const plainFormat: BlockFormat = { magic: 'THEMISND', version: 1 };
+const placedFormat: BlockFormat = { ...plainFormat, version: 2 };
 const textOffset = 20;
 const crcBytes = 4;
 
@@ -223,15 +227,15 @@ function encodeMembership({ membership, nodeId }: NodeFile, kernel: Kernel): Uin
   const block = new Uint8Array(blocks * limits.blockBytes);
   viewOf(block).setUint32(16, text.length, true);
   block.set(text, textOffset);
-  sealBlock(kernel, block, format);
+  const isPlaced = membership.replicasWanted !== undefined || isPlacedFounding(membership);
+  sealBlock(kernel, block, isPlaced ? placedFormat : plainFormat);
   return block;
 }
 
 function decodeMembership(path: string, block: Uint8Array, kernel: Kernel): NodeFile {
-  const seal =
-    block.length < limits.blockBytes
-      ? ({ kind: 'bad' } as const)
-      : checkSeal(kernel, block, format);
+  const isWhole = block.length >= limits.blockBytes;
+  let seal = isWhole ? checkSeal(kernel, block, plainFormat) : ({ kind: 'bad' } as const);
+  if (seal.kind === 'newer') seal = checkSeal(kernel, block, placedFormat);
   if (seal.kind === 'newer') {
     const message = `${path} has format ${seal.version}; start it with the newer Themis.`;
     throw new ThemisError('THEMIS_FORMAT_NEWER', message);

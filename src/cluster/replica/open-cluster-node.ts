@@ -1,6 +1,7 @@
 /** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
 
 import type { RecoveredGroup } from '../../protocols/consensus/index.js';
+import { replicasWantedIn } from '../../protocols/metadata/index.js';
 import { inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
@@ -171,7 +172,7 @@ function recoveredGroups(
 }
 
 async function openValues(
-  { backend, options, self, directory, others, records }: ClusterNodeOptions,
+  { backend, options, self, directory, others, topology }: ClusterNodeOptions,
   { identity, hasSnapshot }: Pick<LocalFragmentsDeps, 'identity' | 'hasSnapshot'>,
   undo: Undo,
 ): Promise<LargeValues> {
@@ -184,8 +185,9 @@ async function openValues(
   // The node serves without fragments; calls that need them receive the error.
   await fragments.openIfUsed().catch(() => null);
   const nodes = (): readonly FragmentNode[] => [fragments, ...others()];
-  const zones = () => new Map(records?.().map((record) => [record.node, record.zone]));
-  const values = new ClusterValues({ backend, options, clusterId, node, nodes, zones });
+  const zones = () => new Map(topology?.().nodes.map((record) => [record.node, record.zone]));
+  const replicas = () => replicasWantedIn(topology?.() ?? {});
+  const values = new ClusterValues({ backend, options, clusterId, node, nodes, zones, replicas });
   undo.add(() => values.close());
   return { fragments, values };
 }

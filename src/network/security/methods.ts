@@ -22,6 +22,7 @@ const methodRights: ReadonlyMap<string, Right> = new Map<string, Right>([
   ['/themis.v1.MetadataService/Join', 'node'],
   ['/themis.v1.MetadataService/KeepNode', ['admin']],
   ['/themis.v1.MetadataService/MoveReplica', ['admin']],
+  ['/themis.v1.MetadataService/SetReplicas', ['admin']],
   ['/themis.v1.MetadataService/SplitShard', ['admin']],
   ['/themis.v1.MetadataService/RemoveNode', ['admin']],
   ['/themis.v1.MetadataService/WatchCluster', 'peer'],

@@ -18,7 +18,7 @@ export {
 } from './ask-nodes.js';
 export { notRelayed } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
-export { checkCluster, type NodeIdentity } from './node-identity.js';
+export { checkCluster, featureLevel, type NodeIdentity } from './node-identity.js';
 export { NodeTable, type NodeTableDeps, type SessionLane } from './node-table.js';
 export { askNodes, givenUpSender, sendSagaCounts } from './observe-calls.js';
 export { RemoteFragments } from './remote-fragments.js';

@@ -17,7 +17,7 @@ import { packageVersion } from '../../runtime/io/index.js';
 import { greetingOf, type PeerRelease } from '../frames/index.js';
 
 /** Rises with each release that adds a call. */
-const featureLevel = 2;
+export const featureLevel = 2;
 
 /** The version of the releases whose greeting has none. */
 const firstVersion = '0.1.0';

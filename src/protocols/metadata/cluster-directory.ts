@@ -1,6 +1,6 @@
 /**
  * The directory of a cluster in the store of shard 0: nodes, shards and the map of hash slots,
- * under the names `node/<number>`, `shard/<number>`, `slots`, `move` and `power-offs`.
+ * under the names `node/<number>`, `shard/<number>`, `slots`, `move`, `power-offs` and `replicas`.
  *
  * An update reads the directory, and writes only under the ballot under which it was read: a leader
  * has all committed entries before it may propose, and no other replica commits while its ballot is
@@ -21,10 +21,12 @@ import {
   decodeMove,
   decodeNode,
   decodePowerOffs,
+  decodeReplicas,
   decodeShard,
   encodeMove,
   encodeNode,
   encodePowerOffs,
+  encodeReplicas,
   encodeShard,
   type NodeRecord,
   type PowerOffRecord,
@@ -37,6 +39,11 @@ export interface Topology {
   readonly shards: readonly ShardRecord[];
   /** Null before there is a map. */
   readonly slots: SlotMap | null;
+  /**
+   * Replicas of each shard. Absent if there were always three. Once it is present, every node
+   * honours it (`honoursReplicas`): an earlier release would place three.
+   */
+  readonly replicasWanted?: number;
   /** The last move of slots; absent before the first one. */
   readonly move?: SlotMove;
   /** Recent attempts to power nodes off, oldest first; absent if none. Not sent by gossip. */
@@ -137,25 +144,30 @@ function topologyOf(records: ReadonlyMap<string, DirectoryRecord>): Topology {
   let slots: SlotMap | null = null;
   let move: SlotMove | undefined;
   let powerOffs: PowerOffRecord[] | undefined;
+  let replicasWanted: number | undefined;
   for (const [name, { value }] of records) {
     if (name.startsWith('node/')) nodes.push(decodeNode(value));
     else if (name.startsWith('shard/')) shards.push(decodeShard(value));
     else if (name === 'slots') slots = SlotMap.decode(value);
     else if (name === 'move') move = decodeMove(value);
     else if (name === 'power-offs') powerOffs = decodePowerOffs(value);
+    else if (name === 'replicas') replicasWanted = decodeReplicas(value);
   }
   nodes.sort((a, b) => a.node - b.node);
   shards.sort((a, b) => a.shard - b.shard);
-  return { nodes, shards, slots, ...(move && { move }), ...(powerOffs && { powerOffs }) };
+  const optional = { ...(move && { move }), ...(powerOffs && { powerOffs }) };
+  return { nodes, shards, slots, ...optional, ...(replicasWanted && { replicasWanted }) };
 }
 
-function valuesOf({ nodes = [], shards = [], slots = null, move, powerOffs }: TopologyUpdate) {
+function valuesOf(update: TopologyUpdate) {
+  const { nodes = [], shards = [], slots = null, move, powerOffs, replicasWanted: wanted } = update;
   return [
     ...nodes.map((node) => [`node/${node.node}`, encodeNode(node)] as const),
     ...shards.map((shard) => [`shard/${shard.shard}`, encodeShard(shard)] as const),
     ...(slots === null ? [] : [['slots', slots.encode()] as const]),
     ...(move === undefined ? [] : [['move', encodeMove(move)] as const]),
     ...(powerOffs === undefined ? [] : [['power-offs', encodePowerOffs(powerOffs)] as const]),
+    ...(wanted === undefined ? [] : [['replicas', encodeReplicas(wanted)] as const]),
   ];
 }
 

@@ -20,6 +20,7 @@ export {
 export {
   type FoundingPlan,
   type GroupMembers,
+  honoursReplicas,
   type Introduction,
   isOlderStart,
   isTakingPart,
@@ -44,8 +45,11 @@ export type {
 export {
   foundingMembers,
   foundingTopology,
+  isPlacedFounding,
   newShard,
   nextPlacement,
+  placedFounding,
+  replicasWantedIn,
   withMembers,
 } from './placement.js';
 export {
@@ -62,6 +66,7 @@ export { beginMove, type SlotMove } from './slot-move.js';
 export {
   inState,
   isPresent,
+  isReplicaCount,
   type NodeRecord,
   type NodeState,
   nodeMarks,

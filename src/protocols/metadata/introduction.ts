@@ -49,6 +49,8 @@ export interface FoundingPlan {
   readonly peers: readonly string[];
   /** Null: the first node decides. */
   readonly shards: number | null;
+  /** Absent: another founder decides, and otherwise the default applies. */
+  readonly replicas?: number | undefined;
 }
 
 /** The members of a group, as its leader has committed them. */
@@ -129,6 +131,16 @@ export interface Introduction {
   readonly vitals?: NodeVitals;
   /** Absent below feature level 2. */
   readonly load?: LoadReport;
+  /** As in the greeting of a session. Absent before 0.2.0. */
+  readonly featureLevel?: number;
+}
+
+/** The feature level from which a node honours `replicasWanted`, and a founding by zones. */
+const levelOfReplicas = 2;
+
+/** Whether the sender of an introduction or a request to join has `levelOfReplicas`. */
+export function honoursReplicas({ featureLevel = 0 }: Pick<Introduction, 'featureLevel'>): boolean {
+  return featureLevel >= levelOfReplicas;
 }
 
 /** Whether the node takes part in consensus. False while it still waits for its incarnation. */

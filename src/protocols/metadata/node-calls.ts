@@ -9,6 +9,8 @@ export interface JoinRequest {
   readonly zone: string;
   /** The node's previous number and incarnation, if its folder still records them. */
   readonly former: MemberName | null;
+  /** Absent before 0.2.0. */
+  readonly featureLevel?: number;
 }
 
 /** Ends an incarnation. Repeating it changes nothing, also after the node has rejoined. */
@@ -27,6 +29,8 @@ export type ClusterChange =
   | { readonly kind: 'move'; readonly shard: number; readonly from: number; readonly to: number }
   /** Half of its slots move to a new shard. */
   | { readonly kind: 'split'; readonly shard: number }
+  /** Every shard gets this many replicas, as far as there are nodes. */
+  | { readonly kind: 'replicas'; readonly replicas: number }
   | NodeFenceRequest;
 
 /** Calls between nodes, other than consensus packets. */

@@ -3,6 +3,7 @@
  * read them, and checked field by field when they are read.
  */
 import { messageOf, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { MemberName } from '../consensus/index.js';
 import { movePhases, type SlotMove } from './slot-move.js';
 
@@ -66,7 +67,7 @@ export interface ShardRecord {
   readonly members: readonly number[];
   /** Rises by one whenever the members or the slots of the shard change. */
   readonly epoch: number;
-  /** The initial members of a shard that a split created; absent for other shards. */
+  /** The initial members. Absent where they follow from `foundingMembers`. */
   readonly founders?: readonly MemberName[];
 }
 
@@ -108,6 +109,22 @@ export function decodePowerOffs(bytes: Uint8Array): PowerOffRecord[] {
     }
     throw malformed('power-offs', bytes);
   });
+}
+
+/** Whether the shards of a cluster of nodes may have this many replicas. */
+export function isReplicaCount(value: unknown): value is number {
+  return value === limits.replicasDefault || value === limits.replicasMax;
+}
+
+export function encodeReplicas(replicas: number): Uint8Array {
+  return encoded({ replicas });
+}
+
+/** Throws THEMIS_STATE_CORRUPT. */
+export function decodeReplicas(bytes: Uint8Array): number {
+  const { replicas } = fieldsOf(bytes);
+  if (isReplicaCount(replicas)) return replicas;
+  throw malformed('the number of replicas', bytes);
 }
 
 /** Throws THEMIS_STATE_CORRUPT. */

@@ -44,6 +44,9 @@ export const duplicateNodeWaitMs = 2_000;
 export const nodeLostMs = 15 * 60_000;
 /** Nodes of a cluster in one process. */
 export const nodesOfClusterMax = 5;
+/** Replicas of a shard in a cluster of nodes: by default, and the other choice. */
+export const replicasDefault = 3;
+export const replicasMax = 5;
 /** Highest number of a node: ballots have eight bits for it. */
 export const nodeNumberMax = 255;
 /** Shards of a cluster of nodes, without the metadata shard. Every node has a journal of each. */

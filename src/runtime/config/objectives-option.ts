@@ -24,7 +24,7 @@ export interface Objectives {
   readonly replicationLagMs: number;
   /** Longest election. Default 5,000. */
   readonly electionMs: number;
-  /** Working replicas of every shard. Default: 3, or all where a shard has fewer. */
+  /** Working replicas of every shard. Default: 3, or the 5 of a cluster of nodes; all if fewer. */
   readonly minReplicas?: number;
   /** Interval of the probe; 0 turns it off. Default 5. */
   readonly probeSeconds: number;

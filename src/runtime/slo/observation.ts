@@ -27,6 +27,8 @@ export interface Durability {
   readonly replicas: number | null;
   /** Replicas that a shard of keys is meant to have. */
   readonly voters: number;
+  /** The replicas that a cluster of nodes was given; absent for the default. */
+  readonly wanted?: number;
   /** Copies of the data that belong in this folder: 0.6 at one of five nodes, 0 at a spare. */
   readonly copies?: number;
 }

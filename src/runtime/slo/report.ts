@@ -1,6 +1,6 @@
 /** Judges observations by their objectives: indicators, error budgets, burn rates and alerts. */
 import { must } from '../base/index.js';
-import type { Objectives } from '../config/index.js';
+import { limits, type Objectives } from '../config/index.js';
 import type { Measurements, NodeObservation, SloQuestion, SloWarning } from './observation.js';
 import {
   type CallKind,
@@ -200,7 +200,8 @@ function durability(
   const lost_values = Math.max(...all.map(({ lostValues }) => lostValues));
   const known = all.flatMap((one) => one.replicas ?? []);
   const replicas = known.length === 0 ? 0 : Math.min(...known);
-  const wanted = minReplicas ?? Math.min(3, Math.max(...all.map(({ voters }) => voters)));
+  const usual = all.map(({ voters, wanted = limits.replicasDefault }) => Math.min(voters, wanted));
+  const wanted = minReplicas ?? Math.max(...usual);
   const min_replicas = known.length === 0 ? 0 : wanted;
   return {
     lost_values,

@@ -53,6 +53,8 @@ export interface LocatedValue<Copy extends FragmentCopy = FragmentCopy> {
   drop(name: FragmentName, copy: Copy): Promise<void>;
 }
 
+export type ValueCode = Pick<Manifest, 'data' | 'parity'>;
+
 export interface FragmentHosts {
   /** Memory for stripes that are being rebuilt. */
   readonly slab: SharedSlab;
@@ -65,10 +67,10 @@ export interface FragmentHosts {
   readonly isAlone?: boolean;
   /** Changes when a node joins, leaves or may have lost fragments. Absent for devices. */
   readonly lossMarks?: string;
-  /** Minimum parity: `locate` reports it for values that have less, and repair adds the rest. */
-  readonly parityMin?: number;
   /** Absent for nodes, whose states the cluster reports. */
   readonly health?: PlaceFacts;
+  /** The parity that `locate` reports, if above the manifest's; repair adds the rest. */
+  parityOf?(code: ValueCode): number;
   /** Reads indexes only. Results are in the order of the values. */
   locate(values: readonly CatalogValue[]): Promise<readonly LocatedValue[]>;
   /** The error for a stripe that has more fragments than there are places. */

@@ -44,6 +44,7 @@ export type {
   FragmentHosts,
   LocatedValue,
   PlaceZones,
+  ValueCode,
 } from './fragment-hosts.js';
 export { chunksOfKey, namingKey, valueOfKey } from './lost-value.js';
 export {

@@ -17,7 +17,7 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import type { BlobEntry } from '../state/index.js';
 import { repairStripes } from './blob-repair.js';
 import { CatalogLookup, catalogPages } from './catalog-lookup.js';
-import type { CatalogValue, FragmentHosts } from './fragment-hosts.js';
+import type { CatalogValue, FragmentHosts, ValueCode } from './fragment-hosts.js';
 import { namingKey } from './lost-value.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { RepairEvents } from './repair-events.js';
@@ -143,13 +143,16 @@ export class ShardRepair {
   /** Fragments that every whole value can lose; Infinity without values. */
   get parityMin(): number {
     const stored = Math.min(this.#counts?.parityMin ?? Infinity, ...this.#writtenParity);
-    if (this.#wasAlone && stored < Infinity) return 0;
-    return Math.max(stored, this.#deps.places.parityMin ?? 0);
+    return this.#wasAlone && stored < Infinity ? 0 : stored;
   }
 
-  /** Records that a value with this much parity is being written. */
-  writes(parity: number): void {
-    this.#writtenParity[0] = Math.min(this.#writtenParity[0], parity);
+  /** Records that a value with this code is being written. */
+  writes(code: ValueCode): void {
+    this.#writtenParity[0] = Math.min(this.#writtenParity[0], this.#parityOf(code));
+  }
+
+  #parityOf(code: ValueCode): number {
+    return this.#deps.places.parityOf?.(code) ?? code.parity;
   }
 
   get report(): ShardHealthReport {
@@ -291,7 +294,7 @@ export class ShardRepair {
           unseen.delete(manifest.blob);
           counts.bytes += deviceBytes(manifest);
           counts.widthMax = Math.max(counts.widthMax, manifest.data + manifest.parity);
-          counts.parityMin = Math.min(counts.parityMin, manifest.parity);
+          counts.parityMin = Math.min(counts.parityMin, this.#parityOf(manifest));
         }
         if (!(await this.#inspect(values))) isWhole = false;
       }

@@ -25,6 +25,8 @@ export interface ClusterReport {
   readonly nodes: readonly ReportedNode[];
   /** The directory's placement; it may lack the metadata shard. */
   readonly shards: readonly PlacedShard[];
+  /** See Topology. */
+  readonly replicasWanted?: number | undefined;
   /** Only where all nodes are in one process; `notes` has the problems that its open found. */
   readonly embedded?: { readonly notes: readonly string[]; readonly caveats: readonly string[] };
 }
@@ -48,6 +50,8 @@ export interface Health {
   readonly summary: string;
   /** Nodes that may fail while all data stays available; 0 without replicas. */
   readonly mayFail: number;
+  /** Replicas that each shard should have. Absent unless a cluster of nodes has or had five. */
+  readonly replicasWanted?: number;
   /** One sentence for each problem; empty when healthy. */
   readonly findings: readonly string[];
   /** One sentence for each guarantee that is weaker here; they do not affect the verdict. */

@@ -57,6 +57,8 @@ export interface NodeReport {
 /** The part of a node's copy of the directory that changes while replicas move. */
 export interface ReportedDirectory {
   readonly revision: number;
+  /** See Topology. */
+  readonly replicasWanted?: number | undefined;
   /** Nodes that leave, or are lost or fenced. */
   readonly departing: readonly NodeRecord[];
   /** For each shard its number, and then its nodes. */

@@ -30,6 +30,18 @@ test('the generated code reads what it writes, and the other way round', () => {
   assert.equal(decode(encode(stranger).finish()), stranger);
 });
 
+test('the replicas and the feature level arrive', () => {
+  const first = introductionOf(1);
+  const plan = { peers: ['a:1'], shards: null, replicas: 5 };
+  const own = {
+    ...first,
+    plan,
+    featureLevel: 2,
+    membership: { ...first.membership, replicasWanted: 5 },
+  };
+  assert.equal(decode(encode(own).finish()), own);
+});
+
 test('introductions of different nodes share their directory', () => {
   const [a, b] = [1, 2].map((node) => decode(encode(introductionOf(node)).finish()).membership);
   assert.ok(a?.shards.length === 5 && a.shards === b?.shards && a.starts === b.starts);

@@ -28,10 +28,10 @@ test('a new shard has three replicas while a leaving node waits for its successo
 const nobodyMoves: ReadonlySet<number> = new Set();
 
 /** Places shards until nothing is to be done; every move takes one member away at most. */
-function placed(first: Topology): Topology {
+function placed(first: Topology, away: ReadonlySet<number> = new Set()): Topology {
   let topology = first;
   for (let moves = 0; moves < 1_000; moves++) {
-    const next = nextPlacement(topology, nobodyMoves);
+    const next = nextPlacement(topology, nobodyMoves, away);
     if (next === null) return topology;
     const before = topology.shards.find(({ shard }) => shard === next.shard);
     const kept = before?.members.filter((node) => next.members.includes(node)) ?? [];
@@ -116,6 +116,38 @@ test('the metadata shard of five gives up lost nodes, down to three', () => {
     return placed({ ...five, nodes }).shards[0]?.members.length;
   };
   assert.equal([4, 3, 2].map(membersWith), [4, 3, 3]);
+});
+
+test('replicas go to five and back, on nodes that answer, and come to rest', () => {
+  const aways = fc.uniqueArray(fc.integer({ min: 1, max: 5 }), { maxLength: 2 });
+  const property = fc.property(fc.integer({ min: 5, max: 9 }), aways, (count, absent) => {
+    const first = foundingTopology([...'abcdefghi'.slice(0, count)], 6);
+    const five = placed({ ...first, replicasWanted: 5 });
+    for (const { members } of five.shards) assert.is(members.length, 5);
+    const away = new Set(absent);
+    const three = placed({ ...five, replicasWanted: 3 }, away);
+    const again = placed({ ...three, replicasWanted: 5 }, away);
+    const present = ({ shards }: Topology) => {
+      assert.ok(shards.slice(1).every(({ members }) => members.every((one) => !away.has(one))));
+      return [...new Set(shards.slice(1).map(({ members }) => members.length))];
+    };
+    assert.equal([present(three), present(again)], [[3], [Math.min(5, count - away.size)]]);
+    assert.is(three.shards[0]?.members.length, 5, 'the metadata shard keeps five');
+  });
+  fc.assert(property);
+});
+
+test('a node with one of five replicas leaves only for a successor, or for three replicas', () => {
+  const five = placed({ ...foundingTopology([...'abcde'], 2), replicasWanted: 5 });
+  for (const state of ['DRAINING', 'LOST'] as const) {
+    const nodes = five.nodes.map((one) => (one.node === 2 ? inState(one, state) : one));
+    const membersIn = (topology: Topology) => placed(topology).shards[1]?.members ?? [];
+    assert.equal(membersIn({ ...five, nodes }), [1, 2, 3, 4, 5]);
+    assert.equal(newShard({ ...five, nodes }).members.length, state === 'LOST' ? 4 : 5);
+    assert.equal(membersIn(withNodes({ ...five, nodes }, [{}])), [1, 3, 4, 5, 6]);
+    const three = membersIn({ ...five, nodes, replicasWanted: 3 });
+    assert.equal([three.length, three.includes(2)], [3, false]);
+  }
 });
 
 test('while a shard has not got its members yet, only that one may change', () => {

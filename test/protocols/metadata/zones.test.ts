@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { upkeepOf } from '../../../src/cluster/member/directory/directory-upkeep.js';
+import { foundedTopology } from '../../../src/cluster/member/directory/founding.js';
 import {
   foundingTopology,
   type NodeRecord,
@@ -67,6 +68,39 @@ test('after the founding, changes of nodes and splits, no zone has more than it 
       ['aaabc', []],
     ],
   });
+});
+
+/** The cluster that node 1 founds. `featureLevel` is that of the last node. */
+function founded(layout: string, replicas?: number, featureLevel = 2): Topology {
+  const peers = [...layout].map((_, at) => `n${at + 1}`);
+  const plan = { peers, shards: 4 };
+  const answers = peers.slice(1).map((address, at) => {
+    const isLast = at === peers.length - 2;
+    const own = isLast ? { featureLevel, plan: { ...plan, replicas } } : { featureLevel: 2, plan };
+    const rest = { membership: null, heard: [], led: [], fragments: 0 };
+    return [address, { address, zone: layout.charAt(at + 1), ...own, ...rest }] as const;
+  });
+  return foundedTopology(plan, layout.charAt(0), new Map(answers));
+}
+
+test('a new cluster has the best spread before any replica has moved', () => {
+  const property = fc.property(layouts(5, 9), (layout) => {
+    fc.pre(new Set(layout).size > 1);
+    assertBest(inZones(founded(layout), layout));
+    for (const { members, founders } of founded(layout, 5).shards) {
+      assert.is(lossesOf(members.map((node) => layout[node - 1])), leastLosses([...layout], 5));
+      assert.equal(
+        founders?.map(({ node }) => node),
+        members,
+      );
+    }
+  });
+  fc.assert(property, { examples: [['aaabbbccc']] });
+});
+
+test('in one zone, or beside an earlier release, the founding is that of every release', () => {
+  const plain = foundingTopology(['n1', 'n2', 'n3', 'n4'], 4);
+  assert.equal([founded('aaaa'), founded('aabc', undefined, 0)], [plain, plain]);
 });
 
 test('the nodes of a zone share its replicas evenly', () => {

@@ -21,8 +21,6 @@ export interface NodesOperatorDeps {
 }
 
 const lookMs = 300;
-/** Nodes that a cluster keeps. */
-const nodesMin = 3;
 
 export class NodesOperator {
   readonly #deps: NodesOperatorDeps;
@@ -56,13 +54,25 @@ export class NodesOperator {
       note(`shard ${shard} is to be split`);
       void this.#ask({ kind: 'split', shard });
     });
+    if (swarm.replicasMs === undefined) return;
+    let replicas = swarm.replicas;
+    plan.every('replicas', swarm.replicasMs, () => {
+      replicas = replicas === 5 ? 3 : 5;
+      void this.setReplicas(replicas);
+    });
+  }
+
+  /** Resolves with whether some node did it. */
+  setReplicas(replicas: number): Promise<boolean> {
+    this.#deps.note(`shards are to have ${replicas} replicas`);
+    return this.#ask({ kind: 'replicas', replicas });
   }
 
   /** Takes the node of a machine that is gone out of the cluster, if that can do without it. */
   giveUp(machine: SimMachine): boolean {
     const { machines, swarm, note } = this.#deps;
     const { node = null } = machine.node?.status() ?? {};
-    const isEnough = machines.filter(({ isUsed }) => isUsed).length > nodesMin;
+    const isEnough = machines.filter(({ isUsed }) => isUsed).length > swarm.nodes;
     const isSoonLost = swarm.nodeLostMs < swarm.safetyMs;
     if (node === null || this.#leaving !== null || !isEnough || !isSoonLost) return false;
     note(`machine ${machine.number} is gone, with node ${node}`);
@@ -73,13 +83,13 @@ export class NodesOperator {
   }
 
   #remove(draw: RandomStream): void {
-    const { machines, note } = this.#deps;
+    const { machines, swarm, note } = this.#deps;
     const members = machines.flatMap((machine) => {
       const { phase, node } = machine.node?.status() ?? {};
       return phase === 'ready' && typeof node === 'number' ? [{ machine, node }] : [];
     });
     const chosen = members[draw.below(Math.max(1, members.length))];
-    if (this.#leaving !== null || chosen === undefined || members.length <= nodesMin) return;
+    if (this.#leaving !== null || chosen === undefined || members.length <= swarm.nodes) return;
     note(`node ${chosen.node} is to leave`);
     this.#leaving = { ...chosen, isAsked: false };
     this.#later();

@@ -22,11 +22,18 @@ import { IsolationHistory } from './isolation-user.js';
 import { NodeTwin } from './node-twin.js';
 import { NodesFaults } from './nodes-faults.js';
 import { NodesOperator } from './nodes-operator.js';
-import { type NodesSwarm, nodesSwarmOf, readsSwarmOf } from './nodes-swarm.js';
+import {
+  fiveSwarmOf,
+  type NodesSwarm,
+  nodesSwarmOf,
+  readsSwarmOf,
+  twoAwaySwarmOf,
+} from './nodes-swarm.js';
 import { type NodesUser, type UsersDeps, usersOf } from './nodes-users.js';
 import { SimClientProcess } from './sim-client-process.js';
 import { SimLand } from './sim-land.js';
 import { addressOf, SimMachine } from './sim-machine.js';
+import { TwoAway } from './two-away.js';
 import { whyNotVoters, whyNotWhole } from './whole-nodes.js';
 
 const livenessMs = 60_000;
@@ -45,11 +52,19 @@ const endings: ReadonlySet<string> = new Set([
   'LEVEL_LOCKED',
 ]);
 
+const swarms: Partial<Record<SimulationOptions['profile'], typeof nodesSwarmOf>> = {
+  reads: readsSwarmOf,
+  five: fiveSwarmOf,
+  'two-away': twoAwaySwarmOf,
+};
+
 export class NodesSimulation {
   readonly #run: SimulationRun;
   readonly #swarm: NodesSwarm;
   readonly #faults: NodesFaults;
   readonly #operator: NodesOperator;
+  /** Replaces the random faults. */
+  readonly #script: TwoAway | null;
   readonly #land: SimLand;
   readonly #machines: readonly SimMachine[];
   readonly #twin: NodeTwin;
@@ -64,9 +79,7 @@ export class NodesSimulation {
     const run = new SimulationRun(options);
     this.#run = run;
     const { seed, random, scheduler, trace, plan, note, fail } = run;
-    const swarm = (options.profile === 'reads' ? readsSwarmOf : nodesSwarmOf)(
-      random.stream('swarm'),
-    );
+    const swarm = (swarms[options.profile] ?? nodesSwarmOf)(random.stream('swarm'));
     this.#swarm = swarm;
     this.#keys = Array.from({ length: swarm.keys }, (_, i) => `k${i}`);
     this.#recorder = new HistoryRecorder(() => Math.round(scheduler.nowMs * 1e6));
@@ -111,6 +124,8 @@ export class NodesSimulation {
     const cluster = { machines: this.#machines, land: this.#land, swarm, scheduler, note };
     const operator = new NodesOperator(cluster);
     this.#operator = operator;
+    const scripted = { ...cluster, run, operator, clients: this.#clients };
+    this.#script = options.profile === 'two-away' ? new TwoAway(scripted) : null;
     this.#faults = new NodesFaults({
       ...cluster,
       clients: this.#clients,
@@ -126,14 +141,19 @@ export class NodesSimulation {
       if (!this.#swarm.foundsInTrouble) {
         run.until(livenessMs, 'a cluster is founded', () => whyNotVoters(this.#machines));
       }
-      this.#faults.begin();
-      this.#operator.begin(run.plan);
-      const untilMs = run.scheduler.nowMs + this.#swarm.safetyMs;
-      run.scheduler.run(untilMs, () => run.hasFailed);
+      if (this.#script === null) this.#runFaults();
+      else this.#script.run();
       if (!run.hasFailed) this.#recover();
     });
     for (const machine of this.#machines) machine.end('killed');
     return run.result(this.#swarm, this.#answered);
+  }
+
+  #runFaults(): void {
+    const run = this.#run;
+    this.#faults.begin();
+    this.#operator.begin(run.plan);
+    run.scheduler.run(run.scheduler.nowMs + this.#swarm.safetyMs, () => run.hasFailed);
   }
 
   #nodeEnded(machine: SimMachine, error: unknown): void {

@@ -13,6 +13,12 @@ export interface NodesSwarm {
   /** Machines that may join it. */
   readonly spares: number;
   readonly shards: number;
+  /** Of each shard, at the founding; absent for the default. */
+  readonly replicas?: number;
+  /** A letter for each machine; absent for one zone. */
+  readonly zones?: string;
+  /** Mean time between two changes of the number of replicas; absent for none. */
+  readonly replicasMs?: number;
   /** Processes with a router each, and users of each. */
   readonly clients: number;
   readonly users: number;
@@ -173,6 +179,27 @@ export function readsSwarmOf(random: RandomStream): NodesSwarm {
     ...{ joinMs: never, leaveMs: never, moveMs: never },
     lagMs: 200 + random.below(200),
   };
+}
+
+/** The same faults at five to seven nodes, while the operator changes the number of replicas. */
+export function fiveSwarmOf(random: RandomStream): NodesSwarm {
+  const swarm = nodesSwarmOf(random);
+  const zones = ['aaaaaaaaa', 'aabbccabc', 'abcabcabc', 'aaabcabca'][random.below(4)] as string;
+  const replicas = random.chance(0.5) ? 5 : 3;
+  return { ...swarm, nodes: 5, zones, replicas, replicasMs: 1_000 + random.below(3_000) };
+}
+
+/** For two-away.ts, which makes its own faults. Every read and write of a key must succeed. */
+export function twoAwaySwarmOf(random: RandomStream): NodesSwarm {
+  const swarm = atOneNode(fiveSwarmOf(random), 1);
+  const load = {
+    clients: 2,
+    users: 2,
+    thinkMs: 150,
+    hasTransactions: false,
+    hasLargeValues: false,
+  };
+  return { ...swarm, ...load, nodes: 5 + random.below(3), spares: 0, nodeLostMs: 15 * 60_000 };
 }
 
 /** Without the faults that all nodes have in common. */

@@ -191,6 +191,8 @@ export class SimMachine {
         peers,
         certificates: null,
         shards: swarm.shards,
+        replicas: swarm.replicas,
+        zone: swarm.zones?.at(this.number - 1),
       },
       {
         links,

@@ -52,7 +52,8 @@ function replicasOf(statuses: readonly NodeStatus[]): Group[] {
 }
 
 /** Why some shard is not where the directory wants it, or the directory wants to move one. */
-function whyNotPlaced({ nodes, shards }: NodeStatus, groups: readonly Group[]): string | null {
+function whyNotPlaced(status: NodeStatus, groups: readonly Group[]): string | null {
+  const { nodes, shards, replicas: replicasWanted } = status;
   const moving = nodes.find(({ state }) => state !== 'ACTIVE' && state !== 'LEFT');
   if (moving !== undefined) return `node ${moving.node} is ${moving.state}`;
   const names = new Map(nodes.map(({ node, incarnation }) => [node, `${node}.${incarnation}`]));
@@ -65,6 +66,6 @@ function whyNotPlaced({ nodes, shards }: NodeStatus, groups: readonly Group[]): 
       return `group ${shard} is at ${voters}, and should be at ${wanted}`;
     }
   }
-  const next = nextPlacement({ nodes, shards, slots: null }, new Set());
+  const next = nextPlacement({ nodes, shards, slots: null, replicasWanted }, new Set());
   return next === null ? null : `group ${next.shard} should be at ${next.members}`;
 }

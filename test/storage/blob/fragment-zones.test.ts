@@ -44,6 +44,15 @@ test('a put has the best spread, also when a node refuses its fragment', () => {
   fc.assert(property, { numRuns: 300 });
 });
 
+test('with five replicas a value that is written with two nodes away can lose two more', () => {
+  const property = fc.property(layouts(5, 9), (layout) => {
+    const sizes = [...groupBy(layout, (zone) => zone).values()].map(({ length }) => length);
+    const { data, parity, spare } = codeOfCluster(layout.length, sizes, undefined, 5);
+    assert.ok(spare === 2 && parity >= 2 && data + spare <= layout.length - 2);
+  });
+  fc.assert(property);
+});
+
 test('with three zones the code is the widest that survives the loss of any', () => {
   const property = fc.property(layouts(3, 9), (layout) => {
     const { data, parity } = codeOf(layout);

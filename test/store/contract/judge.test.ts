@@ -201,6 +201,34 @@ test('only replicas that vote, store and have caught up count', () => {
   }
 });
 
+const wantsFive = { directory: { revision: 1, departing: [], placed: [], replicasWanted: 5 } };
+
+test('a cluster that was given five replicas says what it lacks for them', () => {
+  assert.match(healthOf(3, { 1: wantsFive }).sentence, /^5 replicas need 5 nodes, and .* has 3/);
+  assert.match(healthOf(5, { 1: wantsFive }, [1, 2, 3]).sentence, /^Not all replicas of /);
+  assert.match(healthOf(5, { 1: wantsFive }).sentence, /^Healthy: .* 2 nodes may fail/);
+  const narrow = healthOf(5, { 1: { ...wantsFive, parityMin: 1 } });
+  assert.match(`${narrow.mayFail} ${narrow.caveats}`, /^1 .*can lose only one node/);
+  const leaving = healthOf(5, { 1: wantsFive, 5: { state: 'DRAINING' } });
+  assert.is(leaving.activities[0]?.waitsFor, 'a further node to take its replicas');
+});
+
+test('a second of five nodes may stop, unless the parity of a large value covers only one', () => {
+  const mayStop = (parityMin: number, first: Change | null) => {
+    const changes = { 1: { parityMin, fragments: 1 }, 2: { fragments: 1 }, 5: first };
+    return healthOf(5, changes).nodes[1]?.whyNotStop === null;
+  };
+  const firsts = [null, { ...draining, fragments: 1 }];
+  assert.equal(
+    firsts.map((first) => mayStop(2, first)),
+    [true, true],
+  );
+  assert.equal(
+    firsts.map((first) => mayStop(1, first)),
+    [false, false],
+  );
+});
+
 test('a deposed leader that still names itself is outvoted', () => {
   const stale = { replica: { role: 'leader', leader: 3, commit: 494, applied: 494 } } as const;
   const { leader, behind: lag } = healthOf(3, { 3: stale }).groups[1] ?? {};

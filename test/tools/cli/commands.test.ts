@@ -18,7 +18,7 @@ test('the commands of the manual are there', () => {
     archive: 'status verify release',
     cert: 'init issue revoke show',
     chaos: 'list run',
-    cluster: 'events leave recover status stay',
+    cluster: 'events leave recover replicas status stay',
     device: 'add list remove replace',
     lease: 'list show',
     node: 'drain fence',

@@ -5,14 +5,18 @@ import {
   type ClusterChange,
   type ClusterDirectory,
   foundingTopology,
+  honoursReplicas,
   type Introduction,
   inState,
+  isPlacedFounding,
+  isReplicaCount,
   isTakingPart,
   type JoinRequest,
   type NodeFenceRequest,
   type NodeMembership,
   type NodeRecord,
   newShard,
+  replicasWantedIn,
   type ShardRecord,
   type Topology,
   type TopologyUpdate,
@@ -63,8 +67,7 @@ export class DirectoryLeader {
     const introductions = this.#node.introductions();
     const lost = this.#lostNodes(introductions);
     await directory.update((known) => {
-      const { nodes, groups, replicas } = this.#node.record.membership;
-      const founding = () => foundingTopology(addressesOf(nodes), groups - 1, replicas);
+      const founding = () => foundingOf(this.#node.record.membership);
       if (known.slots === null) return founding();
       // Embedded clusters of format 1 have no record of the metadata shard.
       const lacksOwn = known.shards.every(({ shard }) => shard !== 0);
@@ -79,6 +82,9 @@ export class DirectoryLeader {
     const directory = await this.#requireLead();
     let name = { node: 0, incarnation: 0 };
     await directory.update((known) => {
+      if (known.replicasWanted !== undefined && !honoursReplicas(request)) {
+        throw invalid('This cluster has or had five replicas, so its nodes need release 0.2.0.');
+      }
       const record = this.#nextName(known, request);
       name = record;
       return { nodes: [record] };
@@ -91,7 +97,9 @@ export class DirectoryLeader {
 
   change(change: Exclude<ClusterChange, NodeFenceRequest>): Promise<void> {
     return this.write((known) => {
-      if (change.kind === 'split') this.#checkReleases(known);
+      if (change.kind === 'replicas') return this.#withReplicas(known, change.replicas);
+      // A release without splits would accept writes to slots that its shard no longer owns.
+      if (change.kind === 'split') this.#requireAll(known, 'a split', splitsShards);
       return changeOf(known, change);
     });
   }
@@ -108,16 +116,24 @@ export class DirectoryLeader {
     await this.#storeCopy(directory);
   }
 
-  /** A release without splits would accept writes to slots that its shard no longer owns. */
-  #checkReleases({ nodes }: Topology): void {
-    const able = this.#node.introductions().flatMap(({ membership, splitsShards }) => {
-      return membership !== null && splitsShards === true ? [membership.self.node] : [];
-    });
+  #withReplicas(known: Topology, replicas: number): TopologyUpdate {
+    if (!isReplicaCount(replicas)) throw invalid(`A shard has 3 or 5 replicas, not ${replicas}.`);
+    if (replicas === replicasWantedIn(known)) return {};
+    // From then on no earlier release can join or start, so later changes need only a majority.
+    const isFirst = known.replicasWanted === undefined;
+    if (isFirst) this.#requireAll(known, 'the first change of the replicas', honoursReplicas);
+    return { replicasWanted: replicas };
+  }
+
+  /** Throws THEMIS_UNAVAILABLE unless every node answers, and its release is able. */
+  #requireAll({ nodes }: Topology, what: string, isAble: (node: Introduction) => boolean): void {
+    const answers = this.#node.introductions().filter(isAble);
+    const able = answers.flatMap(({ membership }) => membership?.self.node ?? []);
     const others = nodes.filter(({ node, state }) => state !== 'LEFT' && !able.includes(node));
     if (others.length === 0) return;
     const names = others.map(({ node }) => node).join(', ');
     const message =
-      `Node ${names} does not answer, or runs an earlier release; a split needs all nodes. ` +
+      `Node ${names} does not answer, or runs an earlier release; ${what} needs all nodes. ` +
       'Replace one that is gone for good, or add a node and let it leave.';
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
@@ -135,7 +151,9 @@ export class DirectoryLeader {
     const { powerOffs, ...newest } = await directory.read();
     await record.update((own) => {
       if (own === null || own.revision >= newest.revision) return own;
-      return withFences({ ...own, ...newest });
+      // A recovery may have lost the record of the replicas.
+      const { replicasWanted: _, ...kept } = own;
+      return withFences({ ...kept, ...newest });
     });
     return record.membership.revision > before;
   }
@@ -213,13 +231,23 @@ export class DirectoryLeader {
   }
 }
 
-function addressesOf(nodes: readonly NodeRecord[]): string[] {
-  return nodes.map(({ address }) => address);
+/** The first contents of the directory. */
+function foundingOf(own: NodeMembership): Topology {
+  const { nodes, shards, slots, replicasWanted, groups, replicas } = own;
+  if (isPlacedFounding(own)) {
+    return { nodes, shards, slots, ...(replicasWanted && { replicasWanted }) };
+  }
+  const addresses = nodes.map(({ address }) => address);
+  return foundingTopology(addresses, groups - 1, replicas);
+}
+
+function splitsShards(node: Introduction): boolean {
+  return node.splitsShards === true;
 }
 
 function changeOf(
   known: Topology,
-  change: Exclude<ClusterChange, NodeFenceRequest>,
+  change: Exclude<ClusterChange, { kind: 'fence' | 'replicas' }>,
 ): TopologyUpdate {
   const { nodes, shards } = known;
   if (change.kind === 'split') {

@@ -33,7 +33,9 @@ export function upkeepOf(topology: Topology, seen: Observations): TopologyUpdate
   if (nodes.length > 0) return { nodes: withSpareFor(nodes, topology, seen.introductions) };
   const spare = spareForStuckReplica(topology, seen.introductions);
   if (spare.length > 0) return { nodes: spare };
-  const shard = nextPlacement(topology, movingShards(topology, seen));
+  const away = new Set(topology.nodes.map(({ node }) => node));
+  for (const { membership } of seen.introductions) away.delete(membership?.self.node ?? 0);
+  const shard = nextPlacement(topology, movingShards(topology, seen), away);
   return shard === null ? {} : { shards: [shard] };
 }
 

@@ -25,14 +25,18 @@
 
 import {
   type FoundingPlan,
+  honoursReplicas,
   type Introduction,
   isOlderStart,
+  isPlacedFounding,
   isPresent,
   type NodeMembership,
   type NodeStart,
+  replicasWantedIn,
 } from '../../../protocols/metadata/index.js';
 import { must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import { foundedReplicas } from './founding.js';
 import { nodesAt } from './known-nodes.js';
 
 export interface HandshakeState {
@@ -149,7 +153,10 @@ function firstStep(state: HandshakeState): HandshakeStep {
   if (ids.size > 1) return { kind: 'refuse', error: severalClusters(state) };
   const [from] = founded;
   if (from !== undefined) return differentSegments(state, [from]) ?? { kind: 'adopt', from };
-  if (plan.peers[0] === address) return { kind: 'found' };
+  const hasFive = foundedReplicas(plan, answers) > limits.replicasDefault;
+  if (plan.peers[0] === address) {
+    return (hasFive ? earlierRelease(state, plan.peers) : null) ?? { kind: 'found' };
+  }
   return { kind: 'wait', why: `${plan.peers[0]} has not made the cluster yet` };
 }
 
@@ -199,7 +206,8 @@ function foundingStep(
   const isFounded = own.starts.some(({ boot }) => boot > 0);
   if (isFounded || peers.some(({ phase }) => phase !== 'founding')) return { kind: 'enter' };
   const addresses = own.nodes.map((node) => node.address);
-  const refusal = differentPlan(state, { peers: addresses, shards: own.groups - 1 });
+  const plan = { peers: addresses, shards: own.groups - 1, replicas: replicasWantedIn(own) };
+  const refusal = differentPlan(state, plan);
   if (refusal !== null) {
     const advice =
       'Those of this node are from its folder, which has no data yet: you may empty it.';
@@ -209,6 +217,8 @@ function foundingStep(
   if (others.some(({ clusterId }) => clusterId !== own.clusterId)) {
     return { kind: 'refuse', error: severalClusters(state) };
   }
+  const earlier = isPlacedFounding(own) ? earlierRelease(state, addresses) : null;
+  if (earlier !== null) return earlier;
   // This node is matched by number, because its address may have changed.
   const without = own.nodes.flatMap(({ node, address }) => {
     return node === own.self.node || state.answers.get(address)?.membership ? [] : address;
@@ -293,27 +303,40 @@ function twinOf(
   return { kind: 'taken', why, isCopy: false };
 }
 
-function differentPlan(
-  { address, answers }: HandshakeState,
-  { peers, shards }: FoundingPlan,
-): ThemisError | null {
-  for (const other of answers.values()) {
-    const { plan } = other;
-    if (plan === null) continue;
-    const isSame = plan.peers.length === peers.length && plan.peers.every((p, i) => p === peers[i]);
-    const areShardsSame = plan.shards === null || shards === null || plan.shards === shards;
-    if (isSame && areShardsSame) continue;
-    const [its, own] = isSame
-      ? [`${plan.shards} shards`, `${shards} shards`]
-      : [`peers ${plan.peers.join(', ')}`, `peers ${peers.join(', ')}`];
-    const needed = isSame ? 'number of shards' : 'list in the same order';
-    return new ThemisError(
-      'THEMIS_CONFIG_INVALID',
-      `${other.address} was started with ${its}, and ${address} with ${own}. ` +
-        `Nodes that found a cluster need the same ${needed}.`,
-    );
+function differentPlan(state: HandshakeState, plan: FoundingPlan): ThemisError | null {
+  const own = settingsOf(plan);
+  for (const other of state.answers.values()) {
+    if (other.plan === null) continue;
+    for (const [needed, its] of settingsOf(other.plan)) {
+      if ((own.get(needed) ?? its) === its) continue;
+      return new ThemisError(
+        'THEMIS_CONFIG_INVALID',
+        `${other.address} was started with ${its}, and ${state.address} with ${own.get(needed)}. ` +
+          `Nodes that found a cluster need the same ${needed}.`,
+      );
+    }
   }
   return null;
+}
+
+/** The settings that a plan gives, as text, by the phrase for what must be equal. */
+function settingsOf({ peers, shards, replicas }: FoundingPlan): ReadonlyMap<string, string> {
+  const settings = new Map([['list in the same order', `peers ${peers.join(', ')}`]]);
+  if (shards !== null) settings.set('number of shards', `${shards} shards`);
+  if (replicas !== undefined) settings.set('number of replicas', `${replicas} replicas`);
+  return settings;
+}
+
+/** A founder of an earlier release would write other initial members into the directory. */
+function earlierRelease(state: HandshakeState, founders: readonly string[]): HandshakeStep | null {
+  const earlier = [...state.answers.values()].find((answer) => {
+    return founders.includes(answer.address) && !honoursReplicas(answer);
+  });
+  if (earlier === undefined) return null;
+  const message =
+    `${earlier.address} runs a release before 0.2.0, which cannot found a cluster with five ` +
+    'replicas or by zones. Upgrade it.';
+  return { kind: 'refuse', error: new ThemisError('THEMIS_CONFIG_INVALID', message) };
 }
 
 /** All nodes need the same segment size: a leader accepts every command that fits its own log. */
@@ -393,14 +416,15 @@ export function merged(own: NodeMembership, other: NodeMembership): NodeMembersh
   });
   if (isGivenUp) return own;
   if (other.revision <= own.revision) return starts === own.starts ? own : { ...own, starts };
-  const { revision, nodes, shards, slots } = other;
+  const { revision, nodes, shards, slots, replicasWanted } = other;
   // A lone node stores its first peer before that peer learns of the cluster. So if the news
   // comes from a peer, this folder is an older copy. A lone node's handshake cannot detect that.
   const isCopy = own.nodes.length === 1 && nodes.length > 1;
   const fences = isCopy ? [{ ...own.self, boot: fenceBoot }] : [];
   // Gossip does not carry the state of a slot move, so the stored one is dropped as outdated.
-  const { move: _, ...kept } = own;
-  return { ...kept, starts: newestStarts(starts, fences), revision, nodes, shards, slots };
+  const { move: _, replicasWanted: __, ...kept } = own;
+  const topology = { nodes, shards, slots, ...(replicasWanted && { replicasWanted }) };
+  return { ...kept, ...topology, starts: newestStarts(starts, fences), revision };
 }
 
 /** Records each fence as a start with `fenceBoot`: every release stores and gossips starts. */

@@ -1,6 +1,6 @@
 /** Pure questions about the cluster, answered from a node's copy of the directory. */
 
-import type { NodeIdentity } from '../../../network/session/index.js';
+import { featureLevel, type NodeIdentity } from '../../../network/session/index.js';
 import type { MemberName } from '../../../protocols/consensus/index.js';
 import type {
   FoundingPlan,
@@ -105,12 +105,13 @@ export function introductionOf(
     led: engine?.led() ?? [],
     fragments: engine?.largeValues.fragments.count ?? 0,
     splitsShards: true,
+    featureLevel,
   };
 }
 
 /** How this node would bootstrap a cluster; null if its options make it join one. */
 export function foundingPlanOf(options: NodeOptions, address: string): FoundingPlan | null {
-  const { peers = [], shards = null } = options;
-  if (peers.length === 0) return { peers: [address], shards };
-  return peers.includes(address) ? { peers, shards } : null;
+  const { peers = [], shards = null, replicas } = options;
+  if (peers.length === 0) return { peers: [address], shards, replicas };
+  return peers.includes(address) ? { peers, shards, replicas } : null;
 }

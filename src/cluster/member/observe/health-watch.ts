@@ -155,6 +155,7 @@ export function reportedDirectory(known: NodeMembership | null): NodeReport['dir
   if (known === null || known.revision === 0) return undefined;
   return {
     revision: known.revision,
+    replicasWanted: known.replicasWanted,
     departing: known.nodes.filter(({ state }) => state === 'DRAINING' || state === 'LOST'),
     placed: known.shards.map(({ shard, members }) => [shard, ...members]),
   };

@@ -1,7 +1,12 @@
 /** A node as operators see it: its status, checks, report, verdict and events. */
 
 import { askEvents, type GatheredEvents } from '../../../network/session/index.js';
-import { groupOf, type NodeMembership, slotOf } from '../../../protocols/metadata/index.js';
+import {
+  groupOf,
+  type NodeMembership,
+  replicasWantedIn,
+  slotOf,
+} from '../../../protocols/metadata/index.js';
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventQuery } from '../../../runtime/events/index.js';
@@ -177,6 +182,7 @@ export class NodeObserver {
       phase,
       nodes: current?.nodes ?? [],
       shards: current?.shards ?? [],
+      replicas: replicasWantedIn(current ?? {}),
       groups: placedGroups(current, engine?.groups() ?? []),
     };
   }

@@ -1,16 +1,17 @@
 /** Performs the steps of the handshake (handshake.ts) until this node may participate. */
 
-import {
-  type FoundingPlan,
-  foundingTopology,
-  type Introduction,
-  type MetadataCalls,
-  type NodeMembership,
+import { featureLevel } from '../../../network/session/index.js';
+import type {
+  FoundingPlan,
+  Introduction,
+  MetadataCalls,
+  NodeMembership,
 } from '../../../protocols/metadata/index.js';
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, type Runtime } from '../../../runtime/io/index.js';
 import { isDamage, type NodeEngine, type NodeFolder } from '../../replica/index.js';
+import { foundedTopology } from '../directory/founding.js';
 import type { Gossip } from '../directory/gossip.js';
 import {
   type HandshakeStep,
@@ -26,8 +27,6 @@ import type { MembershipRecord } from '../directory/membership-record.js';
 import type { NodeOptions } from '../node.js';
 import { recoveryAdvice, whyEndLost } from './leaderless.js';
 
-/** Default number of shards of a new cluster. */
-const shardsDefault = 4;
 const clusterIdBytes = 16;
 
 export interface PlaceDeps extends Omit<Runtime, 'hold'> {
@@ -135,9 +134,12 @@ export class PlaceFinder {
         return false;
       case 'refuse':
         throw step.error;
-      case 'found':
-        await record.update(() => this.#founded());
+      case 'found': {
+        // From the answers that chose this step: gossip may replace them before the update runs.
+        const founded = this.#founded();
+        await record.update(() => founded);
         return true;
+      }
       case 'adopt':
         await record.update(() => this.#adopted(step.from));
         return true;
@@ -157,18 +159,18 @@ export class PlaceFinder {
   }
 
   #founded(): NodeMembership {
-    const { options, random } = this.#deps;
-    const { peers, shards } = must(this.#plan, 'a node that founds a cluster has a plan');
+    const { options, random, zone, gossip } = this.#deps;
+    const plan = must(this.#plan, 'a node that founds a cluster has a plan');
     const id = new Uint8Array(clusterIdBytes);
     random.stream('cluster id').fill(id);
-    const count = shards ?? shardsDefault;
+    const topology = foundedTopology(plan, zone, gossip.answers);
     return {
-      ...foundingTopology(peers, count),
+      ...topology,
       clusterId: Buffer.from(id).toString('hex'),
       phase: 'founding',
       self: { node: 1, incarnation: 1, boot: 0 },
-      groups: count + 1,
-      founders: peers.length,
+      groups: topology.shards.length,
+      founders: plan.peers.length,
       segmentBytes: options.engine?.segmentBytes ?? limits.segmentBytes,
       revision: 0,
       starts: [],
@@ -190,7 +192,7 @@ export class PlaceFinder {
     let answer = why;
     for (const peer of this.#knownAddresses()) {
       try {
-        const membership = await callsOf(peer).join({ address, zone, former });
+        const membership = await callsOf(peer).join({ address, zone, former, featureLevel });
         await record.update(() => membership);
         this.#damage = null;
         this.#lostEnd = null;

@@ -357,7 +357,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       options: this.options.engine ?? {},
       disks: this.gossip,
       others: () => this.#peers.fragments(),
-      records: () => this.record.membership.nodes,
+      topology: () => this.record.membership,
       wanted: (group) => wantedMembers(this.record.membership, group),
       peerOf: (shard) => this.store().peerOf(shard),
       slots: () => this.record.membership.slots,

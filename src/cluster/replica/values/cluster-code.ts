@@ -1,6 +1,10 @@
 /** The redundancy of large values for a given number of nodes. */
 
-import type { RedundancyOption, ValidatedOptions } from '../../../runtime/config/index.js';
+import {
+  limits,
+  type RedundancyOption,
+  type ValidatedOptions,
+} from '../../../runtime/config/index.js';
 import {
   codeOfRedundancy,
   type DurableCode,
@@ -39,10 +43,22 @@ export function tooWideFor(nodes: number, options: Redundancies): string[] {
   });
 }
 
+/** Nodes that a whole value should be able to lose: as many as a shard, if there is room. */
+export function leastParity(nodes: number, replicas: number): number {
+  return Math.max(1, Math.min(nodes - 1, minorityOf(replicas)));
+}
+
+function minorityOf(count: number): number {
+  return Math.floor((count - 1) / 2);
+}
+
 /**
  * The erasure code for a cluster. It tolerates as many lost nodes as the log does, at least one,
  * and accepts writes while that many are unreachable. Each fragment is on another node: 1+1 for
  * three nodes, 2+2 for five.
+ *
+ * With five `replicas`, an acknowledged value must survive the loss of two nodes even if two others
+ * were away during its write. That takes two spare fragments, and so 1+2 for five nodes.
  *
  * With three zones or more the log survives the loss of any zone. A value survives it too, because
  * no zone gets more than `parity` fragments. `zoneSizes`: the nodes of each zone.
@@ -51,14 +67,16 @@ export function codeOfCluster(
   nodes: number,
   zoneSizes: readonly number[],
   option: RedundancyOption | undefined,
+  replicas: number = limits.replicasDefault,
 ): DurableCode {
   if (option !== undefined) return durableCode(codeOfRedundancy(option));
   // A lone node writes one fragment; repair makes the second when another node has joined.
   if (nodes < 2) return { data: 1, parity: 1, spare: 0 };
-  const parity = Math.max(1, Math.floor((nodes - 1) / 2));
+  const parity = Math.max(leastParity(nodes, replicas), minorityOf(nodes));
+  const spare = Math.max(1, minorityOf(Math.min(nodes, replicas)));
   const room = zoneSizes.reduce((sum, size) => sum + Math.min(size, parity), 0);
   const width = zoneSizes.length < 3 ? nodes - 1 : Math.min(nodes - 1, room);
-  return { data: Math.max(1, width - parity), parity, spare: 1 };
+  return { data: Math.max(1, Math.min(width - parity, nodes - 2 * spare)), parity, spare };
 }
 
 /** All stripes of a value use the code of the first, even if the number of nodes has changed. */

@@ -18,12 +18,13 @@ import {
   type SharedSlab,
   strideOf,
   stripeLength,
+  type ValueCode,
 } from '../../../storage/blob/index.js';
 import type { FragmentName } from '../../../storage/device/index.js';
 import type { FragmentNode, RepairFence } from '../../../store/contract/index.js';
+import { WithExtraCopies } from './extra-copies.js';
 import type { FragmentSearch } from './fragment-search.js';
 import { sendFragment } from './nodes-as-devices.js';
-import { WithSecondCopy } from './second-copy.js';
 import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
 
 export interface ClusterFragmentHostsDeps extends GatheringDeps {
@@ -34,8 +35,8 @@ export interface ClusterFragmentHostsDeps extends GatheringDeps {
   readonly search: FragmentSearch;
   readonly fence: RepairFence;
   readonly isReadOnly: boolean;
-  /** False where the cluster's redundancy is NONE. */
-  readonly wantsParity: boolean;
+  /** Nodes that a value should be able to lose; 0 where the cluster's redundancy is NONE. */
+  readonly parityWanted: () => number;
 }
 
 export class ClusterFragmentHosts implements FragmentHosts {
@@ -77,8 +78,9 @@ export class ClusterFragmentHosts implements FragmentHosts {
     return this.#deps.nodes().length === 1;
   }
 
-  get parityMin(): number {
-    return this.#deps.wantsParity ? 1 : 0;
+  /** Copies raise the parity only where one fragment holds a whole stripe. */
+  parityOf({ data, parity }: ValueCode): number {
+    return data === 1 ? Math.max(parity, this.#deps.parityWanted()) : parity;
   }
 
   get reachable(): number[] {
@@ -100,7 +102,7 @@ export class ClusterFragmentHosts implements FragmentHosts {
     const nodes = this.#deps.nodes().map(({ node, isLeaving }) => {
       return [node, isLeaving, zones.get(node), this.#refusing.has(node)];
     });
-    return `${nodes} ${this.lossMarks}`;
+    return `${nodes} ${this.lossMarks} ${this.#deps.parityWanted()}`;
   }
 
   /** Throws THEMIS_UNAVAILABLE when a reachable node does not answer, or refuses the fence. */
@@ -123,7 +125,8 @@ export class ClusterFragmentHosts implements FragmentHosts {
     return values.map(({ manifest }, at) => {
       const own = must(holders[at], 'holders of each value');
       const stored = new ValueOnNodes(this.#deps, manifest, own, zones);
-      return manifest.parity < this.parityMin ? new WithSecondCopy(stored, this.slab) : stored;
+      const parity = this.parityOf(manifest);
+      return parity > manifest.parity ? new WithExtraCopies(stored, parity, this.slab) : stored;
     });
   }
 

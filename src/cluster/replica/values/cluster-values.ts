@@ -38,7 +38,13 @@ import type {
   ValueService,
 } from '../../../store/contract/index.js';
 import type { Backend } from '../../../store/core/index.js';
-import { codeOfBegun, codeOfCluster, type Redundancies, redundancyOfKey } from './cluster-code.js';
+import {
+  codeOfBegun,
+  codeOfCluster,
+  leastParity,
+  type Redundancies,
+  redundancyOfKey,
+} from './cluster-code.js';
 import { ClusterFragmentHosts } from './cluster-fragment-hosts.js';
 import { countPresent, FragmentSearch } from './fragment-search.js';
 import type { LocalFragments } from './local-fragments.js';
@@ -57,6 +63,8 @@ export interface ClusterValuesDeps {
   readonly nodes: () => readonly FragmentNode[];
   /** The zone of each node, by its number; empty for an embedded cluster. */
   readonly zones: () => ReadonlyMap<number, string>;
+  /** The replicas of each shard that the directory wants. */
+  readonly replicas: () => number;
 }
 
 /**
@@ -114,18 +122,18 @@ export class ClusterValues implements ValueService {
 
   /** Throws THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL and the errors of `chunks`. */
   async stage(chunks: ValueChunks, begun?: Uint8Array, key?: Uint8Array): Promise<Uint8Array> {
-    const { nodes, zones, options, backend } = this.#deps;
+    const { nodes, zones, replicas, options, backend } = this.#deps;
     const beganMs = backend.clock.monotonicMs();
     const all = nodes();
     // Leaving nodes do not count, or the value would keep them from leaving. A cluster never
-    // shrinks below three.
+    // shrinks below its replicas.
     const staying = all.filter(({ isLeaving }) => !isLeaving);
-    const count = Math.max(staying.length, Math.min(all.length, 3));
+    const count = Math.max(staying.length, Math.min(all.length, replicas()));
     const zoneOf = zones();
     const sizes = [...groupBy(staying, ({ node }) => zoneOf.get(node)).values()].map(
       ({ length }) => length,
     );
-    const own = codeOfCluster(count, sizes, redundancyOfKey(options, key));
+    const own = codeOfCluster(count, sizes, redundancyOfKey(options, key), replicas());
     const before = begun === undefined ? undefined : this.#decode(begun);
     const code = before === undefined ? own : codeOfBegun(before, own);
     const stream = await this.#writes.openStream(code, undefined, before);
@@ -242,11 +250,12 @@ export class ClusterValues implements ValueService {
   }
 
   places(fence: RepairFence): ClusterFragmentHosts {
-    const { backend, nodes, zones, options } = this.#deps;
+    const { backend, nodes, zones, replicas, options } = this.#deps;
     const { kernel } = backend.kernel;
     const own = { kernel, nodes, zones, search: this.#search, fence, isReadOnly: options.readOnly };
     const wantsParity = options.redundancy?.mode !== 'NONE';
-    return new ClusterFragmentHosts({ ...this.#gathering, ...own, wantsParity });
+    const parityWanted = () => (wantsParity ? leastParity(nodes().length, replicas()) : 0);
+    return new ClusterFragmentHosts({ ...this.#gathering, ...own, parityWanted });
   }
 
   /** See FragmentSearch. */

@@ -60,7 +60,7 @@ export class ShardValues implements BlobSource, BlobSink {
     const own = isStable ? value : Uint8Array.from(value);
     const staged = this.#deps.values.stage([own], undefined, key).then((manifest) => {
       this.#inUse = true;
-      this.upkeep.repair?.writes(decodeManifest(this.#deps.kernel, manifest).parity);
+      this.upkeep.repair?.writes(decodeManifest(this.#deps.kernel, manifest));
       return { blob: blobOf(manifest), manifest };
     });
     return orInline(staged, () => (own.length <= limits.valueBytesMax ? own : null));
@@ -85,9 +85,9 @@ export class ShardValues implements BlobSource, BlobSink {
   checkKept(operations: readonly WriteOperation[]): void {
     for (const operation of operations) {
       if (operation.type !== 'blob') continue;
-      const { blob, parity } = decodeManifest(this.#deps.kernel, operation.value);
-      if (!this.#deps.values.isKept(blob)) throw notKept(blob);
-      this.upkeep.repair?.writes(parity);
+      const manifest = decodeManifest(this.#deps.kernel, operation.value);
+      if (!this.#deps.values.isKept(manifest.blob)) throw notKept(manifest.blob);
+      this.upkeep.repair?.writes(manifest);
       this.#inUse = true;
     }
   }

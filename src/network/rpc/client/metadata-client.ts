@@ -34,8 +34,8 @@ export class MetadataClient implements MetadataCalls {
     return this.#channel.call(service, introduceMethod, own, options);
   }
 
-  async join({ address, zone, former }: JoinRequest): Promise<NodeMembership> {
-    const request = { address, zone, former: former ?? undefined };
+  async join({ address, zone, former, featureLevel = 0 }: JoinRequest): Promise<NodeMembership> {
+    const request = { address, zone, former: former ?? undefined, featureLevel };
     const { membership } = await this.#channel.call(service, methods.join, request, inTime);
     return membershipOf(membership);
   }
@@ -50,6 +50,9 @@ export class MetadataClient implements MetadataCalls {
         return;
       case 'split':
         await this.#channel.call(service, methods.splitShard, change, inTime);
+        return;
+      case 'replicas':
+        await this.#channel.call(service, methods.setReplicas, change, inTime);
         return;
       case 'fence': {
         const request = { ...change, dryRun: change.isDryRun };

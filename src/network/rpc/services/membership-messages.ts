@@ -1,6 +1,7 @@
 /** Converts introductions and memberships between messages and the types of the directory. */
 
 import {
+  type FoundingPlan,
   type Introduction,
   type MemberPhase,
   type NodeMembership,
@@ -18,6 +19,7 @@ import {
   Membership_Phase,
   type Node,
   Node_State,
+  type FoundingPlan as PlanMessage,
   type ShardPlacement,
 } from '../generated/themis/v1/metadata.js';
 
@@ -39,18 +41,19 @@ const states: Readonly<Record<NodeState, Node_State>> = {
 /** Without the membership: see introduce-method.ts. */
 export function introductionMessage(introduction: Introduction): IntroductionMessage {
   const { address, zone, plan, heard, led, fragments } = introduction;
-  const { splitsShards = false, journals = [], vitals } = introduction;
+  const { splitsShards = false, journals = [], vitals, featureLevel = 0 } = introduction;
   return {
     address,
     zone,
     membership: undefined,
-    plan: plan === null ? undefined : { peers: [...plan.peers], shards: plan.shards ?? 0 },
+    plan: plan === null ? undefined : planMessage(plan),
     heard: [...heard],
     led: led.map(({ group, epoch, voters, learners }) => {
       return { group, epoch, voters: [...voters], learners: [...learners] };
     }),
     fragments,
     splitsShards,
+    featureLevel,
     journals: [...journals],
     load: introduction.load,
     vitals: vitals && {
@@ -72,7 +75,7 @@ export function introductionOf(message: IntroductionMessage | undefined): Introd
     address,
     zone,
     membership: null,
-    plan: plan === undefined ? null : { peers: plan.peers, shards: plan.shards || null },
+    plan: plan === undefined ? null : planOf(plan),
     heard,
     led,
     fragments,
@@ -80,12 +83,21 @@ export function introductionOf(message: IntroductionMessage | undefined): Introd
     journals,
     ...(told.vitals && { vitals: told.vitals }),
     ...(told.load && { load: told.load }),
+    ...(told.featureLevel > 0 && { featureLevel: told.featureLevel }),
   };
+}
+
+function planMessage({ peers, shards, replicas = 0 }: FoundingPlan): PlanMessage {
+  return { peers: [...peers], shards: shards ?? 0, replicas };
+}
+
+function planOf({ peers, shards, replicas }: PlanMessage): FoundingPlan {
+  return { peers, shards: shards || null, ...(replicas > 0 && { replicas }) };
 }
 
 export function membershipMessage(membership: NodeMembership): Membership {
   const { clusterId, phase, self, groups, founders, revision } = membership;
-  const { nodes, shards, slots, starts, segmentBytes = 0 } = membership;
+  const { nodes, shards, slots, starts, segmentBytes = 0, replicasWanted = 0 } = membership;
   return {
     clusterId: Buffer.from(clusterId, 'hex'),
     phase: phases[phase],
@@ -100,6 +112,7 @@ export function membershipMessage(membership: NodeMembership): Membership {
     slotMap: slots === null ? Buffer.alloc(0) : Buffer.from(slots.encode()),
     starts: [...starts],
     segmentBytes,
+    replicasWanted,
   };
 }
 
@@ -118,6 +131,7 @@ export function membershipOf(message: Membership | undefined): NodeMembership {
     ...topologyOf(told),
     starts,
     ...(segmentBytes > 0 && { segmentBytes }),
+    ...(told.replicasWanted > 0 && { replicasWanted: told.replicasWanted }),
   };
 }
 

@@ -32,8 +32,8 @@ export function metadataService(handlers: MetadataHandlers): Method[] {
       }
     }),
     unary(service, introduceMethod, (other) => handlers.introduce(other)),
-    unary(service, methods.join, async ({ address, zone, former = null }) => {
-      return { membership: membershipMessage(await handlers.join({ address, zone, former })) };
+    unary(service, methods.join, async ({ former = null, ...request }) => {
+      return { membership: membershipMessage(await handlers.join({ ...request, former })) };
     }),
     unary(service, methods.removeNode, async ({ node }) => {
       await handlers.change({ kind: 'remove', node });
@@ -49,6 +49,10 @@ export function metadataService(handlers: MetadataHandlers): Method[] {
     }),
     unary(service, methods.splitShard, async ({ shard }) => {
       await handlers.change({ kind: 'split', shard });
+      return {};
+    }),
+    unary(service, methods.setReplicas, async ({ replicas }) => {
+      await handlers.change({ kind: 'replicas', replicas });
       return {};
     }),
     unary(service, methods.fenceNode, async ({ node, incarnation, dryRun }) => {

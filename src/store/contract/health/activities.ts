@@ -1,4 +1,5 @@
 /** The progress of catch-ups, moves, drains, splits and repairs, and the things that they wait for. */
+import { replicasWantedIn } from '../../../protocols/metadata/index.js';
 import type { ShardHealthReport } from '../../../storage/blob/index.js';
 import type {
   Activity,
@@ -102,7 +103,7 @@ function leave(
   const hasPlace = ({ nodes: members }: GroupHealth): boolean => {
     const isFree = (one: NodeHealth) => one.state === 'ACTIVE' && !members.includes(one.node);
     // The metadata shard of a larger cluster can do without the node.
-    const hasEnough = members.length > 3;
+    const hasEnough = members.length > replicasWantedIn(cluster);
     return !members.includes(node) || hasEnough || nodes.some(isFree);
   };
   const leaderless = groups.filter(({ isWritable }) => !isWritable).map(({ group }) => group);

@@ -2,7 +2,7 @@
 import type { Durability } from '../../../runtime/slo/index.js';
 import type { GroupHealth, Health } from '../health-report.js';
 
-interface Judged extends Pick<Health, 'shards'> {
+interface Judged extends Pick<Health, 'shards' | 'replicasWanted'> {
   readonly groups: readonly Pick<GroupHealth, 'group' | 'nodes' | 'slots' | 'replicas'>[];
 }
 
@@ -26,6 +26,7 @@ export function durabilityOf(health: Judged | null, node = 0): Durability {
     lostValues,
     replicas: Math.min(...counted.map(({ length }) => length)),
     voters: Math.max(0, ...shards.map(({ nodes }) => nodes.length)),
+    ...(health.replicasWanted && { wanted: health.replicasWanted }),
     ...(slots === 0 ? {} : { copies: held / slots }),
   };
 }

@@ -5,6 +5,7 @@
  *   degraded   all data is available, and there is a finding
  *   healthy    otherwise
  */
+import { replicasWantedIn } from '../../../protocols/metadata/index.js';
 import { groupBy } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { sumOfReports } from '../../../storage/blob/index.js';
@@ -22,13 +23,11 @@ import { blobFindings, parityOf, withoutParity } from './blob-findings.js';
 import { judgeGroups, usedGroups } from './group-health.js';
 import { withNewestDirectory } from './newest-directory.js';
 import { judgeNodes } from './node-health.js';
+import { lackOfNodes, replicaCaveats } from './replica-count.js';
 import { capitalized, counted, groupsName, named } from './words.js';
 
 /** The values of the gauge themis_health_verdict. */
 export const verdictCodes = { healthy: 0, degraded: 1, failed: 2 } as const;
-
-/** Replicas that a shard gets once there are as many nodes. */
-const replicasWanted = 3;
 
 /** The verdict of a cluster is shown to callers without a role, and its events are not. */
 const whichKeys = 'The events name the keys: themis cluster events --level error.';
@@ -63,7 +62,7 @@ function judgeSingle({
 }
 
 function judgeCluster(cluster: ClusterReport): Health {
-  const { embedded } = cluster;
+  const { embedded, replicasWanted } = cluster;
   const values = cluster.nodes
     .flatMap(({ report }) => report?.shards ?? [])
     .sort((a, b) => Number(a.shardId) - Number(b.shardId));
@@ -80,6 +79,7 @@ function judgeCluster(cluster: ClusterReport): Health {
     // After the findings, which may have its cause.
     ...whyOf(nodes, ['behind']),
     ...missingReplicas(used, cluster),
+    ...lackOfNodes(cluster),
     ...unequalLogs(cluster),
   ];
   const notes = embedded?.notes ?? [];
@@ -88,7 +88,6 @@ function judgeCluster(cluster: ClusterReport): Health {
   const findings = [...new Set([...notes, ...whys, ...problems, ...outages, ...ofValues])];
   const verdict = verdictOf(outages.length > 0 || sum.status === 'FAILED', findings);
   const parity = parityOf(cluster);
-  const isExposed = parity === 0 && nodes.length > 1;
   const spares = [...used.map(({ mayFail }) => mayFail), sum.redundancyLeft ?? Infinity, parity];
   const mayFail = verdict === 'failed' ? 0 : Math.max(0, Math.min(...spares, nodes.length));
   const verb = `${numbers.length === 1 ? 'does' : 'do'} not ${embedded ? 'run' : 'answer'}`;
@@ -103,15 +102,13 @@ function judgeCluster(cluster: ClusterReport): Health {
     degraded: worded(causes, (text) => `${text} All data is available; ${spare}.`, most),
     failed: worded([...new Set([...outages, ...lost, ...causes])], (text) => text, most),
   };
-  const caveats = cluster.nodes.flatMap(({ node, report }) => {
-    return caveatsOf(report?.kernel ?? '', `Node ${node}`);
-  });
   return {
     verdict,
     ...wordings[verdict],
     mayFail,
+    ...(replicasWanted && { replicasWanted }),
     findings,
-    caveats: [...(embedded?.caveats ?? caveats), ...(isExposed ? [withoutParity] : [])],
+    caveats: clusterCaveats(cluster, used),
     devices: [],
     shards: values,
     nodes,
@@ -122,6 +119,15 @@ function judgeCluster(cluster: ClusterReport): Health {
     ],
     ...auditOf(cluster),
   };
+}
+
+function clusterCaveats(cluster: ClusterReport, groups: readonly GroupHealth[]): string[] {
+  const { embedded, nodes } = cluster;
+  const own =
+    embedded?.caveats ??
+    nodes.flatMap(({ node, report }) => caveatsOf(report?.kernel ?? '', `Node ${node}`));
+  const isExposed = parityOf(cluster) === 0 && nodes.length > 1;
+  return [...own, ...(isExposed ? [withoutParity] : []), ...replicaCaveats(cluster, groups)];
 }
 
 function auditOf({ nodes }: ClusterReport): Pick<Health, 'audit'> {
@@ -144,8 +150,9 @@ function outagesOf(groups: readonly GroupHealth[]): string[] {
 }
 
 /** Groups whose replicas are still being created, as while nodes join. */
-function missingReplicas(groups: readonly GroupHealth[], { nodes }: ClusterReport): string[] {
-  const possible = Math.min(replicasWanted, nodes.filter(({ isSpare }) => !isSpare).length);
+function missingReplicas(groups: readonly GroupHealth[], cluster: ClusterReport): string[] {
+  const takers = cluster.nodes.filter(({ isSpare }) => !isSpare);
+  const possible = Math.min(replicasWantedIn(cluster), takers.length);
   const short = groups
     .filter(({ replicas, nodes: placed }) => {
       const present = replicas.filter(({ isVoter, problem }) => isVoter && problem !== 'copying');

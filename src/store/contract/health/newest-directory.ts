@@ -12,6 +12,7 @@ export function withNewestDirectory(cluster: ClusterReport): ClusterReport {
   const placed = new Map(newest.placed.map(([shard, ...nodes]) => [shard, nodes]));
   return {
     ...cluster,
+    replicasWanted: newest.replicasWanted,
     nodes: cluster.nodes.map((one) => {
       return { ...one, ...newest.departing.find(({ node }) => node === one.node) };
     }),

@@ -53,7 +53,8 @@ export function judgeNodes(
         startAtRisk(reported, cluster) ??
         (report?.isDeviceFailed === true
           ? null
-          : valuesAtRisk(valueNeeds[0]?.need, survey, parity)),
+          : (valuesAtRisk(valueNeeds[0]?.need, survey, parity) ??
+            parityAtRisk(reported, cluster, stopping))),
     };
   });
 }
@@ -155,6 +156,23 @@ function valuesAtRisk(
   return need === 'fragile'
     ? `The repair of ${counted(fragileCount, 'large value')} has not ended.`
     : 'The survey of large values has not ended.';
+}
+
+/**
+ * Five replicas let a second node stop. No survey shows yet what the first one takes along, if it
+ * only drains or has just stopped, so the least parity has to cover both.
+ */
+function parityAtRisk(
+  own: ReportedNode,
+  cluster: ClusterReport,
+  stopping: readonly number[],
+): string | null {
+  if ((own.report?.fragments ?? 0) === 0) return null;
+  const absent = cluster.nodes.filter(isPresent).flatMap(({ node, report }) => {
+    return report === null || (stopping.includes(node) && report.fragments !== 0) ? node : [];
+  });
+  if (absent.length < parityOf(cluster)) return null;
+  return `Some large values may have no fragment to spare without ${named('node', absent)}.`;
 }
 
 /** The surveys of all shards as one. */

@@ -1,4 +1,4 @@
-/** themis cluster leave and stay, themis node drain and fence, themis shard move and split: the nodes carry them out. */
+/** The commands that change nodes, shards or replicas. The nodes carry them out. */
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { judge } from '../../../store/contract/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
@@ -17,6 +17,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   const change = {
     leave: { kind: 'remove', node: first },
     stay: { kind: 'keep', node: first },
+    replicas: { kind: 'replicas', replicas: first },
     move: { kind: 'move', shard: first, from, to },
     split: { kind: 'split', shard: first },
   } as const;
@@ -26,6 +27,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   const text = {
     leave: `Node ${first} hands its replicas over; stop it when it is not listed any more.`,
     stay: `Node ${first} stays.`,
+    replicas: `Each shard gets ${first} replicas, as far as there are nodes.`,
     move: `Shard ${first} moves from node ${from} to node ${to}.`,
     split: `Half of the keys of shard ${first} move to a new shard.`,
   }[verb];

@@ -85,8 +85,8 @@ const leave = change('cluster leave', [nodeArgument], {
   summary: 'take a node out of the cluster',
   about:
     'The replicas of the node move to others while clients go on. When themis cluster status ' +
-    'does not list it any more, it may be stopped for good. Three nodes have no place ' +
-    'for them: add a node first.',
+    'does not list it any more, it may be stopped for good. With no more nodes than ' +
+    'replicas there is no place for them: add a node first.',
   examples: [
     { line: 'themis cluster leave 3 --dir ./n1', what: 'on the machine of any node' },
     { line: 'themis cluster leave 3 --endpoints a:7101 --certs ./certs', what: 'as a client' },
@@ -103,6 +103,25 @@ const stay = change('cluster stay', [nodeArgument], {
     { line: 'themis cluster stay 3 --endpoints a:7101 --certs ./certs', what: 'as a client' },
   ],
 });
+
+const replicas = change(
+  'cluster replicas',
+  [{ name: 'count', description: '3, or 5 to let any two nodes fail', isOptional: false }],
+  {
+    summary: 'set how many copies each shard has',
+    about:
+      'Replicas are added or removed one at a time, while clients go on. Five need five nodes; ' +
+      'themis cluster status says when two may fail. The first change to five needs all nodes ' +
+      'to run, with release 0.2.0 or later.',
+    examples: [
+      { line: 'themis cluster replicas 5 --dir ./n1', what: 'on the machine of any node' },
+      {
+        line: 'themis cluster replicas 3 --endpoints a:7101 --certs ./certs',
+        what: 'back to three',
+      },
+    ],
+  },
+);
 
 const drain = change('node drain', [nodeArgument], {
   summary: 'move leadership away from a node before it is stopped',
@@ -207,6 +226,7 @@ export const clusterCommands: readonly Command[] = [
   events,
   leave,
   stay,
+  replicas,
   recover,
   drain,
   fence,

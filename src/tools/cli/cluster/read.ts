@@ -181,8 +181,9 @@ async function changeOnce(
     await (change.kind === 'fence' && change.isDryRun ? request() : requests.send(request));
   } catch (error) {
     if (!isThemisError(error) || errorCodes[error.code].outcome !== 'unknown') throw error;
-    // A fence names its incarnation, so it is safe to repeat.
-    if (change.kind === 'fence') throw new ThemisError('THEMIS_UNAVAILABLE', error.message, error);
+    // A fence names its incarnation, and the replicas their number, so both are safe to repeat.
+    const isRepeatable = change.kind === 'fence' || change.kind === 'replicas';
+    if (isRepeatable) throw new ThemisError('THEMIS_UNAVAILABLE', error.message, error);
     const message = `${error.message} The change may be under way; see themis shard list and themis cluster status before you repeat it.`;
     throw new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, error);
   }

@@ -1,4 +1,5 @@
 /** themis cluster status: one sentence, then nodes and shards. themis shard list: shards only. */
+import { replicasWantedIn } from '../../../protocols/metadata/index.js';
 import {
   type ClusterReport,
   type GroupHealth,
@@ -21,8 +22,9 @@ export async function run(context: CommandContext): Promise<Answer> {
     nodes,
     slots,
   }));
+  const layout = { replicas: replicasWantedIn(health), nodes, shards, groups };
   return {
-    value: { verdict, sentence, mayFail, findings, activities, clusterId, nodes, shards, groups },
+    value: { verdict, sentence, mayFail, findings, activities, clusterId, ...layout },
     text: clusterText(health, context.terminal),
     exitCode: verdict === 'failed' ? exitCodes.unhealthy : exitCodes.ok,
   };

@@ -8,13 +8,14 @@ import type { Terminal } from '../text/terminal.js';
 import { countText } from '../text/units-text.js';
 
 export function clusterText(health: Health, terminal: Terminal): string {
-  const { causes, findings, nodes } = health;
+  const { causes, findings, caveats, nodes } = health;
   const silent = nodes.filter(({ condition }) => condition === 'silent');
   const reasons = silent.map(({ node, reason = '' }): Pair => [`node ${node}`, reason]);
   const further = findings
     .filter((finding) => !causes.includes(finding) && silent.every(({ why }) => why !== finding))
     .map((finding): Pair => ['finding', finding]);
-  const pairs = renderPairs([...activityPairs(health), ...reasons, ...further], terminal.columns);
+  const notes = [...reasons, ...further, ...caveats.map((caveat): Pair => ['caveat', caveat])];
+  const pairs = renderPairs([...activityPairs(health), ...notes], terminal.columns);
   return [headline(health, terminal), '', nodeTable(health), shardTable(health), pairs]
     .join('\n')
     .trimEnd();

@@ -72,6 +72,15 @@ export const nodeFlags: readonly Flag[] = [
     description: 'groups that keys are spread over in the beginning; see themis shard split',
   },
   {
+    key: 'replicas',
+    kind: 'number',
+    placeholder: '3|5',
+    isWhole: true,
+    min: limits.replicasDefault,
+    max: limits.replicasMax,
+    description: 'copies of each shard in the beginning; see themis cluster replicas',
+  },
+  {
     key: 'drainSeconds',
     kind: 'number',
     isWhole: false,

@@ -32,6 +32,7 @@ export function nodeOptions(context: CommandContext): NodeOptions {
     certificates: certificatesOf(context),
     zone: settings.text('zone') || (isZoneEnded ? 'default' : undefined),
     shards: settings.number('shards') ?? undefined,
+    replicas: settings.number('replicas') ?? undefined,
     engine,
     ...failoverOptions(settings),
   };

@@ -1,4 +1,5 @@
 /** The consequences of actions on nodes and shards, from the cluster's health. Pure. */
+import { replicasWantedIn } from '../../../protocols/metadata/index.js';
 import {
   type GroupHealth,
   type Health,
@@ -8,7 +9,7 @@ import {
 import type { ActionForecast, NodeAction, ShardAction } from '../model.js';
 import { counted, numbered } from '../phrases.js';
 
-type Members = Pick<Health, 'nodes' | 'groups' | 'activities'>;
+type Members = Pick<Health, 'nodes' | 'groups' | 'activities' | 'replicasWanted'>;
 type Consequences = Partial<Pick<ActionForecast, 'effects' | 'warnings' | 'refusal'>>;
 
 const noDirectory =
@@ -72,9 +73,9 @@ function ofDrain({ node, condition, leads, holds, whyNotStop }: NodeHealth): Con
   };
 }
 
-function ofLeave({ node, state, holds }: NodeHealth, { nodes, groups }: Members): Consequences {
+function ofLeave({ node, state, holds }: NodeHealth, health: Members): Consequences {
   if (state === 'DRAINING') return { refusal: `Node ${node} is leaving already.` };
-  const stopped = groups.filter(({ mayFail }) => mayFail < 0).map(({ group }) => group);
+  const stopped = health.groups.filter(({ mayFail }) => mayFail < 0).map(({ group }) => group);
   const waiting = holds.filter((shard) => stopped.includes(shard));
   const moving = holds.filter((shard) => !stopped.includes(shard));
   const effects = [
@@ -88,21 +89,18 @@ function ofLeave({ node, state, holds }: NodeHealth, { nodes, groups }: Members)
   const warnings = [
     stopped.length > 0 &&
       `The leave waits for a majority of ${numbered('shard', stopped)}. Start the missing nodes again, and keep node ${node} running.`,
-    lackOfPlace(node, nodes, groups),
+    lackOfPlace(node, health),
   ];
   const said = (all: readonly (string | false)[]) => all.filter((one) => one !== false);
   return { effects: said(effects), warnings: said(warnings) };
 }
 
-function lackOfPlace(
-  node: number,
-  nodes: Health['nodes'],
-  groups: Health['groups'],
-): string | false {
+function lackOfPlace(node: number, health: Members): string | false {
+  const { nodes, groups } = health;
   const takers = nodes.filter(({ state, isSpare }) => state === 'ACTIVE' || isSpare === true);
   // In a larger cluster, the metadata shard does not need this node.
-  const held = groups.filter(({ group, nodes: members }) => {
-    return members.includes(node) && (group !== 0 || members.length <= 3);
+  const held = groups.filter(({ nodes: members }) => {
+    return members.includes(node) && members.length <= replicasWantedIn(health);
   });
   const stuck = held
     .map((group) => takers.filter((one) => !group.nodes.includes(one.node)))

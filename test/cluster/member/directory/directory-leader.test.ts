@@ -68,6 +68,38 @@ test('a shard is split when all nodes are of this release, one shard at a time',
   await store.close();
 });
 
+test('five replicas begin when all nodes have the release, and keep earlier ones out', async () => {
+  const { store } = await openOn(newMachine());
+  const directory = new ClusterDirectory(metadataStoreOn(store));
+  await directory.update(() => foundingTopology(addresses, 2));
+  let levels = [2, 2, 0];
+  const leader = leaderOf(directory, () =>
+    levels.map((featureLevel, at): Introduction => {
+      const state = { zone: '', plan: null, heard: [], led: [], fragments: 0 };
+      return {
+        ...state,
+        address: `${addresses[at]}`,
+        membership: membershipOf(at + 1),
+        featureLevel,
+      };
+    }),
+  );
+  const set = (replicas: number) => {
+    const done = leader.change({ kind: 'replicas', replicas });
+    return done.then(async () => (await directory.read()).replicasWanted, codeOf);
+  };
+  const refused = [await set(3), await set(4), await set(5)];
+  assert.equal(refused, [undefined, 'THEMIS_CONFIG_INVALID', 'THEMIS_UNAVAILABLE']);
+  levels = [2, 2, 2];
+  assert.is(await set(5), 5);
+  levels = [2, 2];
+  assert.equal([await set(3), await set(5)], [3, 5], 'later changes need no answer of node 3');
+  const request = { address: 'd:1', zone: '', former: null };
+  assert.is(await leader.join(request).catch(codeOf), 'THEMIS_CONFIG_INVALID');
+  assert.is((await leader.join({ ...request, featureLevel: 2 })).replicasWanted, 5);
+  await store.close();
+});
+
 test('an empty folder joins as the member at its address, not as one that had it', async () => {
   const formers = [
     { state: 'LEFT' },

@@ -147,6 +147,16 @@ test('a start that cannot go on names its own cause', () => {
   assert.match(stepWith({ own: membershipOf(1, ['ACTIVE']), damage }), /CORRUPT: .* the only copy/);
 });
 
+test('founders agree on the replicas, and five need this release at all of them', () => {
+  const plan = { peers: addresses.slice(0, 2), shards: null };
+  const [three, five] = [3, 5].map((replicas) => ({ plan: { ...plan, replicas } }));
+  const current = { featureLevel: 2 };
+  assert.match(stepWith({ ...three }, { ...five, ...current }), /same number of replicas\.$/);
+  assert.is(stepWith({ plan }, { ...five, ...current }), 'found');
+  assert.is(stepWith({ ...three }, { plan }), 'found');
+  assert.match(stepWith({ ...five }, { plan }), /CONFIG_INVALID: b:1 runs a release before 0\.2/);
+});
+
 test('in a cluster of unequal logs, a node may join with the size of any member', () => {
   const three = ['ACTIVE', 'ACTIVE', 'ACTIVE'] as const;
   const shared = { zone: 'default', plan: null, heard: [], led: [], fragments: 0 };

@@ -20,7 +20,7 @@ import { listBlobs } from '../../../storage/blob/catalog-twin.js';
 const encoded = must(listBlobs([1], 0, 1)[0], 'one value of 1+1').manifest;
 
 /** Node 1 has fragment 1, and nodes 2 and 3 have fragment 0. `second` overrides node 2. */
-function clusterWith(second: Partial<FragmentNode> = {}) {
+function clusterWith(second: Partial<FragmentNode> = {}, parity = 1) {
   const calls: string[] = [];
   const nodes = [1, 2, 3].map((node) => {
     const own: Partial<FragmentNode> = {
@@ -40,7 +40,7 @@ function clusterWith(second: Partial<FragmentNode> = {}) {
   });
   const places = new ClusterFragmentHosts({
     isReadOnly: false,
-    wantsParity: true,
+    parityWanted: () => parity,
     slab: new SharedSlab(seededRandom(1).stream('slab'), 16 * limits.blockBytes),
     compute: {} as BlobCompute,
     clusterId: new Uint8Array(16),
@@ -84,6 +84,13 @@ for (const [name, second, outcome, expected] of table) {
     assert.equal([await run(), calls], [outcome, expected]);
   });
 }
+
+test('with five replicas, the second copy of a fragment stays as a third fragment', async () => {
+  const { run, calls, places } = clusterWith({}, 2);
+  assert.equal([await run(), calls], ['ok', []]);
+  const parities = [1, 2].map((data) => places.parityOf({ data, parity: 1 }));
+  assert.equal(parities, [2, 1], 'copies do not help a value of 2+1');
+});
 
 test('an unreachable node blocks repair until it is given up', () => {
   assert.match(clusterWith({ isReachable: false }).places.blocker?.message ?? '', 'Node 2 is away');

@@ -159,7 +159,12 @@ test('a load balancer that leads to a dead node is asked again', async () => {
 test('changes are made by the node that leads the metadata shard', async () => {
   const { nodes, servers } = await startServers(3);
   const flags = ['--insecure', '--endpoints', nodes[0]?.address ?? ''];
-  for (const words of ['cluster leave 3', 'cluster stay 3', 'shard move 1 2 3']) {
+  for (const words of [
+    'cluster leave 3',
+    'cluster stay 3',
+    'shard move 1 2 3',
+    'cluster replicas 5',
+  ]) {
     const { exit, err } = await new Machine().run([...words.split(' '), ...flags]);
     assert.equal([exit, err], [0, ''], words);
   }
@@ -167,6 +172,7 @@ test('changes are made by the node that leads the metadata shard', async () => {
     { kind: 'remove', node: 3 },
     { kind: 'keep', node: 3 },
     { kind: 'move', shard: 1, from: 2, to: 3 },
+    { kind: 'replicas', replicas: 5 },
   ]);
   const unknown = await new Machine().run(['cluster', 'leave', '7', ...flags]);
   assert.equal(

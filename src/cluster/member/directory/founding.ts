@@ -1,0 +1,47 @@
+/** The topology with which the first node founds a cluster, from all founders' answers. Pure. */
+
+import {
+  type FoundingPlan,
+  foundingTopology,
+  honoursReplicas,
+  type Introduction,
+  placedFounding,
+  type Topology,
+} from '../../../protocols/metadata/index.js';
+import { limits } from '../../../runtime/config/index.js';
+
+/** The newest answer of each other node, by its address. */
+type FounderAnswers = ReadonlyMap<string, Introduction>;
+
+const shardsDefault = 4;
+
+/** Any founder may give the number; the handshake refuses founders that differ. */
+export function foundedReplicas(
+  { peers, replicas }: FoundingPlan,
+  answers: FounderAnswers,
+): number {
+  const given = peers.flatMap((peer) => answers.get(peer)?.plan?.replicas ?? []);
+  return replicas ?? given[0] ?? limits.replicasDefault;
+}
+
+/**
+ * `zone` is that of the first node. Beside an earlier release the cluster is founded as if in one
+ * zone, and its replicas move afterwards.
+ */
+export function foundedTopology(
+  plan: FoundingPlan,
+  zone: string,
+  answers: FounderAnswers,
+): Topology {
+  const plain = foundingTopology(plan.peers, plan.shards ?? shardsDefault);
+  const nodes = plain.nodes.map((one) => {
+    return { ...one, zone: answers.get(one.address)?.zone ?? zone };
+  });
+  const replicasWanted = foundedReplicas(plan, answers);
+  if (replicasWanted > limits.replicasDefault) {
+    return placedFounding({ ...plain, nodes, replicasWanted });
+  }
+  const hasZones = nodes.some((one) => one.zone !== zone);
+  const others = plan.peers.flatMap((peer) => answers.get(peer) ?? []);
+  return hasZones && others.every(honoursReplicas) ? placedFounding({ ...plain, nodes }) : plain;
+}

@@ -1,0 +1,45 @@
+/** Bugs that break the promise of five replicas, or of a founding by zones. */
+import type { PlantedBug } from './run-planted.js';
+
+export const fiveBugs: readonly PlantedBug[] = [
+  {
+    name: 'five: replicas go to three without regard to the nodes that are away',
+    file: 'src/protocols/metadata/placement.js',
+    find: 'Number(this.#away.has(node))',
+    replace: '0',
+    test: 'test/protocols/metadata/placement.test.js',
+    expects: 'replicas go to five and back',
+  },
+  {
+    name: 'five: a founding ignores the zones',
+    file: 'src/cluster/member/directory/founding.js',
+    find: 'return hasZones &&',
+    replace: 'return false &&',
+    test: 'test/protocols/metadata/zones.test.js',
+    expects: 'a new cluster has the best spread',
+  },
+  {
+    name: 'five: a large value is acknowledged with one spare fragment',
+    file: 'src/cluster/replica/values/cluster-code.js',
+    find: 'minorityOf(Math.min(nodes, replicas))',
+    replace: '1',
+    test: 'test/storage/blob/fragment-zones.test.js',
+    expects: 'with five replicas a value that is written',
+  },
+  {
+    name: 'five: a second node may stop whatever the parity of large values',
+    file: 'src/store/contract/health/node-health.js',
+    find: 'absent.length < parityOf(cluster)',
+    replace: 'true',
+    test: 'test/store/contract/judge.test.js',
+    expects: 'a second of five nodes may stop',
+  },
+  {
+    name: 'five: a node of an earlier release joins',
+    file: 'src/cluster/member/directory/directory-leader.js',
+    find: '!honoursReplicas(request)',
+    replace: 'false',
+    test: 'test/cluster/member/directory/directory-leader.test.js',
+    expects: 'five replicas begin when all nodes have the release',
+  },
+];
