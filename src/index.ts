@@ -48,9 +48,15 @@ export { type ErrorCode, ThemisError } from './runtime/base/index.js';
 export type { ThemisOptions } from './runtime/config/index.js';
 export type { EventLevel, EventQuery, ThemisEvent } from './runtime/events/index.js';
 export type {
+  BusyClient,
+  BusyKey,
+  CallPhases,
   CapacityReport,
+  NodeUsage,
   SloReport,
+  SlowCall,
   StatedLoad,
+  TrafficReport,
   UsageHistory,
   UsagePoint,
 } from './runtime/slo/index.js';

@@ -43,7 +43,7 @@ const others = `
   open close sublevel snapshot watch lease saga registerSaga attachResource detachResource defer
   deferAsync prefixKey keyEncoding valueEncoding approximateSize compactRange contents devices
   addDevice replaceDevice removeDevice repair scrub takeSnapshot backup health events info metrics
-  slo usage capacity constructor`;
+  slo usage traffic capacity constructor`;
 
 async function counts(db: Themis): Promise<[letter: string, calls: number][]> {
   const { latency_slos } = await db.slo();
@@ -74,6 +74,25 @@ export const counted: Topic = {
       'THEMIS_UNAVAILABLE',
     );
     assert.is((await db.slo()).failed_calls, before);
+  }),
+
+  'traffic names a busy key as text, and its client': marked({ forms: steady }, async (trial) => {
+    const { db, keys, site } = trial;
+    const key = `${keys[0]}\u001b`;
+    await db.put(key, 'v');
+    // Earlier tests have had busy keys, too.
+    const find = async () => (await db.traffic()).keys.find((one) => one.key === `${keys[0]}\\x1b`);
+    let rounds = 0;
+    do await Promise.all(Array.from({ length: 50 }, () => db.get(key)));
+    while ((await find()) === undefined && ++rounds < 200);
+    assert.ok(((await find())?.readsPerSecond ?? 0) > 0);
+    const { nodes, clients } = await db.traffic();
+    assert.ok(
+      nodes.some(({ syncMs }) => syncMs !== null),
+      'the sync of the put is measured',
+    );
+    const hasClient = clients.some(({ client }) => /127\.0\.0\.1\)?$/.test(client));
+    assert.is(hasClient, site.nodes !== null, JSON.stringify(clients));
   }),
 
   'the table has every method': marked({ forms: ['plain'] }, async () => {

@@ -17,6 +17,7 @@ export const levelManifest = {
     slo: true,
     usage: true,
     capacity: true,
+    traffic: true,
     takeSnapshot: true,
     putStream: true,
     getStream: true,

@@ -10,6 +10,8 @@ import {
   type SloReport,
   type StatedLoad,
   sloOf,
+  type TrafficReport,
+  trafficOf,
   type UsageHistory,
   type UsageOptions,
   usageOf,
@@ -79,6 +81,11 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
   /** Rates, latency and size over time, and the busiest shards. */
   usage(options?: UsageOptions & SignalOptions): Promise<UsageHistory> {
     return this[callStore](options, (store) => usageOf(store, optionsOf(options)), names.usage);
+  }
+
+  /** Slow calls with their phases, the busiest keys and clients, and each node's delays. */
+  traffic(options?: SignalOptions): Promise<TrafficReport> {
+    return this[callStore](options, trafficOf);
   }
 
   /**

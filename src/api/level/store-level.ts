@@ -193,7 +193,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   _put(key: Uint8Array, value: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
     const { store, calls } = this.#opened();
-    if (isPlain(options)) return calls.end(write, calls.begin(write), store.put(key, value));
+    if (isPlain(options)) return calls.end(write, calls.begin(write), store.put(key, value), key);
     const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
     const operation = { type: 'put', key, value, ttlMs, expiresMs, ifVersion, ifAbsent } as const;
     return this.#write([operation], options, sendSingle);
@@ -202,7 +202,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   _del(key: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
     const { store, calls } = this.#opened();
-    if (isPlain(options)) return calls.end(write, calls.begin(write), store.delete(key));
+    if (isPlain(options)) return calls.end(write, calls.begin(write), store.delete(key), key);
     const { ifVersion, ifAbsent } = options;
     return this.#write([{ type: 'del', key, ifVersion, ifAbsent }], options, sendSingle);
   }
@@ -229,7 +229,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     const own = ownKey(key);
     if (options.transaction !== undefined) return options.transaction.get(own);
     const { store, calls } = this.#opened();
-    return calls.end(read, calls.begin(read), store.get(own, options.snapshot?.versionIn(store)));
+    const version = options.snapshot?.versionIn(store);
+    return calls.end(read, calls.begin(read), store.get(own, version), own);
   }
 
   _getSync(key: Uint8Array, options: ReadOptions): Buffer | undefined {
@@ -238,7 +239,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     const { store, calls } = this.#opened();
     const beganMs = calls.begin(read);
     const value = store.getSync(key, options.snapshot?.versionIn(store));
-    calls.ended(read, beganMs);
+    calls.ended(read, beganMs, key);
     return value;
   }
 
@@ -248,7 +249,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       if (options.transaction !== undefined) return options.transaction.getMany(own);
       const { store, calls } = this.#opened();
       const version = options.snapshot?.versionIn(store);
-      return calls.end(read, calls.begin(read), store.getMany(own, version));
+      return calls.end(read, calls.begin(read), store.getMany(own, version), own);
     });
   }
 
@@ -259,7 +260,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       if (transaction !== undefined) return (await transaction.get(own)) !== undefined;
       const { store, calls } = this.#opened();
       const version = options.snapshot?.versionIn(store);
-      return calls.end(read, calls.begin(read), store.has(own, version));
+      return calls.end(read, calls.begin(read), store.has(own, version), own);
     });
   }
 
@@ -271,7 +272,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
         return (await transaction.getMany(own)).map((value) => value !== undefined);
       const { store, calls } = this.#opened();
       const version = options.snapshot?.versionIn(store);
-      return calls.end(read, calls.begin(read), store.hasMany(own, version));
+      return calls.end(read, calls.begin(read), store.hasMany(own, version), own);
     });
   }
 
@@ -331,7 +332,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       if (conditions.length + fences.length > 0) return sendIf(store, checked, timing, sending);
       return send(store, operations, signal === undefined ? timing : withSending(timing, sending));
     });
-    return calls.end(write, beganMs, written);
+    return calls.end(write, beganMs, written, encoded);
   }
 
   #opened(): OpenedLevel {

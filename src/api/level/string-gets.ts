@@ -30,8 +30,10 @@ export class StringGets {
       // UTF-8 never has the byte FF, which begins reserved keys, so the key needs no check.
       const found: EncodedValue | Promise<EncodedValue> =
         store.getString === undefined ? store.get(Buffer.from(key)) : store.getString(utf8Of(key));
-      if (found instanceof Promise) return calls.end(kinds.read, beganMs, found).then(this.#decode);
-      calls.ended(kinds.read, beganMs);
+      if (found instanceof Promise) {
+        return calls.end(kinds.read, beganMs, found, key).then(this.#decode);
+      }
+      calls.ended(kinds.read, beganMs, key);
       return Promise.resolve(this.#decode(found));
     } catch (error) {
       return Promise.reject(error);

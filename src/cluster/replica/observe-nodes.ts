@@ -42,6 +42,8 @@ export function observeNodes(deps: ObservedNodesDeps): Metrics {
     states: () => statesOf(nodes()),
     lags: () => lagsOf(running(), clock.monotonicMs()),
     durability: () => durabilityOf(health(), node),
+    syncs: () => telemetry.arena.totals('themis_log_sync_seconds'),
+    rounds: () => telemetry.arena.totals('themis_paxos_accept_latency_seconds'),
   };
   const ofEmbedded = options.readOnly ? 'none' : 'used';
   const monitor = new SloMonitor({

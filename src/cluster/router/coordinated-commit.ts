@@ -14,7 +14,7 @@ import {
 } from '../../protocols/transaction/index.js';
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type CallMeter, kinds } from '../../runtime/slo/index.js';
+import { type CallMeter, kinds, untimed } from '../../runtime/slo/index.js';
 import { isUserWrite } from '../../storage/state/index.js';
 import {
   notLeader,
@@ -59,7 +59,9 @@ export function timedCommit(
   const isCall = parts.some(({ operations }) => isUserWrite(operations));
   if (calls === undefined || !isCall) return commit();
   const beganMs = calls.beginAttempt(kinds.transaction);
-  return calls.endAttempt(kinds.transaction, beganMs, commit(), (refusal) => refusal);
+  const keys = beganMs === untimed ? [] : parts.flatMap(({ operations }) => operations);
+  const subject = { keys, client: calls.client };
+  return calls.endAttempt(kinds.transaction, beganMs, commit(), (refusal) => refusal, subject);
 }
 
 /**

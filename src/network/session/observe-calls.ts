@@ -21,7 +21,11 @@ export async function askNodes(
     const before = known.filter((one) => one.node === node.number);
     if (before.length > 0) return { answers: [], silent: before };
     try {
-      const answer = node.caller().call(methods.observe, question).catch(adviseUpgrade);
+      const caller = node.caller();
+      // The denial of a call that needs a role says nothing about the node's release.
+      const answer = question.withCalls
+        ? caller.call(methods.observeCalls, question)
+        : caller.call(methods.observe, question).catch(adviseUpgrade);
       return await inTime(answer, patience);
     } catch (error) {
       if (!isThemisError(error)) throw error;

@@ -145,7 +145,9 @@ const questions: {
   health: async (store) => store.health(),
   events: (store, query) => store.events(checkEventQuery(query)),
   metrics: (store) => store.metrics(),
-  observe: (store, question) => store.observe(checkedQuestion(question)),
+  observe: (store, question) => {
+    return store.observe({ ...checkedQuestion(question), withCalls: question.withCalls === true });
+  },
   takeSnapshot: async (store) => {
     await store.takeSnapshot();
     return null;

@@ -58,6 +58,8 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly coordinator: () => NodeCoordinator;
   readonly report: () => NodeReport;
   readonly events?: EventLog;
+  /** Learns the client of each call. Undefined while the node is not serving. */
+  readonly meter?: () => Pick<CallMeter, 'client'> | undefined;
   /** Without it, no call is refused for overload. */
   readonly policy?: CallPolicy;
   /** A session with another node of the cluster. Throws THEMIS_UNAVAILABLE for a non-member. */
@@ -98,12 +100,13 @@ export class ServedNode {
    */
   serve(port: FramePort, guard: SessionGuard, admit?: () => void): void {
     const check = new CallCheck(guard);
+    const client = guard.caller;
     const { engine, coordinator, identity } = this.#deps;
     const calls = new ServedCalls({
       shardOf: (group) => this.#replicaOf(group),
       arbiterOf: (group) => coordinator().arbiterOf(group),
       pins: () => engine().pins,
-      client: guard.caller,
+      client,
       checkCompact: () => guard.authorize('compact', ['write']),
     });
     const handlers: Handlers = {
@@ -124,7 +127,13 @@ export class ServedNode {
         if (handler === undefined) throw unknownCall(packageVersion(), method);
         admit?.();
         check.check(method, body);
-        return limited === undefined ? handler(body) : limited(method, body, handler);
+        const meter = this.#deps.meter?.();
+        if (meter !== undefined) meter.client = client;
+        try {
+          return limited === undefined ? handler(body) : limited(method, body, handler);
+        } finally {
+          if (meter !== undefined) meter.client = null;
+        }
       },
       ended: () => {
         this.#open.delete(answerer);
@@ -184,6 +193,9 @@ export class ServedNode {
         }
       },
       observe: (question) => deps.engine().monitor.observe(checkedQuestion(question)),
+      observeCalls: (question) => {
+        return deps.engine().monitor.observe({ ...checkedQuestion(question), withCalls: true });
+      },
       countSagas: (counts) => addSagaCounts(deps.engine().sagaMeter, counts),
       countGivenUp: (counts) => {
         const { calls } = deps.engine().monitor;

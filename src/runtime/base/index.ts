@@ -39,5 +39,6 @@ export { groupBy } from './group-by.js';
 export { isoTimeOf } from './iso-time.js';
 export { KeyOrder } from './key-order.js';
 export { lowerBound } from './lower-bound.js';
+export { beginningOf, printableText } from './printable-bytes.js';
 export { Deferred, inLanes, SerialQueue, untilAborted, Waiters } from './promises.js';
 export { Undo } from './undo.js';

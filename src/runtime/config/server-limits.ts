@@ -142,6 +142,24 @@ export const sloGivenUpCallsMax = 100_000_000;
  * How long a client's close, or its query of objectives, waits for such a report, in milliseconds.
  */
 export const sloGivenUpWaitMs = 200;
+/** Slow calls that a process keeps, and how many of them may be from one `slowCallSpanMs`. */
+export const slowCallsMax = 100;
+export const slowCallsOfSpanMax = 4;
+export const slowCallSpanMs = 5_000;
+/** Keys, and clients, whose calls a process counts at a time, and how many of them it reports. */
+export const busiestCountedMax = 512;
+export const busiestListedMax = 20;
+/** Their counts cover one to two such periods. */
+export const busiestPeriodMs = 30_000;
+/** Samples below which a key or client is not reported: one sample may stand for 251 calls. */
+export const busiestSamplesMin = 3;
+/** The beginning of a key that is counted and shown. */
+export const sampledKeyBytesMax = 128;
+/** Period of the timer that measures the event loop's delay, and how long it outlasts a call. */
+export const loopWatchMs = 20;
+export const loopWatchLingerMs = 2_000;
+/** Above this rate of syncs the timer runs without calls, too. Probes alone stay below it. */
+export const loopWatchSyncsPerSecond = 10;
 /** Interval of saving the windows and of measuring the folder: a crash loses so much history. */
 export const sloSaveMs = 60_000;
 /** Growth after which the file of the windows is compacted, and the longest one that is read. */

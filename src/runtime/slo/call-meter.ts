@@ -5,6 +5,7 @@
  */
 import { codeOf } from '../base/index.js';
 import type { Clock, Timers } from '../io/index.js';
+import type { CallSampler, CallSubject, SampledKeys } from './call-sampler.js';
 import { columns, type KindNumber, kinds, shardAt, shardColumns, Tally } from './tally.js';
 
 /** Errors that are the store's fault. Conflicts, bad input and errors that routers retry are not. */
@@ -89,6 +90,10 @@ export interface CallMeterDeps {
 }
 
 export class CallMeter {
+  /** Receives the timed calls; set by the monitor. */
+  sampler: CallSampler | null = null;
+  /** Set while the handler of a client's call runs synchronously, so that no call has to pass it. */
+  client: string | null = null;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #timers: Pick<Timers, 'after'>;
   readonly #followsAll: boolean;
@@ -119,16 +124,18 @@ export class CallMeter {
   }
 
   /** Returns the call. */
-  end<T>(kind: KindNumber, beganMs: number, call: Promise<T>): Promise<T> {
-    if (beganMs !== untimed) this.#time(kind, beganMs, call);
+  end<T>(kind: KindNumber, beganMs: number, call: Promise<T>, keys?: SampledKeys): Promise<T> {
+    if (beganMs !== untimed) this.#time(kind, beganMs, call, keys);
     else if (this.#followsAll) call.then(undefined, this.failed);
     return call;
   }
 
   /** `end` for a synchronous call. */
-  ended(kind: KindNumber, beganMs: number): void {
-    if (beganMs !== untimed)
-      this.#observe(kind, this.#clock.monotonicMs() - beganMs, this.#weights[kind] as number);
+  ended(kind: KindNumber, beganMs: number, keys?: SampledKeys): void {
+    if (beganMs === untimed) return;
+    const [nowMs, weight] = [this.#clock.monotonicMs(), this.#weights[kind] as number];
+    this.#observe(kind, nowMs - beganMs, weight);
+    this.sampler?.ended(kind, beganMs, nowMs, weight, keys);
   }
 
   /** Counts a call without timing it, since its caller sets its duration, as with a stream. */
@@ -145,25 +152,22 @@ export class CallMeter {
 
   /**
    * Counts an attempt when it has ended, if that ends its call. `refusalOf` finds the error of an
-   * attempt that resolves with it. Returns the attempt.
+   * attempt that resolves with it. Only a timed attempt needs a `subject`. Returns the attempt.
    */
   endAttempt<T>(
     kind: KindNumber,
     beganMs: number,
     attempt: Promise<T>,
     refusalOf?: (result: T) => unknown,
+    subject?: CallSubject,
   ): Promise<T> {
-    const weight = this.#weights[kind] as number;
-    const answered = (result: T): void => {
-      const refusal = refusalOf?.(result) ?? null;
-      if (refusal !== null) {
-        this.refusedAttempt(kind, refusal);
-        return;
-      }
-      this.#tally.add(kind, 1);
-      if (beganMs !== untimed) this.#observe(kind, this.#clock.monotonicMs() - beganMs, weight);
+    const timed = beganMs === untimed ? null : this.#follow(kind, beganMs, subject ?? {});
+    const ended = (error: unknown): void => {
+      timed?.(error);
+      if (error === null) this.#tally.add(kind, 1);
+      else this.refusedAttempt(kind, error);
     };
-    attempt.then(answered, (error: unknown) => this.refusedAttempt(kind, error));
+    attempt.then((result) => ended(refusalOf?.(result) ?? null), ended);
     return attempt;
   }
 
@@ -243,14 +247,26 @@ export class CallMeter {
     this.#hasTimer = false;
   };
 
-  #time(kind: KindNumber, beganMs: number, call: Promise<unknown>): void {
-    const weight = this.#weights[kind] as number;
+  #time(kind: KindNumber, beganMs: number, call: Promise<unknown>, keys?: SampledKeys): void {
+    const timed = this.#follow(kind, beganMs, { keys });
     call.then(
-      () => this.#observe(kind, this.#clock.monotonicMs() - beganMs, weight),
+      () => timed(null),
       (error: unknown) => {
+        timed(error ?? undefined);
         if (this.#followsAll) this.failed(error);
       },
     );
+  }
+
+  /** Returns the function that ends a timed call; its argument is null after a success. */
+  #follow(kind: KindNumber, beganMs: number, subject: CallSubject): (error: unknown) => void {
+    const weight = this.#weights[kind] as number;
+    const sampled = this.sampler?.follow(kind, beganMs, weight, subject);
+    return (error) => {
+      const nowMs = this.#clock.monotonicMs();
+      if (error === null) this.#observe(kind, nowMs - beganMs, weight);
+      sampled?.(nowMs, error);
+    };
   }
 
   #observe(kind: KindNumber, ms: number, weight: number): void {

@@ -1,5 +1,5 @@
 /**
- * slo: service level objectives, usage and capacity, from sliding windows of measurements.
+ * slo: service level objectives, usage, slow calls and capacity, from windows of measurements.
  *
  * Invariants:
  * - Memory is bounded: three tiers of slots, whatever the load and the uptime.
@@ -17,6 +17,7 @@ export {
   unmeasured,
   untimed,
 } from './call-meter.js';
+export type { CallPhases, CallSubject, SampledKeys, SlowCall } from './call-sampler.js';
 export type { CapacityReport, StatedLoad } from './capacity.js';
 export { DiskGauge } from './disk-gauge.js';
 export { diskFamilies, monitorFamilies } from './families.js';
@@ -36,9 +37,11 @@ export {
   checkedQuestion,
   type SloOptions,
   sloOf,
+  trafficOf,
   type UsageOptions,
   usageOf,
 } from './questions.js';
 export type { SloReport } from './report.js';
 export { boundsMs, callKinds, type KindNumber, kinds } from './tally.js';
-export type { UsageHistory, UsagePoint } from './usage.js';
+export type { BusyClient, BusyKey, TrafficReport } from './traffic.js';
+export type { NodeUsage, UsageHistory, UsagePoint } from './usage.js';

@@ -12,9 +12,11 @@
 import { defaultObjectives, limits, type Objectives } from '../config/index.js';
 import type { HostMeter, TimerHandle, Timing } from '../io/index.js';
 import type { CallMeter } from './call-meter.js';
+import { CallSampler, type StoreWaits } from './call-sampler.js';
 import { DiskGauge } from './disk-gauge.js';
 import { HistoryFile, historyName } from './history-file.js';
 import { KeptWindows } from './kept-windows.js';
+import { LoopWatch } from './loop-watch.js';
 import type {
   Durability,
   Measurements,
@@ -23,12 +25,13 @@ import type {
   SloWarning,
 } from './observation.js';
 import { type Cells, columns, kinds, shardAt, shardColumns, shardsAt, Tally } from './tally.js';
+import { rateOf } from './usage.js';
 import { type TallySpan, tierFor } from './windows.js';
 
 /** Whether each shard works, by number. A shard that is left out is not judged. */
 export type ShardStates = ReadonlyMap<number, boolean>;
 
-export interface MonitoredStore {
+export interface MonitoredStore extends StoreWaits {
   /** 0 for an embedded store. */
   readonly node: number;
   readonly calls: CallMeter;
@@ -75,6 +78,8 @@ export class SloMonitor {
   standstill: Standstill | null = null;
   readonly #deps: SloMonitorDeps;
   readonly #history: KeptWindows;
+  readonly #loop: LoopWatch | null;
+  readonly #sampler: CallSampler;
   /** The results of the last probe. */
   #probed: ProbedStates | null = null;
   /** The cumulative tally at the end of the last round, and that time. */
@@ -92,6 +97,18 @@ export class SloMonitor {
     this.objectives = deps.objectives ?? defaultObjectives;
     this.calls = deps.store.calls;
     this.disk = host === undefined ? null : new DiskGauge({ host, directory, clock, timers });
+    const { node, syncs, rounds } = deps.store;
+    const loop = host === undefined ? null : new LoopWatch({ clock, timers });
+    this.#loop = loop;
+    this.#sampler = new CallSampler({
+      node,
+      syncs,
+      rounds,
+      clock,
+      loop,
+      objectives: this.objectives,
+    });
+    this.calls.sampler = this.#sampler;
     const breathe = () => this.#breathe();
     const path = `${directory}/${historyName}`;
     const file = host && new HistoryFile({ path, files: host.files, clock, breathe });
@@ -136,7 +153,8 @@ export class SloMonitor {
     this.#history.add({ fromMs, toMs, tally });
   }
 
-  async observe({ sums, slotSeconds, measuresData }: SloQuestion): Promise<Measurements> {
+  async observe(question: SloQuestion): Promise<Measurements> {
+    const { sums, slotSeconds, measuresData, withCalls } = question;
     const { store, clock } = this.#deps;
     const { objectives, disk } = this;
     this.#endStandstill();
@@ -162,12 +180,14 @@ export class SloMonitor {
       disk: disk?.space ?? null,
       dataBytes: disk?.dataBytes ?? null,
       warnings: this.#warnings(lengthsMs[0] ?? slotsMs),
+      ...(withCalls === true && { calls: this.#sampler.report() }),
     };
     return { answers: [answer], silent: [] };
   }
 
   /** Saves the last minute, unless an embedded store was only read in it. Never rejects. */
   async close(): Promise<void> {
+    this.#loop?.close();
     if (this.#timer === null) return;
     this.#timer.cancel();
     this.#timer = null;
@@ -200,7 +220,11 @@ export class SloMonitor {
         if (this.#probed?.probed?.has(shard) !== false) this.probes[isUp ? 'success' : 'failure']++;
       }
     }
-    const isUsed = this.#endRound(lags).calls > 0;
+    const round = this.#endRound(lags);
+    // A follower serves no calls, and its delay holds up those of its leader.
+    const isReplicating = rateOf([round], columns.syncs) > limits.loopWatchSyncsPerSecond;
+    if (isReplicating) this.#loop?.keep(this.#countedMs, this.#roundMs);
+    const isUsed = round.calls > 0;
     if (isUsed || this.#deps.saves === 'all') void this.disk?.measure();
     if (this.#countedMs - this.#savedMs >= limits.sloSaveMs)
       await this.#save(({ calls }) => calls > 0);
@@ -257,6 +281,10 @@ export class SloMonitor {
   #total(): Tally {
     const total = this.calls.total();
     total.add(columns.busyMs, this.#deps.host?.busyMs() ?? 0);
+    const syncs = this.#deps.store.syncs?.();
+    total.add(columns.syncs, syncs?.count ?? 0);
+    total.add(columns.syncMs, (syncs?.sum ?? 0) * 1000);
+    total.add(columns.delayArea, this.#loop?.delayArea ?? 0);
     return total;
   }
 

@@ -2,6 +2,7 @@
 import type { ErrorCode } from '../base/index.js';
 import type { Objectives } from '../config/index.js';
 import type { DiskSpace } from '../io/index.js';
+import type { SampledCalls } from './call-sampler.js';
 import type { Cells } from './tally.js';
 
 export interface SloWarning {
@@ -16,6 +17,8 @@ export interface SloQuestion {
   readonly slotSeconds: number;
   /** Measures the folder now, however recently that was done. */
   readonly measuresData?: boolean;
+  /** Also asks for the sampled calls. They show keys, so a client needs the role `read`. */
+  readonly withCalls?: boolean;
   /** Nodes that have just failed to answer; a client does not wait for them again. */
   readonly silent?: Measurements['silent'];
 }
@@ -46,6 +49,8 @@ export interface NodeObservation {
   readonly disk: DiskSpace | null;
   readonly dataBytes: number | null;
   readonly warnings: readonly SloWarning[];
+  /** Only after `withCalls`, and from 0.2.0 on. */
+  readonly calls?: SampledCalls;
 }
 
 export interface Measurements {

@@ -1,9 +1,10 @@
-/** The three reports as callers ask for them. All throw THEMIS_CONFIG_INVALID for bad options. */
+/** The reports as callers ask for them. All throw THEMIS_CONFIG_INVALID for bad options. */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type CapacityReport, capacityReport, type StatedLoad } from './capacity.js';
 import type { Observable, SloQuestion } from './observation.js';
 import { reportQuestion, type SloReport, sloReport } from './report.js';
+import { type TrafficReport, trafficQuestion, trafficReport } from './traffic.js';
 import { stepMsFor, type UsageHistory, usageHistory, usageQuestion } from './usage.js';
 import { tiers } from './windows.js';
 
@@ -34,6 +35,10 @@ export async function usageOf(
   return usageHistory(await store.observe(usageQuestion(seconds)), seconds);
 }
 
+export async function trafficOf(store: Observable): Promise<TrafficReport> {
+  return trafficReport(await store.observe(trafficQuestion));
+}
+
 /** Uses the finest steps that cover the whole history. */
 export async function capacityOf(
   store: Observable,
@@ -56,7 +61,10 @@ export async function capacityOf(
   return capacityReport(observed, stepMsFor(slotSeconds), load);
 }
 
-/** Validates a question that came over a connection. Throws THEMIS_MESSAGE_INVALID. */
+/**
+ * Validates a question that came over a connection. It drops `withCalls`, which depends on the
+ * caller's rights. Throws THEMIS_MESSAGE_INVALID.
+ */
 export function checkedQuestion(given: unknown): SloQuestion {
   const { sums, slotSeconds, measuresData } = (given ?? {}) as Partial<SloQuestion>;
   const isLength = (value: unknown): value is number => {

@@ -25,6 +25,11 @@ export const columns = {
   /** At nodes: see Durability. */
   copiesSamples: 11,
   copies: 12,
+  /** Batches of the log, and the time to make them durable. */
+  syncs: 13,
+  syncMs: 14,
+  /** See LoopWatch. */
+  delayArea: 15,
 } as const;
 
 /** Columns of each shard, from `shardAt`. */

@@ -31,6 +31,21 @@ export interface UsagePoint {
   readonly dataBytes: number | null;
   /** Share of the time in which the busiest event loop worked. */
   readonly busy: number;
+  /** The nodes that measured this step. An embedded store is node 0. */
+  readonly nodes: readonly NodeUsage[];
+}
+
+export interface NodeUsage {
+  readonly node: number;
+  readonly callsPerSecond: number;
+  /** Null without calls. */
+  readonly p99Ms: number | null;
+  /** Mean time to make a batch of the log durable; null without writes. */
+  readonly syncMs: number | null;
+  /** Mean wait of new work for the event loop. It is measured only under load. */
+  readonly loopDelayMs: number;
+  /** Share of the time in which the event loop worked. */
+  readonly busy: number;
 }
 
 export interface UsageHistory {
@@ -112,14 +127,27 @@ export function dataBytesOf(tally: Tally): number | null {
   return samples === 0 ? null : Math.round(tally.get(columns.dataBytes) / samples);
 }
 
+export function nodeUsage(node: number, tally: Tally): NodeUsage {
+  const syncs = tally.get(columns.syncs);
+  return {
+    node,
+    callsPerSecond: rounded(sumOf(callKinds.map((kind) => rateOf([tally], kinds[kind])))),
+    p99Ms: latencyMs(tally, 0.99),
+    syncMs: syncs === 0 ? null : rounded(tally.get(columns.syncMs) / syncs),
+    loopDelayMs: rounded(rateOf([tally], columns.delayArea) / 1000),
+    busy: busyOf(tally),
+  };
+}
+
+/** Over all kinds of calls. */
+function latencyMs(tally: Tally, quantile: number): number | null {
+  const ms = quantileMs(tally.histogram(...callKinds.map((kind) => kinds[kind])), quantile);
+  return ms === null ? null : rounded(ms);
+}
+
 function pointOf({ ageMs, nodes }: UsageStep, wallMs: number): UsagePoint {
   const tallies = [...nodes.values()];
   const sum = tallyOfNodes(tallies);
-  const counts = sum.histogram(...callKinds.map((kind) => kinds[kind]));
-  const quantile = (share: number): number | null => {
-    const ms = quantileMs(counts, share);
-    return ms === null ? null : rounded(ms);
-  };
   const sizes = tallies.map(dataBytesOf).filter((bytes) => bytes !== null);
   return {
     atMs: Math.round(wallMs - ageMs),
@@ -128,10 +156,11 @@ function pointOf({ ageMs, nodes }: UsageStep, wallMs: number): UsagePoint {
     scansPerSecond: rateOf(tallies, kinds.scan),
     transactionsPerSecond: rateOf(tallies, kinds.transaction),
     failuresPerSecond: rateOf(tallies, columns.failedCalls),
-    p50Ms: quantile(0.5),
-    p99Ms: quantile(0.99),
+    p50Ms: latencyMs(sum, 0.5),
+    p99Ms: latencyMs(sum, 0.99),
     availability: sum.ofShards(shardColumns.observedMs) === 0 ? null : 1 - downShare(sum),
     dataBytes: sizes.length === 0 ? null : sumOf(sizes),
     busy: Math.max(...tallies.map(busyOf)),
+    nodes: [...nodes].map(([node, tally]) => nodeUsage(node, tally)),
   };
 }

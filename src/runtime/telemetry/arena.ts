@@ -4,7 +4,7 @@
  * Invariants: a series never changes its slots; nothing is defined after `layout()`, so that every
  * thread has the same series; slots never exceed limits.metricSlotsMax.
  */
-import { assert } from '../base/index.js';
+import { assert, must } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { Counter, Gauge, Histogram } from './instruments.js';
 import { type ArenaLayout, laneSlots, metricLanes } from './lane.js';
@@ -17,6 +17,12 @@ import {
   type SeriesLayout,
   slotsOf,
 } from './series.js';
+
+/** The observations of a histogram so far. */
+export interface HistogramTotals {
+  readonly count: number;
+  readonly sum: number;
+}
 
 export class MetricsArena {
   readonly #series: SeriesLayout[] = [];
@@ -96,6 +102,20 @@ export class MetricsArena {
     assert(first !== undefined, `metric ${name} is defined`);
     const series = own.map((one) => this.#readSeries(one));
     return { name, help: first.help, kind: first.kind, series };
+  }
+
+  /** Adds up all series and lanes of a histogram, without an array for each as in `read`. */
+  totals(name: string): HistogramTotals {
+    let [count, sum] = [0, 0];
+    for (const { at, bounds } of must(this.#families.get(name), 'the metric is defined').series) {
+      const sumAt = at + bounds.length + 1;
+      for (const lane of this.#lanes) {
+        if (lane[sumAt] === 0) continue;
+        for (let slot = at; slot < sumAt; slot++) count += lane[slot] as number;
+        sum += lane[sumAt] as number;
+      }
+    }
+    return { count, sum };
   }
 
   #readSeries({ at, bounds, kind, labels }: SeriesLayout): MetricSeries {

@@ -9,7 +9,7 @@
  * Export (text formats, HTTP) is elsewhere. May import: base, config.
  */
 
-export { MetricsArena } from './arena.js';
+export { type HistogramTotals, MetricsArena } from './arena.js';
 export { logLinearBounds } from './bounds.js';
 export { type Collected, familyOf, gaugeOf, type SampleValue, type Scrape } from './families.js';
 export type { Counter, Gauge, Histogram } from './instruments.js';

@@ -173,11 +173,12 @@ export class LogLoop {
     const { shedsLog } = refusalBits;
     if (writer.spacePlan.shedsLog) Atomics.or(this.#control, logWords.refusal, shedsLog);
     else Atomics.and(this.#control, logWords.refusal, ~shedsLog);
-    this.#publish(end);
     const bytes = unitsBetween(start, end) * unitBytes;
     const written = this.#monotonicMs();
     this.#writeMs = written - sealed;
+    // Before the writers wake: the log of slow calls reads this batch's time when they do.
     this.#meter.batch(records, bytes, written - began);
+    this.#publish(end);
     const allBytes = bytes + this.#inlineBytes;
     this.#inlineBytes = 0;
     return { kind: 'worked', records, bytes: allBytes, isSpaceLow: this.#isSpaceLow(written) };

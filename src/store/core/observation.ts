@@ -129,7 +129,7 @@ export class Observation {
 
 /** A plain store has one shard, number 1, which works unless its log or state has failed. */
 function monitorOf(
-  { calls, failure, options, backend }: ObservedDeps,
+  { calls, failure, options, backend, arena }: ObservedDeps,
   health: () => Health | null,
 ): SloMonitor {
   const { clock, timers, host } = backend;
@@ -141,6 +141,7 @@ function monitorOf(
     calls,
     states: () => new Map([[1, works()]]),
     lags: () => new Map(),
+    syncs: () => arena.totals('themis_log_sync_seconds'),
     durability: () => durabilityOf(health()),
   };
   const { slo: objectives, location: directory, readOnly } = options;

@@ -1,5 +1,7 @@
 /** themis status: the status of a store. */
 
+import type { Themis } from '../../api/database/index.js';
+import { isThemisError } from '../../runtime/base/index.js';
 import { type ShardHealthReport, sumOfReports } from '../../storage/blob/index.js';
 import type {
   GroupStatus,
@@ -12,6 +14,7 @@ import { activityPairs, headline } from './cluster/text.js';
 import type { Answer, CommandContext } from './common/command.js';
 import { exitCodes } from './common/exit-codes.js';
 import { readStore } from './common/with-store.js';
+import { trafficText } from './slo/traffic-text.js';
 import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/device-text.js';
 import { type Pair, renderPairs, renderTable } from './text/table.js';
 import { bytesText, countText, durationText, plural } from './text/units-text.js';
@@ -23,21 +26,31 @@ interface StatusReport {
 }
 
 export async function run(context: CommandContext): Promise<Answer> {
-  const found = await readStore(context, async (store) => {
-    await surveyed(store);
-    // Runs first, so that the health report includes any damage that counting finds.
-    const contents = await store.contents().catch(() => null);
-    const [status, health] = [await store.info(), await store.health()];
-    return { status, health, contents };
+  const [found, traffic] = await readStore(context, (store) => {
+    // An earlier release has no answer about its traffic.
+    const asked = store.traffic().catch((error: unknown) => {
+      if (isThemisError(error)) return null;
+      throw error;
+    });
+    return Promise.all([reportOf(store), asked]);
   });
   const { status, health, contents } = found;
   const { terminal } = context;
   const isHealthy = health.verdict !== 'failed';
+  const verdict = { isHealthy, headline: health.sentence, ...health };
+  const calls = traffic === null ? '' : trafficText(traffic, terminal.columns);
   return {
-    value: { health: { isHealthy, headline: health.sentence, ...health }, status, contents },
-    text: `${headline(health, terminal)}\n\n${statusText(context, found)}`,
+    value: { health: verdict, status, contents, traffic },
+    text: `${headline(health, terminal)}\n\n${statusText(context, found)}${calls}`,
     exitCode: isHealthy ? exitCodes.ok : exitCodes.unhealthy,
   };
+}
+
+async function reportOf(store: Themis): Promise<StatusReport> {
+  await surveyed(store);
+  // Runs first, so that the health report includes any damage that counting finds.
+  const contents = await store.contents().catch(() => null);
+  return { status: await store.info(), health: await store.health(), contents };
 }
 
 function statusText(context: CommandContext, { status, health, contents }: StatusReport): string {

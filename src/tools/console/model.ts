@@ -4,7 +4,12 @@ import type { LeaseStatus } from '../../protocols/leases/index.js';
 import type { SagaStatus } from '../../protocols/saga/index.js';
 import type { TransactionStatus } from '../../protocols/transaction/index.js';
 import type { ThemisEvent } from '../../runtime/events/index.js';
-import type { CapacityReport, SloReport, UsageHistory } from '../../runtime/slo/index.js';
+import type {
+  CapacityReport,
+  SloReport,
+  TrafficReport,
+  UsageHistory,
+} from '../../runtime/slo/index.js';
 import type { ArchiveStatus, Health, ValueStat } from '../../store/contract/index.js';
 
 /** The answers of `GET /api/<name>`. */
@@ -13,6 +18,7 @@ export interface ConsoleViews {
   readonly health: Health;
   readonly events: readonly ThemisEvent[];
   readonly usage: UsageHistory;
+  readonly traffic: TrafficReport;
   readonly objectives: SloReport;
   readonly capacity: CapacityReport;
   readonly transactions: {

@@ -216,6 +216,8 @@ const nodeSteps: Steps = {
   clock: () => node.wallClock(),
   snapshot: () => node.takeSnapshot(),
   observe: () => askNodes([node], { sums: [60], slotSeconds: 0 }, { timers }),
+  'observe calls': () =>
+    askNodes([node], { sums: [], slotSeconds: 0, withCalls: true }, { timers }),
   'count sagas': () => sendSagaCounts(node, [['called', 'running', true]]),
   'count abandoned calls': () => givenUpSender(() => [node])(),
   relay: async () => {

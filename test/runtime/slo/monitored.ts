@@ -56,8 +56,11 @@ export function monitored(played: Played = {}) {
   const states = new Map([1, 2].map((shard) => [shard, true]));
   const lags = new Map<number, number>();
   const durability = { lostValues: 0, replicas: 3, voters: 3 };
+  const waits = { syncs: { count: 0, sum: 0 }, rounds: { count: 0, sum: 0 } };
+  const totals = { syncs: () => ({ ...waits.syncs }), rounds: () => ({ ...waits.rounds }) };
+  const known = { states: () => states, lags: () => lags, durability: () => durability };
   const monitor = new SloMonitor({
-    store: { node, calls, states: () => states, lags: () => lags, durability: () => durability },
+    store: { node, calls, ...known, ...totals },
     objectives: validateOptions('store', { slo }).slo,
     ...{ clock, host, saves, directory: '/store' },
     timers: { ...memoryTimers(clock), defer: queueMicrotask },
@@ -81,5 +84,5 @@ export function monitored(played: Played = {}) {
     const outcome = error === undefined ? Promise.resolve() : Promise.reject(error);
     await Promise.allSettled([calls.end(kind, beganMs, outcome)]);
   };
-  return { monitor, clock, calls, states, lags, durability, pass, call };
+  return { monitor, clock, calls, states, lags, durability, waits, pass, call };
 }

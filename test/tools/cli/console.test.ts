@@ -16,7 +16,7 @@ import { parkSaga } from '../console/parked-saga.js';
 import { finished, startCli } from './spawn-cli.js';
 
 const small = { segmentBytes: 8 * 2 ** 20, computeThreads: 1 };
-const views = ['events', 'usage', 'objectives', 'capacity', 'archive'] as const;
+const views = ['events', 'usage', 'traffic', 'objectives', 'capacity', 'archive'] as const;
 const viewsOfData = ['transactions', 'sagas', 'leases', 'keys'] as const;
 
 async function onConsole(words: string[], work: (page: PageClient) => Promise<void>) {

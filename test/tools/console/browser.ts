@@ -16,7 +16,15 @@ import { BrowserPage, looks, startChromium } from './browser-page.js';
 import { parkSaga } from './parked-saga.js';
 
 const markup = '<img src=x onerror=alert(1)>';
-const storeViews = ['Overview', 'Events', 'Objectives', 'Capacity', 'Storage', 'Archive'];
+const storeViews = [
+  'Overview',
+  'Events',
+  'Traffic',
+  'Objectives',
+  'Capacity',
+  'Storage',
+  'Archive',
+];
 const clusterViews = [...storeViews, 'Nodes', 'Shards', 'Transactions', 'Sagas', 'Leases', 'Keys'];
 const allLooks = Object.keys(looks) as (keyof typeof looks)[];
 const screenshots = process.argv[2];

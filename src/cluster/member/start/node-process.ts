@@ -159,6 +159,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       identity: () => identityOf(this.record.current),
       serviceOf: (group) => this.#engine?.serviceOf(group),
       engine: () => this.#requireEngine(),
+      meter: () => this.#engine?.monitor.calls,
       coordinator: () => this.store().coordinator,
       report: () => this.observer.report(),
       openPeer: (node) => this.#peers.openRelayed(node),

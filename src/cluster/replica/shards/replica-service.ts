@@ -14,6 +14,7 @@ import {
   endsCall,
   type KindNumber,
   kinds,
+  type SampledKeys,
   untimed,
 } from '../../../runtime/slo/index.js';
 import {
@@ -103,7 +104,8 @@ export class ReplicaService implements ShardService {
     try {
       const replica = this.#owning();
       if (!isCall) return replica.write(write);
-      return this.#calls.end(kinds.write, this.#calls.begin(kinds.write), replica.write(write));
+      const beganMs = this.#calls.begin(kinds.write);
+      return this.#calls.end(kinds.write, beganMs, replica.write(write), write.operations);
     } catch (error) {
       if (isCall) this.#calls.refused(kinds.write, error);
       return Promise.reject(error);
@@ -113,7 +115,12 @@ export class ReplicaService implements ShardService {
   getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
     const isRedirected = at.kind === 'newest' && !this.#host.isServing;
     if (isRedirected || !isUserRead(keys)) return this.#getMany(keys, at);
-    return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), this.#getMany(keys, at));
+    return this.#calls.end(
+      kinds.read,
+      this.#calls.begin(kinds.read),
+      this.#getMany(keys, at),
+      keys,
+    );
   }
 
   #getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
@@ -165,12 +172,13 @@ export class ReplicaService implements ShardService {
   }
 
   openRange(request: RangeRequest): Promise<OpenedRange> {
+    const { client } = this.#calls;
     return this.#atLeader(async (replica) => {
       this.#check(replica.territory.generation);
       const { cursor, ...opened } = await openRange(replica, request);
       if (cursor === null) return { ...opened, cursor };
       const own = readBy(cursor, (count) => this.#ofHolder(replica, () => cursor.nextv(count)));
-      return { ...opened, cursor: this.#calls.scanned(request.range, own) };
+      return { ...opened, cursor: this.#calls.scanned(request.range, own, client) };
     });
   }
 
@@ -251,7 +259,7 @@ export class ReplicaService implements ShardService {
   stat(key: Uint8Array): Promise<ValueStat | undefined> {
     const read = () => this.#readOwned((store) => store.stat(key), [key]);
     if (!this.#host.isServing) return read();
-    return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), read());
+    return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), read(), key);
   }
 
   get values(): ValueService {
@@ -568,15 +576,31 @@ class ServedCallMeter {
     return this.#timer?.beginAttempt(kind) ?? untimed;
   }
 
-  end<T>(kind: KindNumber, beganMs: number, call: Promise<T>): Promise<T> {
+  /** The client whose call is being started. */
+  get client(): string | null {
+    return this.#timer?.client ?? null;
+  }
+
+  end<T>(kind: KindNumber, beganMs: number, call: Promise<T>, keys?: SampledKeys): Promise<T> {
     this.count();
-    return this.#timer?.endAttempt(kind, beganMs, call) ?? call;
+    return this.#timed(kind, beganMs, call, keys, this.client);
+  }
+
+  #timed<T>(
+    kind: KindNumber,
+    beganMs: number,
+    call: Promise<T>,
+    keys: SampledKeys | undefined,
+    client: string | null,
+  ): Promise<T> {
+    const subject = beganMs === untimed ? undefined : { keys, client, shard: this.#group };
+    return this.#timer?.endAttempt(kind, beganMs, call, undefined, subject) ?? call;
   }
 
   /** Times a transaction's read. `transactionShard` has already counted it as load. */
   tracked<T>(keys: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
     if (this.#timer === undefined || !isUserRead(keys)) return read();
-    return this.#timer.endAttempt(kinds.read, this.begin(kinds.read), read());
+    return this.#timed(kinds.read, this.begin(kinds.read), read(), keys, this.client);
   }
 
   /** Counts a clear without timing it, because its duration depends on its range. */
@@ -591,11 +615,14 @@ class ServedCallMeter {
   }
 
   /** Counts each page as a call. A range of one key is a value stream, and counts as a read. */
-  scanned(range: KeyRange, cursor: StoreCursor): StoreCursor {
+  scanned(range: KeyRange, cursor: StoreCursor, client = this.client): StoreCursor {
     if (!isUserScan(range)) return cursor;
     const { gte, lte } = range;
     const isOneKey = gte !== undefined && lte !== undefined && compareBytes(gte, lte) === 0;
     const kind = isOneKey ? kinds.read : kinds.scan;
-    return readBy(cursor, (count) => this.end(kind, this.begin(kind), cursor.nextv(count)));
+    return readBy(cursor, (count) => {
+      this.count();
+      return this.#timed(kind, this.begin(kind), cursor.nextv(count), gte ?? range.gt, client);
+    });
   }
 }

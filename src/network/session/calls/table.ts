@@ -292,6 +292,8 @@ export const methods = {
   observe: row(200, 'peer', [json<unknown>()], jsonAnswer<Measurements>(), since1),
   countSagas: row(201, write, [json<unknown>()], done, since1),
   countGivenUp: row(202, read, [json<unknown>()], done, since1),
+  /** `observe` with the sampled calls, which show keys. */
+  observeCalls: row(203, read, [json<unknown>()], jsonAnswer<Measurements>(), { since: 2 }),
 };
 
 export type NamedMethod = SessionMethod & { readonly name: string };

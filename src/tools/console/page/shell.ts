@@ -17,11 +17,12 @@ import { ObjectivesView } from './views/objectives.js';
 import { OverviewView } from './views/overview.js';
 import { ShardsView } from './views/shards.js';
 import { StorageView } from './views/storage.js';
+import { TrafficView } from './views/traffic.js';
 import { LeasesView, SagasView, TransactionsView } from './views/work.js';
 
 const sections: Readonly<Record<string, Readonly<Record<string, FunctionComponent<ViewProps>>>>> = {
   Cluster: { Overview: OverviewView, Nodes: NodesView, Shards: ShardsView, Events: EventsView },
-  Service: { Objectives: ObjectivesView, Capacity: CapacityView },
+  Service: { Traffic: TrafficView, Objectives: ObjectivesView, Capacity: CapacityView },
   Work: { Transactions: TransactionsView, Sagas: SagasView, Leases: LeasesView },
   Data: { Keys: KeysView, Storage: StorageView, Archive: ArchiveView },
 };

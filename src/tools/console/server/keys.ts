@@ -1,39 +1,19 @@
-/**
- * The key browser. Bytes travel as text in which `\xNN` stands for a backslash, and for each byte
- * of anything that is not printable UTF-8; so every key can be shown, typed and sent back.
- */
-import { isUtf8 } from 'node:buffer';
+/** The key browser. Bytes travel as the text of `printableText`. */
 import type { Themis } from '../../../api/database/index.js';
-import { bufferOf, ThemisError } from '../../../runtime/base/index.js';
+import { beginningOf, printableText, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { KeyDetail, KeyPage, KeyRow } from '../model.js';
 
 const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
-/** Controls, and characters that are invisible or reorder their neighbours. */
-const hiddenInKeys = /[\\\p{C}\p{Zl}\p{Zp}]/gu;
 const hiddenInValues = /(?![\n\t])[\p{C}\p{Zl}\p{Zp}]/gu;
-
-function escapes(bytes: Buffer): string {
-  return bytes.toString('hex').replace(/../g, '\\x$&');
-}
-
-function textOf(bytes: Uint8Array, hidden: RegExp): string {
-  const buffer = bufferOf(bytes);
-  if (isUtf8(buffer)) return buffer.toString().replace(hidden, (one) => escapes(Buffer.from(one)));
-  const escaped = (one: string): string => escapes(Buffer.from(one, 'latin1'));
-  return buffer.toString('latin1').replace(/[^ -[\]-~]/g, escaped);
-}
 
 function keyOf(text: string): Buffer {
   const parts = text.split(/\\x([0-9a-f]{2})/i);
   return Buffer.concat(parts.map((part, i) => Buffer.from(part, i % 2 === 0 ? 'utf8' : 'hex')));
 }
 
-/** The first bytes of a value; text is not cut inside a character. */
-function beginningOf(value: Uint8Array, bytesMax: number): string {
-  let end = Math.min(value.length, bytesMax);
-  while (end > bytesMax - 3 && ((value[end] ?? 0) & 0xc0) === 0x80) end--;
-  return textOf(value.subarray(0, end), hiddenInValues);
+function previewOf(value: Uint8Array, bytesMax: number): string {
+  return printableText(beginningOf(value, bytesMax), hiddenInValues);
 }
 
 /** A page of the keys that begin with `prefix`, from the one after `after` on. */
@@ -50,9 +30,9 @@ export async function listKeys(
     if (!key.subarray(0, prefix.length).equals(prefix)) break;
     if (rows.length === limits.consoleKeysListed) return { rows, hasMore: true };
     rows.push({
-      key: textOf(key, hiddenInKeys),
+      key: printableText(key),
       bytes: value?.length ?? (await store.stat(key))?.bytes ?? 0,
-      preview: value === undefined ? null : beginningOf(value, limits.consolePreviewBytes),
+      preview: value === undefined ? null : previewOf(value, limits.consolePreviewBytes),
     });
   }
   return { rows, hasMore: false };
@@ -68,13 +48,13 @@ export async function showKey(store: Themis, text: string): Promise<KeyDetail> {
   if (stat.large !== null) {
     const end = Math.min(stat.bytes, bytesMax + 1);
     const value = Buffer.concat(await store.getStream(key, { start: 0, end }).toArray());
-    const shown = { text: beginningOf(value, bytesMax), isCut: stat.bytes > bytesMax };
+    const shown = { text: previewOf(value, bytesMax), isCut: stat.bytes > bytesMax };
     return { ...stat, ...shown, version: null, expiresMs: null };
   }
   const entry = await (store as Themis<unknown, unknown>).getEntry(key, asBytes);
   if (entry === undefined) throw absent();
   const value = entry.value as Buffer;
-  const shown = { text: beginningOf(value, bytesMax), isCut: value.length > bytesMax };
+  const shown = { text: previewOf(value, bytesMax), isCut: value.length > bytesMax };
   const { version, expiresMs = null } = entry;
   return { bytes: value.length, large: null, ...shown, version, expiresMs };
 }

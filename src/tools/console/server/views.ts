@@ -18,6 +18,7 @@ export function viewReaders(target: ConsoleTarget, jobs: () => readonly ConsoleJ
     health: () => target.health(),
     events: () => target.events(limits.consoleEventsMax),
     usage: async (query) => (await store()).usage(numbersOf(query, ['seconds'])),
+    traffic: async () => (await store()).traffic(),
     objectives: async (query) => (await store()).slo(numbersOf(query, ['windowSeconds'])),
     capacity: async (query) => {
       const load = numbersOf(query, ['readsPerSecond', 'writesPerSecond', 'dataBytes']);

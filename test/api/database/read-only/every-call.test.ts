@@ -52,6 +52,7 @@ const reads: Record<string, [call: Call, result: unknown]> = {
   events: [async ({ db }) => Array.isArray(await db.events()), true],
   slo: [async ({ db }) => typeof (await db.slo()), 'object'],
   capacity: [async ({ db }) => typeof (await db.capacity()), 'object'],
+  traffic: [async ({ db }) => Array.isArray((await db.traffic()).slowCalls), true],
 };
 
 const refused: Record<string, Call> = {

@@ -25,6 +25,9 @@ export interface PlotProps extends PlotMarks {
   readonly lines: readonly PlotLine[];
 }
 
+/** The choices for the length of a history, in seconds. */
+export const spans = Object.entries({ '5 min': 300, '15 min': 900, '6 h': 21_600, '7 d': 604_800 });
+
 const height = 150;
 const font = '11px Inter, system-ui, sans-serif';
 const markColors = { debug: 'faint', info: 'faint', warn: 'amber', error: 'red' };

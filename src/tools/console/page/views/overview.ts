@@ -27,10 +27,9 @@ import {
   panel,
 } from '../parts/elements.js';
 import { amount, byteSize, duration, moment, percent, shardName } from '../parts/format.js';
-import { Plot, type PlotProps } from '../parts/plot.js';
+import { Plot, type PlotProps, spans } from '../parts/plot.js';
 import { budgetMeter, budgetsOf } from './objectives.js';
 
-const spans = Object.entries({ '5 min': 300, '15 min': 900, '6 h': 21_600, '7 d': 604_800 });
 const rowsShown = 5;
 
 const plots: readonly Pick<PlotProps, 'title' | 'unit' | 'lines'>[] = [
