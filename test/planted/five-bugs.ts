@@ -35,6 +35,14 @@ export const fiveBugs: readonly PlantedBug[] = [
     expects: 'a second of five nodes may stop',
   },
   {
+    name: 'five: an embedded store of five replicas is trimmed to three',
+    file: 'src/cluster/member/directory/directory-leader.js',
+    find: 'upkeepOf(wanted,',
+    replace: 'upkeepOf(known,',
+    test: 'test/cluster/member/directory/directory-leader.test.js',
+    expects: 'an embedded cluster keeps all its replicas',
+  },
+  {
     name: 'five: a node of an earlier release joins',
     file: 'src/cluster/member/directory/directory-leader.js',
     find: '!honoursReplicas(request)',

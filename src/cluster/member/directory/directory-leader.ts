@@ -72,7 +72,10 @@ export class DirectoryLeader {
       // Embedded clusters of format 1 have no record of the metadata shard.
       const lacksOwn = known.shards.every(({ shard }) => shard !== 0);
       if (lacksOwn) return { shards: founding().shards.slice(0, 1) };
-      return upkeepOf(known, { introductions, lost, reached: this.#node.gossip.reached });
+      // An embedded cluster has its number of replicas in the membership, not in the directory.
+      const { replicas } = this.#node.record.membership;
+      const wanted = replicas === undefined ? known : { ...known, replicasWanted: replicas };
+      return upkeepOf(wanted, { introductions, lost, reached: this.#node.gossip.reached });
     });
     return this.#storeCopy(directory);
   }

@@ -182,7 +182,7 @@ export class NodeObserver {
       phase,
       nodes: current?.nodes ?? [],
       shards: current?.shards ?? [],
-      replicas: replicasWantedIn(current ?? {}),
+      replicas: current?.replicas ?? replicasWantedIn(current ?? {}),
       groups: placedGroups(current, engine?.groups() ?? []),
     };
   }

@@ -16,6 +16,7 @@ import {
 import { codeOf } from '../../../../src/runtime/base/index.js';
 import { nodeClock } from '../../../../src/runtime/io/index.js';
 import { newMachine, openOn } from '../../../crash/memory-machine.js';
+import { answersOf } from '../failover/views.js';
 
 const addresses = ['a:1', 'b:1', 'c:1'];
 
@@ -31,12 +32,17 @@ const membershipOf = (node: number): NodeMembership => ({
 });
 
 /** Node 1, which receives no heartbeats. */
-function leaderOf(directory: ClusterDirectory, introductions: () => Introduction[]) {
+function leaderOf(
+  directory: ClusterDirectory,
+  introductions: () => Introduction[],
+  own = membershipOf(1),
+  round = async () => undefined,
+) {
   const engine: Partial<NodeEngine> = { directory: async () => directory, hears: () => false };
   return new DirectoryLeader({
     environment: { clock: nodeClock(), nodeLostMs: 1_000 } as NodeEnvironment,
-    record: new MembershipRecord(membershipOf(1), async () => undefined),
-    gossip: { reached: new Set(addresses) } as Gossip,
+    record: new MembershipRecord(own, async () => undefined),
+    gossip: { reached: new Set(addresses), round } as Partial<Gossip> as Gossip,
     engine: engine as NodeEngine,
     introductions,
     fail: (error) => assert.unreachable(String(error)),
@@ -98,6 +104,24 @@ test('five replicas begin when all nodes have the release, and keep earlier ones
   assert.is(await leader.join(request).catch(codeOf), 'THEMIS_CONFIG_INVALID');
   assert.is((await leader.join({ ...request, featureLevel: 2 })).replicasWanted, 5);
   await store.close();
+});
+
+test('an embedded cluster keeps all its replicas, where nodes would go to three', async () => {
+  const counts = [];
+  for (const embedded of [{ replicas: 5 }, {}]) {
+    const { store } = await openOn(newMachine());
+    const directory = new ClusterDirectory(metadataStoreOn(store));
+    const five = foundingTopology([...'abcde'], 1, 5);
+    await directory.update(() => five);
+    const own = { ...membershipOf(1), ...five, ...embedded };
+    await new Promise((resolve) => {
+      const round = async () => void resolve(null);
+      leaderOf(directory, () => answersOf(five, [1, 2, 3, 4, 5]), own, round).poll();
+    });
+    counts.push((await directory.read()).shards[1]?.members.length);
+    await store.close();
+  }
+  assert.equal(counts, [5, 4]);
 });
 
 test('an empty folder joins as the member at its address, not as one that had it', async () => {
