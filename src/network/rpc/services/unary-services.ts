@@ -10,14 +10,14 @@ import {
 import type { ServerCall } from '../server/server-call.js';
 
 /** A handler need not build an answer that has no fields. */
-type UnaryHandlers<Response> = keyof Response extends never ? Promise<void> : Promise<Response>;
+type UnaryAnswer<Response> = keyof Response extends never ? Promise<void> : Promise<Response>;
 
 type HandlersOf<Methods> = {
   readonly [Name in keyof Methods]: Methods[Name] extends ServedMethodDefinition<
     infer Request,
     infer Response
   >
-    ? (request: Request, call: ServerCall) => UnaryHandlers<Response>
+    ? (request: Request, call: ServerCall) => UnaryAnswer<Response>
     : never;
 };
 
