@@ -1,9 +1,15 @@
 /** The common parts of simulations: a scheduler, a trace, a plan of faults, the first failure. */
+import { failedAssertions } from '../../src/runtime/base/index.js';
 import { type Random, seededRandom } from '../../src/runtime/io/index.js';
 import { FaultPlan } from './fault-plan.js';
 import { Scheduler } from './scheduler.js';
 import type { SimulationOptions, SimulationResult } from './simulation-result.js';
 import { Trace } from './trace.js';
+
+/** Simulations run one after the other. */
+let newest: SimulationRun | null = null;
+// A failed assertion fails the run, also if its error is caught and dropped.
+failedAssertions.subscribe((error) => newest?.fail(error));
 
 export class SimulationRun {
   readonly seed: number;
@@ -18,6 +24,7 @@ export class SimulationRun {
     this.random = seededRandom(seed);
     this.trace = new Trace(say ?? null);
     this.plan = new FaultPlan(this.scheduler, this.random, faults ?? null);
+    newest = this;
   }
 
   get failure(): string | null {
@@ -64,6 +71,7 @@ export class SimulationRun {
   }
 
   result(swarm: SimulationResult['swarm'], operations: number): SimulationResult {
+    newest = null;
     return {
       seed: this.seed,
       swarm,

@@ -1,13 +1,37 @@
+/**
+ * Assertions. Background work retries after errors and drops many of them, so a failed assertion
+ * does not rely on its catcher: it is also a warning of the process, and fails the simulator.
+ */
+import { channel } from 'node:diagnostics_channel';
 import { ThemisError } from './errors.js';
+
+/** Gets the error of every failed assertion, before it is thrown. */
+export const failedAssertions = channel('themis:assertion');
+
+/** Each message is a warning once, since a retry fails in the same way. */
+const warned = new Set<string>();
+const warningsMax = 100;
+
+/** Reports a defect in Themis, and returns its error. */
+export function defect(message: string): ThemisError {
+  const error = new ThemisError('THEMIS_ASSERTION', message);
+  failedAssertions.publish(error);
+  if (!warned.has(message) && warned.size < warningsMax) {
+    warned.add(message);
+    const detail = `This is a defect in Themis; please report it.\n${error.stack}`;
+    process.emitWarning(message, { type: 'ThemisWarning', code: error.code, detail });
+  }
+  return error;
+}
 
 /** Checks an invariant that only a defect in Themis can break. Stays on in production. */
 export function assert(condition: boolean, what: string): asserts condition {
-  if (!condition) throw new ThemisError('THEMIS_ASSERTION', `Assertion failed: ${what}`);
+  if (!condition) throw defect(`Assertion failed: ${what}`);
 }
 
 /** Ends an exhaustive switch over a tagged union. */
 export function unreachable(value: never): never {
-  throw new ThemisError('THEMIS_ASSERTION', `Unexpected variant: ${JSON.stringify(value)}`);
+  throw defect(`Unexpected variant: ${JSON.stringify(value)}`);
 }
 
 /** Returns the value, or fails an assertion that names the missing thing. */

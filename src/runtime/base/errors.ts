@@ -46,7 +46,7 @@ const registry = {
   THEMIS_ARCHIVE_KEY: { retryable: false, status: 'FAILED_PRECONDITION' }, // The key file is missing, unreadable or not that of the archive.
   THEMIS_ARCHIVE_SPAN: { retryable: false, status: 'OUT_OF_RANGE' }, // The archive cannot restore that time; the message names those that it can.
   THEMIS_ARCHIVE_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // The folder or the S3 server of the archive fails or refuses.
-  THEMIS_ASSERTION: { retryable: false, status: 'INTERNAL' }, // A defect in Themis; please report it.
+  THEMIS_ASSERTION: { retryable: false, status: 'INTERNAL' }, // A defect in Themis; please report it. Also a warning of the process.
   THEMIS_BATCH_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // A slot move spread the keys of a batch with large values over several shards during the write; write it again.
   THEMIS_BATCH_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A batch exceeds the bytes or operations of one command.
   THEMIS_BLOB_LOST: { retryable: false, status: 'DATA_LOSS' }, // Too few fragments of a large value are left; the message names the missing ones.

@@ -8,7 +8,7 @@
  * While one batch is written, the next one is gathered; under load batches grow up to their bounds.
  * Pruning runs when nothing waits to be applied.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { defect, ThemisError } from '../../runtime/base/index.js';
 import { type RingReader, unitsBetween } from '../wal/index.js';
 import type { Applier } from './applier.js';
 import type { LiveSnapshots } from './live-snapshots.js';
@@ -128,10 +128,7 @@ export class StateLoop {
       if (!applier.append(ring.memory, ring.offsetOf(at))) return;
       this.#position = ring.next(at);
       if (unitsBetween(this.#position, committed) > unitsBetween(at, committed)) {
-        throw new ThemisError(
-          'THEMIS_ASSERTION',
-          'A record of the ring reaches past what is committed; please report it.',
-        );
+        throw defect('A record of the ring reaches past what is committed; please report it.');
       }
     }
   }

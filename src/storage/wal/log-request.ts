@@ -1,5 +1,5 @@
 /** The rare requests to the log that its writer answers, wherever its loop runs. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { defect } from '../../runtime/base/index.js';
 import { isTransient } from '../../runtime/io/index.js';
 import type { LogWriter } from './log-writer.js';
 
@@ -36,6 +36,6 @@ export function answerRequest(writer: LogWriter, task: string, argument: unknown
     case 'status':
       return writer.status();
     default:
-      throw new ThemisError('THEMIS_ASSERTION', `unknown request ${task}`);
+      throw defect(`unknown request ${task}`);
   }
 }

@@ -11,7 +11,7 @@
  * Damage is returned, not thrown: only the engine can check whether the state already contains the
  * damaged records. It must not use the log unless that is proved.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { defect, ThemisError } from '../../runtime/base/index.js';
 import { type FileHandle, systemFailure } from '../../runtime/io/index.js';
 import { type Damage, DamageLedger, type StreamRange } from './damage.js';
 import type { LogRecord } from './log-record.js';
@@ -225,7 +225,7 @@ function scanAll(
     const stop = withReader(deps, segment, (handle) => scan.scanSegment(segment, handle, next));
     if (stop !== null) return stop;
   }
-  throw new ThemisError('THEMIS_ASSERTION', 'The scan of the last segment ends the log.');
+  throw defect('The scan of the last segment ends the log.');
 }
 
 function withReader<T>(

@@ -3,10 +3,12 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
   assert as check,
+  codeOf,
   isThemisError,
   must,
   unreachable,
 } from '../../../src/runtime/base/index.js';
+import { SimulationRun } from '../../simulation/simulation-run.js';
 
 function thrown(work: () => void): unknown {
   try {
@@ -37,6 +39,23 @@ test('a variant that nobody thought of is named', () => {
   const error = thrown(() => unreachable({ kind: 'new' } as never));
   assert.ok(isThemisError(error, 'THEMIS_ASSERTION'));
   assert.match(error.message, '"kind":"new"');
+});
+
+test('a failed assertion whose error is dropped is a warning, once', async () => {
+  await new Promise(setImmediate);
+  const warnings: string[] = [];
+  const note = (warning: Error) => warnings.push(`${codeOf(warning)} ${warning.message}`);
+  process.on('warning', note);
+  for (let round = 0; round < 3; round++) thrown(() => check(false, 'a duty holds'));
+  await new Promise(setImmediate);
+  process.off('warning', note);
+  assert.equal(warnings, ['THEMIS_ASSERTION Assertion failed: a duty holds']);
+});
+
+test('a failed assertion whose error is dropped fails a simulation', () => {
+  const run = new SimulationRun({ seed: 1, profile: 'nodes' });
+  thrown(() => must(null, 'the directory'));
+  assert.match(run.failure ?? '', 'Assertion failed: the directory');
 });
 
 test.run();

@@ -46,7 +46,7 @@ export class Duty {
 
   /**
    * Does nothing while a run is under way. A ThemisError, such as a lost leadership, is left to the
-   * next run; any other error stops the node.
+   * next run; a failed assertion has reported itself. Any other error stops the node.
    */
   run(work: () => Promise<void>): void {
     if (!this.#isRunning) void this.#run(work);

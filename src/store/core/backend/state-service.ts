@@ -8,7 +8,7 @@
  *             main loop's handle is open meanwhile, unless the state is set aside (StateOpener).
  *   serve     open as a second handle; the loop applies the rest of the log, then the ring
  */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { defect, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { type ArenaLayout, attachLane } from '../../../runtime/telemetry/index.js';
@@ -113,7 +113,7 @@ export async function prepareState(start: StatePrepare, deps: StateDeps): Promis
       deps.stores.remove(start.statePath);
     }
   }
-  throw new ThemisError('THEMIS_ASSERTION', 'the list of sources ends with none');
+  throw defect('the list of sources ends with none');
 }
 
 async function openFrom(
