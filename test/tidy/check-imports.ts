@@ -123,6 +123,7 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/store/backup/archive/on-nodes.ts',
     'test/release/main.ts',
     'test/simulation/main.ts',
+    'test/simulation/nodes/counts.ts',
     'test/simulation/nodes/scale.ts',
     'test/deploy/kubernetes.ts',
     'test/deploy/operations.ts',
