@@ -117,7 +117,7 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     }
     return 'another length';
   },
-  'getEntry, update, and get, getMany and has of tx, for a value above 16 MiB': async ({
+  'getEntry, update, and get and getMany of tx, for a value above 16 MiB': async ({
     db,
     keys: [a],
   }) => {
@@ -127,16 +127,9 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
       await worksOr(() => db.update(a, () => undefined)),
       await worksOr(() => db.transaction((tx) => tx.get(a))),
       await worksOr(() => db.transaction((tx) => tx.getMany([a]))),
-      await worksOr(() => db.transaction((tx) => tx.has(a))),
     ];
     await db.del(a);
     return [...new Set(reads)].join();
-  },
-  'A condition on such a value': async ({ db, keys: [a] }) => {
-    await db.put(a, 'x'.repeat(16 * MiB + 1));
-    const code = await outcome(() => db.put(a, 'v', { ifAbsent: true }));
-    await db.del(a);
-    return code === 'THEMIS_VERSION_CONFLICT' ? 'works' : code;
   },
   // Also shows that the keys of a trial lie in four shards.
   'Commits of a watch for one batch or transaction': async ({ db, keys, range }) => {

@@ -34,6 +34,13 @@ export const streams: Topic = {
     await refused('LEVEL_SNAPSHOT_NOT_OPEN', text(db.getStream(a, { snapshot })));
   },
 
+  'has and conditions work on a value above 16 MiB': async ({ db, keys: [a] }) => {
+    await db.put(a, 'x'.repeat(16 * MiB + 1));
+    assert.equal([await db.has(a), await db.transaction((tx) => tx.has(a))], [true, true]);
+    await refused('THEMIS_VERSION_CONFLICT', db.put(a, 'v', { ifAbsent: true }));
+    await db.del(a);
+  },
+
   'a source is a Readable, a web stream or an async iterable, of bytes or text': async ({
     db,
     keys: [a],

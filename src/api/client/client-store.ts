@@ -68,7 +68,7 @@ interface ClientParts {
   readonly source: DirectorySlots;
 }
 
-type TimedMethod = 'getMany' | 'stat' | 'put' | 'delete' | 'write';
+type TimedMethod = 'getMany' | 'hasMany' | 'stat' | 'put' | 'delete' | 'write';
 type ArgumentsOf<Method extends TimedMethod | 'iterate'> = Parameters<RoutedStore[Method]>;
 
 export class ClientStore extends RoutedStore {
@@ -174,9 +174,14 @@ export class ClientStore extends RoutedStore {
     );
   }
 
-  /** Also bounds `get` and `has`, which call it. */
+  /** Also bounds `get`, which calls it. */
   override getMany(...taken: ArgumentsOf<'getMany'>): ReturnType<RoutedStore['getMany']> {
     return this.bounded(super.getMany(...taken), 'read');
+  }
+
+  /** Also bounds `has`. */
+  override hasMany(...taken: ArgumentsOf<'hasMany'>): Promise<boolean[]> {
+    return this.bounded(super.hasMany(...taken), 'read');
   }
 
   override stat(...taken: ArgumentsOf<'stat'>): ReturnType<RoutedStore['stat']> {

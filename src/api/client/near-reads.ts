@@ -39,13 +39,17 @@ export class NearReads {
   }
 
   /** The answer includes every write that was acknowledged `maxStalenessMs` before the call. */
-  getMany(leader: ShardLeader, keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  getMany(
+    leader: ShardLeader,
+    keys: readonly Uint8Array[],
+    keysOnly?: boolean,
+  ): Promise<(Buffer | undefined)[]> {
     let shard = this.#shards.get(leader.group);
     if (shard === undefined) {
       shard = new NearShard(this.#deps, this.#replicas, leader);
       this.#shards.set(leader.group, shard);
     }
-    return shard.getMany(keys);
+    return shard.getMany(keys, keysOnly);
   }
 }
 
@@ -69,7 +73,7 @@ class NearShard {
     this.#balancer = new Balancer({ name, zone, clock, random: stream });
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
     const at = await this.#proofs.within(this.#deps.maxStalenessMs);
     this.#followReplicas();
     const { calls, clock } = this.#deps;
@@ -78,12 +82,16 @@ class NearShard {
         deadline: Deadline.after(clock, limits.nearReadMs),
         peers: this.#balancer,
         send: async ({ peer }) => {
-          return must(this.#services.get(peer), 'it was chosen among them').getMany(keys, at);
+          return must(this.#services.get(peer), 'it was chosen among them').getMany(
+            keys,
+            at,
+            keysOnly,
+          );
         },
       });
     } catch (error) {
       if (!isThemisError(error) || !error.retryable) throw error;
-      return this.#leader.read((service) => service.getMany(keys, { kind: 'newest' }));
+      return this.#leader.read((service) => service.getMany(keys, { kind: 'newest' }, keysOnly));
     }
   }
 

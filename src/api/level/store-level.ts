@@ -257,7 +257,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     return abortable(options.signal, async () => {
       const own = ownKey(key);
       const { transaction } = options;
-      if (transaction !== undefined) return (await transaction.get(own)) !== undefined;
+      if (transaction !== undefined)
+        return (await transaction.getMany([own], true))[0] !== undefined;
       const { store, calls } = this.#opened();
       const version = options.snapshot?.versionIn(store);
       return calls.end(read, calls.begin(read), store.has(own, version), own);
@@ -269,7 +270,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       const own = keys.map(ownKey);
       const { transaction } = options;
       if (transaction !== undefined)
-        return (await transaction.getMany(own)).map((value) => value !== undefined);
+        return (await transaction.getMany(own, true)).map((value) => value !== undefined);
       const { store, calls } = this.#opened();
       const version = options.snapshot?.versionIn(store);
       return calls.end(read, calls.begin(read), store.hasMany(own, version), own);
@@ -296,7 +297,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   _iterator(options: IteratorOptions): ThemisIterator<this> {
     checkIteratorSignal(options.signal);
     const { snapshot, transaction } = options;
-    const range = ownRange(options);
+    const own = ownRange(options);
+    const range = options.values ? own : { ...own, keysOnly: true };
     const { store } = this.#opened();
     const cursor = transaction?.iterate(range) ?? store.iterate(range, snapshot?.versionIn(store));
     return new ThemisIterator(this, options, cursor, store);

@@ -6,7 +6,7 @@ import { isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
-import type { Cut, PausedShard, ShardService } from '../../store/contract/index.js';
+import type { Cut, PausedShard, ScanMemory, ShardService } from '../../store/contract/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import type { KeyShards } from './followed-slots.js';
 import { type HeldShard, HeldVersion } from './held-shard.js';
@@ -22,6 +22,7 @@ export type RouterForm = 'embedded' | 'node' | 'client';
 export interface CutTakerDeps {
   readonly form: RouterForm;
   readonly clock: Clock;
+  readonly memory: ScanMemory;
   /** How long the attempts may take, in milliseconds. */
   readonly waitMs: number;
   readonly places: () => KeyShards;
@@ -104,7 +105,7 @@ export class CutTaker {
       this.#form === 'embedded'
         ? holdShards(services, range !== null)
         : pauseShards(services, pause, only !== null, clock);
-    return new ShardsCut(held, this.#places);
+    return new ShardsCut(held, this.#places, this.#deps.memory);
   }
 
   /** See CutAttempts. */
@@ -144,7 +145,7 @@ export class CutTaker {
 function takenBy(cut: Cut, taken: Promise<void>): Cut {
   return {
     taken,
-    getMany: (keys) => cut.getMany(keys),
+    getMany: (...read) => cut.getMany(...read),
     getSync: (key) => cut.getSync(key),
     iterate: (range) => cut.iterate(range),
     places: () => cut.places(),

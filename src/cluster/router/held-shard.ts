@@ -16,7 +16,7 @@ export interface HeldShard {
   /** Committed writes that the version lacks. Set when the cut is taken. */
   readonly later: LaterWrites | null;
   getSync(key: Uint8Array): Buffer | undefined;
-  getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
+  getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]>;
   iterate(range: KeyRange): StoreCursor;
   release(): void;
 }
@@ -52,8 +52,8 @@ export class HeldVersion implements HeldShard {
     return this.#service.getSync(key, typeof held === 'number' ? held : (held.proposed ?? null));
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    return this.#service.getMany(keys, pointAt(await this.#held));
+  async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
+    return this.#service.getMany(keys, pointAt(await this.#held), keysOnly);
   }
 
   iterate(range: KeyRange): StoreCursor {

@@ -17,6 +17,7 @@ import {
   expiredBy,
   filtered,
   type KeyRange,
+  omittedValue,
   type StoreCursor,
   type StoreEntry,
 } from '../../storage/state/index.js';
@@ -55,6 +56,7 @@ export class LaterWrites {
   over(
     keys: readonly Uint8Array[],
     values: readonly (Buffer | undefined)[],
+    keysOnly = false,
   ): (Buffer | undefined)[] {
     const hasExpired = expiredBy(this.#clock.wallMs());
     return keys.map((key, at) => {
@@ -62,6 +64,7 @@ export class LaterWrites {
       if (entry === undefined) return values[at];
       const [, value, expiresMs = 0] = entry ?? [];
       if (hasExpired(expiresMs)) return undefined;
+      if (keysOnly) return value && omittedValue;
       if (!(value instanceof BlobReference)) return value;
       throw new ThemisError('THEMIS_VALUE_TOO_LARGE', 'The value is read in chunks.');
     });

@@ -103,10 +103,10 @@ class PausedVersion implements HeldShard {
     return this.#service.getSync(key, null);
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
     await this.#overlaid;
-    const values = await this.#service.getMany(keys, pointAt(await this.held));
-    return this.later?.over(keys, values) ?? values;
+    const values = await this.#service.getMany(keys, pointAt(await this.held), keysOnly);
+    return this.later?.over(keys, values, keysOnly) ?? values;
   }
 
   iterate(range: KeyRange): StoreCursor {

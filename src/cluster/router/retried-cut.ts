@@ -59,8 +59,10 @@ export class RetriedCut implements Cut {
     return this;
   }
 
-  getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    return this.#use(() => readInParts(keys, (part) => this.#read((cut) => cut.getMany(part))));
+  getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
+    return this.#use(() =>
+      readInParts(keys, (part) => this.#read((cut) => cut.getMany(part, keysOnly))),
+    );
   }
 
   getSync(key: Uint8Array): Buffer | undefined {

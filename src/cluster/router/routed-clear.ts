@@ -41,7 +41,7 @@ export async function clearScanned(
   limit: number,
 ): Promise<void> {
   const marks = await markAll(shards);
-  const cursor = shards.iterate(asInternal(range));
+  const cursor = shards.iterate(asInternal({ ...range, keysOnly: true }));
   let hasBegun = false;
   try {
     for (let left = limit; left > 0; hasBegun = true) {

@@ -14,10 +14,13 @@ import { readTogether } from './routed-transactions.js';
 import type { ShardLeader } from './shard-leader.js';
 import { readByShard } from './shards-cut.js';
 
+type Values = (Buffer | undefined)[];
+
 export type ReadNear = (
   leader: ShardLeader,
   keys: readonly Uint8Array[],
-) => Promise<(Buffer | undefined)[]>;
+  keysOnly: boolean,
+) => Promise<Values>;
 
 export interface RoutedReadsDeps {
   readonly cuts: RoutedCuts;
@@ -47,12 +50,14 @@ export class RoutedReads {
     this.#deps = deps;
   }
 
-  async getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
+  /** With `keysOnly`, a value may be `omittedValue`. */
+  async getMany(keys: readonly Uint8Array[], snapshot?: number, keysOnly = false): Promise<Values> {
     const { cuts, order, readNear } = this.#deps;
-    if (snapshot !== undefined) return this.#readCut(cuts.of(snapshot), keys);
-    if (readNear === null && keys.length > limits.readKeysMax) return this.#readNewCut(keys);
+    if (snapshot !== undefined) return this.#readCut(cuts.of(snapshot), keys, keysOnly);
+    if (readNear === null && keys.length > limits.readKeysMax)
+      return this.#readNewCut(keys, keysOnly);
     const isOfShards = readNear === null && !this.#isInOneShard(keys);
-    return order.forKeys(keys, isOfShards, this.#readNewest(keys));
+    return order.forKeys(keys, isOfShards, this.#readNewest(keys, keysOnly));
   }
 
   #isInOneShard(keys: readonly Uint8Array[]): boolean {
@@ -63,42 +68,42 @@ export class RoutedReads {
   /**
    * Reads at the leaders; falls back to a snapshot after repeated conflicts or an oversized reply.
    */
-  async #readNewest(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  async #readNewest(keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
     try {
-      return await this.#deps.followed.call(() => this.#readAtLeaders(keys));
+      return await this.#deps.followed.call(() => this.#readAtLeaders(keys, keysOnly));
     } catch (error) {
       if (!isThemisError(error) || !readAtCutCodes.has(error.code)) throw error;
     }
-    return this.#readNewCut(keys);
+    return this.#readNewCut(keys, keysOnly);
   }
 
-  #readNewCut(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  #readNewCut(keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
     const [only] = keys.length === 1 ? keys : [];
     const cut = this.#deps.cuts.take(only === undefined ? null : { gte: only, lte: only });
-    return this.#readCut(cut, keys).finally(() => cut.release());
+    return this.#readCut(cut, keys, keysOnly).finally(() => cut.release());
   }
 
-  #readAtLeaders(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  #readAtLeaders(keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
     const { readNear } = this.#deps;
     if (readNear !== null) {
       return readByShard(keys, this.#deps.places(), (shard, own) => {
-        return readInParts(own, (part) => readNear(this.#deps.leaderOf(shard), part));
+        return readInParts(own, (part) => readNear(this.#deps.leaderOf(shard), part, keysOnly));
       });
     }
     const [first] = keys;
     if (first === undefined) return Promise.resolve([]);
-    if (!this.#isInOneShard(keys)) return readTogether(this.#deps.transactions, keys);
+    if (!this.#isInOneShard(keys)) return readTogether(this.#deps.transactions, keys, keysOnly);
     const leader = this.#deps.leaderOf(this.#deps.places().shardOf(first));
-    return leader.read((service) => service.getMany(keys, newest));
+    return leader.read((service) => service.getMany(keys, newest, keysOnly));
   }
 
-  async #readCut(cut: Cut, keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  async #readCut(cut: Cut, keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
     try {
-      return await cut.getMany(keys);
+      return await cut.getMany(keys, keysOnly);
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_VALUE_TOO_LARGE')) throw error;
     }
-    const values: (Buffer | undefined)[] = [];
+    const values: Values = [];
     for (const key of keys) {
       const cursor = cut.iterate({ gte: key, lte: key });
       try {

@@ -158,6 +158,7 @@ export class RoutedStore implements Routed {
       order: this.#readOrder,
       form,
       clock,
+      memory: this.pins.memory,
       moved: ({ slots }) => this.#followed.follow(slots),
       waitMs: deps.leaderWaitMs ?? limits.leaderWaitMs,
       pick: Math.floor(clock.monotonicMs()),
@@ -257,7 +258,7 @@ export class RoutedStore implements Routed {
   }
 
   async has(key: Uint8Array, snapshot?: number): Promise<boolean> {
-    return (await this.get(key, snapshot)) !== undefined;
+    return (await this.hasMany([key], snapshot))[0] === true;
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
@@ -265,7 +266,7 @@ export class RoutedStore implements Routed {
   }
 
   async hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]> {
-    return (await this.getMany(keys, snapshot)).map((value) => value !== undefined);
+    return (await this.#reads.getMany(keys, snapshot, true)).map((value) => value !== undefined);
   }
 
   async *getStream(

@@ -80,8 +80,9 @@ const readAttemptsMax = 2;
 export function readTogether(
   transactions: Transactions,
   keys: readonly Uint8Array[],
+  keysOnly: boolean,
 ): Promise<(Buffer | undefined)[]> {
-  const work = readingWork((attempt) => attempt.getMany(keys));
+  const work = readingWork((attempt) => attempt.getMany(keys, keysOnly));
   // Longer than the wait for a leader, so that its error is reported instead of a timeout.
   const timeoutMs = 2 * limits.leaderWaitMs;
   return transactions.run(work, { timeoutMs, attemptsMax: readAttemptsMax });

@@ -2,10 +2,14 @@
  * A cut that this process reads at the shards' leaders, with the slot map under which it was taken.
  */
 
-import { MergedCursor } from '../../protocols/transaction/index.js';
 import { groupBy, must } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
-import type { Cut, ShardCut } from '../../store/contract/index.js';
+import {
+  BoundedMerge,
+  type Cut,
+  type ScanMemory,
+  type ShardCut,
+} from '../../store/contract/index.js';
 import type { KeyShards } from './followed-slots.js';
 import type { HeldShard } from './held-shard.js';
 import type { HeldShards } from './paused-shards.js';
@@ -15,15 +19,19 @@ export class ShardsCut implements Cut {
   readonly #shards: ReadonlyMap<number, HeldShard>;
   /** Keys that move later are read at their former shard. */
   readonly #places: KeyShards;
+  readonly #memory: ScanMemory;
 
-  constructor({ shards, taken }: HeldShards, places: KeyShards) {
+  constructor({ shards, taken }: HeldShards, places: KeyShards, memory: ScanMemory) {
+    this.#memory = memory;
     this.taken = taken;
     this.#shards = new Map(shards.map((shard) => [shard.group, shard]));
     this.#places = places;
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    return readByShard(keys, this.#places, (shard, own) => this.#held(shard).getMany(own));
+  async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
+    return readByShard(keys, this.#places, (shard, own) =>
+      this.#held(shard).getMany(own, keysOnly),
+    );
   }
 
   getSync(key: Uint8Array): Buffer | undefined {
@@ -34,7 +42,7 @@ export class ShardsCut implements Cut {
     const only = this.#places.shardOfRange(range);
     const shards = only === null ? [...this.#shards.values()] : [this.#held(only)];
     const cursors = shards.map((shard) => shard.iterate(range));
-    return new MergedCursor(cursors, range.reverse === true);
+    return new BoundedMerge(cursors, range.reverse === true, this.#memory);
   }
 
   places(): readonly ShardCut[] | Promise<readonly ShardCut[]> {

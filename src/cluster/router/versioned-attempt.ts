@@ -56,9 +56,15 @@ interface Wanted {
   readonly keys: ReadonlyMap<number, readonly Uint8Array[]>;
   readonly span?: KeySpan;
   readonly withVersions?: boolean;
+  readonly keysOnly?: boolean;
 }
 
-/** Keys in one request for versions. Few, because the answer has their values, too. */
+interface KnownValue extends ValueRead {
+  /** The key has a value, whose bytes were not asked for. */
+  readonly isOmitted: boolean;
+}
+
+/** Keys in one request for versions. Few, because nodes of 0.1.0 send the values, too. */
 const versionsAtOnce = 128;
 const nothingRead = { keys: [], ranges: [], tracked: null } as const;
 const noKeys: Reads = { keys: [], spans: [] };
@@ -71,7 +77,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   readonly #shards: RemoteShards;
   readonly #deps: AttemptDeps;
   readonly #isSerializable: boolean;
-  readonly #known = new Map<string, ValueRead>();
+  readonly #known = new Map<string, KnownValue>();
   readonly #ledgers = new Map<number, ShardLedger>();
   /** Under snapshot isolation no read may be in flight while the shards confirm the others. */
   readonly #fetches = new SerialQueue();
@@ -96,12 +102,16 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     return this.withWritten(this.#ledgers.values(), this.#shards);
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  async getMany(keys: readonly Uint8Array[], keysOnly = false): Promise<(Buffer | undefined)[]> {
     this.checkCallback();
     const names = keys.map(nameOf);
     const own = names.map((name) => this.writes.get(name));
-    const unknown = names.filter((name, at) => own[at] === undefined && !this.#known.has(name));
-    if (unknown.length > 0) await this.#fetch({ keys: this.#byShard(unknown.map(keyOf)) });
+    const unknown = names.filter((name, at) => {
+      const known = this.#known.get(name);
+      return own[at] === undefined && (known === undefined || (known.isOmitted && !keysOnly));
+    });
+    if (unknown.length > 0)
+      await this.#fetch({ keys: this.#byShard(unknown.map(keyOf)), keysOnly });
     // Another read may have fetched the values, and still wait for their confirmation.
     else if (!this.#isSerializable) await this.#fetches.take(async () => this.checkOpen());
     return names.map((name, at) => {
@@ -234,7 +244,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     const keys = [key];
     const fetched = Promise.resolve().then(() => {
       this.#versionsWanted.delete(shard);
-      return this.#fetch({ keys: new Map([[shard, keys]]), withVersions: true });
+      return this.#fetch({ keys: new Map([[shard, keys]]), withVersions: true, keysOnly: true });
     });
     this.#versionsWanted.set(shard, { keys, fetched });
     return fetched;
@@ -253,11 +263,12 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     });
   }
 
-  async #track({ keys: byShard, span, withVersions = false }: Wanted): Promise<void> {
+  async #track(wanted: Wanted): Promise<void> {
+    const { keys: byShard, span, withVersions = false, keysOnly = false } = wanted;
     // The commit comes after the callback, and may wait for a turn.
     const keepMs = 2 * this.#deps.timeoutMs;
     const reads = Array.from(byShard, async ([shard, keys]) => {
-      const request = { keys, span: span ?? null, withVersions, keepMs };
+      const request = { keys, span: span ?? null, withVersions, keepMs, keysOnly };
       const read = await this.#shards.commitsOf(shard).track(request);
       // A shard that joins for the commit is not read.
       const isFirstRead = this.isOpen && !this.#ledgers.has(shard);
@@ -271,13 +282,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       for (const [at, name] of names.entries()) {
         const value = must(read.values[at], 'each key has an answer');
         if (value.expiresMs > 0) this.#noteExpiryBy(name, value.expiresMs, null);
-        const known = this.#known.get(name);
-        if (known === undefined) this.#known.set(name, value);
-        else if (known.value !== undefined && known.version === 0 && withVersions) {
-          // It has expired meanwhile.
-          if (value.version === 0) throw writeConflict();
-          this.#known.set(name, value);
-        }
+        this.#known.set(name, withRead(this.#known.get(name), value, request));
       }
     });
     try {
@@ -340,6 +345,24 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   #byShard(keys: readonly Uint8Array[]): Map<number, Uint8Array[]> {
     return groupBy(keys, (key) => this.#shards.shardOf(key));
   }
+}
+
+/** Adds a read of a key to the earlier reads, which may lack its version or the bytes of its value. */
+function withRead(
+  known: KnownValue | undefined,
+  read: ValueRead,
+  { withVersions, keysOnly }: { readonly withVersions: boolean; readonly keysOnly: boolean },
+): KnownValue {
+  if (known === undefined) return { ...read, isOmitted: keysOnly && read.value !== undefined };
+  const addsValue = known.isOmitted && !keysOnly;
+  const addsVersion = known.value !== undefined && known.version === 0 && withVersions;
+  if (!addsValue && !addsVersion) return known;
+  const version = known.version || read.version;
+  // It has expired meanwhile, or was replaced at a leader that tracks no reads.
+  if (read.value === undefined || (read.version !== 0 && read.version !== version)) {
+    throw writeConflict();
+  }
+  return addsValue ? { ...read, version, isOmitted: false } : { ...known, version };
 }
 
 function withoutKeys(shards: readonly number[]): Map<number, readonly Uint8Array[]> {

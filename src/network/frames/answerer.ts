@@ -8,6 +8,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { FramePort } from '../../runtime/io/index.js';
 import { Connection, type ConnectionDeps } from './connection.js';
 import { kinds, writeError } from './message.js';
+import { isLong } from './outbox.js';
 
 /** Body of the answer; undefined for none. */
 export type PendingAnswer = Promise<Uint8Array | undefined> | Promise<void>;
@@ -39,11 +40,13 @@ export interface AnswererDeps extends ConnectionDeps {
 export class Answerer {
   readonly #connection: Connection;
   readonly #serve: Serve;
+  readonly #timers: AnswererDeps['timers'];
   #open = 0;
   #isEnded = false;
 
   constructor(port: FramePort, deps: AnswererDeps) {
     this.#serve = deps.serve;
+    this.#timers = deps.timers;
     const isBusy = (): boolean => this.#connection.out.waitingBytes > limits.answersWaitingBytesMax;
     this.#connection = new Connection(
       port,
@@ -56,6 +59,7 @@ export class Answerer {
           if (this.#isEnded) return;
           this.#isEnded = true;
           deps.ended();
+          this.#connection.out.dropLong();
         },
       },
       deps,
@@ -65,6 +69,17 @@ export class Answerer {
   /** Calls without an answer. */
   get openCalls(): number {
     return this.#isEnded ? 0 : this.#open;
+  }
+
+  /**
+   * For a handler that is about to return these bytes: resolves when the port has taken them, or
+   * the connection has ended. Null for a short answer, which only `answersWaitingBytesMax` bounds.
+   */
+  whenSent(answer: Uint8Array): Promise<void> | null {
+    if (!isLong(answer)) return null;
+    // The answer is queued by the next turn.
+    const queued = new Promise<void>((resolve) => this.#timers.defer(resolve));
+    return queued.then(() => this.#connection.out.whenLongSent());
   }
 
   /** Ends the connection after the queued answers. */

@@ -4,7 +4,7 @@
  * for long.
  */
 
-import { assert } from '../../runtime/base/index.js';
+import { assert, Deferred } from '../../runtime/base/index.js';
 import { BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort } from '../../runtime/io/index.js';
@@ -21,6 +21,12 @@ interface LongAnswer {
   readonly number: number;
   readonly body: Uint8Array;
   at: number;
+  readonly sent: Deferred;
+}
+
+/** Whether an answer is sent in parts. */
+export function isLong(answer: Uint8Array): boolean {
+  return answer.length > frameBytes;
 }
 
 /**
@@ -100,14 +106,27 @@ export class FrameOutbox {
   }
 
   answer(number: number, body: Uint8Array): void {
-    if (body.length <= frameBytes) {
+    if (!isLong(body)) {
       this.begin(kinds.answer, number).rest(body);
       this.end();
       return;
     }
-    this.#long.push({ number, body, at: 0 });
+    this.#long.push({ number, body, at: 0, sent: new Deferred() });
     this.#waitingBytes += body.length;
     this.flush();
+  }
+
+  /** Resolves when the long answers that wait now are sent or dropped. */
+  async whenLongSent(): Promise<void> {
+    await Promise.all(this.#long.map(({ sent }) => sent.promise));
+  }
+
+  /** Drops the long answers; for a connection that has ended. */
+  dropLong(): void {
+    for (const { body, at, sent } of this.#long.splice(0)) {
+      this.#waitingBytes -= body.length - at;
+      sent.resolve();
+    }
   }
 
   /** Resumes sending after backpressure. */
@@ -178,7 +197,8 @@ export class FrameOutbox {
     const part = body.subarray(at, at + limits.messagePartBytes);
     long.at += part.length;
     const isLast = long.at === body.length;
-    if (!isLast) this.#long.push(long);
+    if (isLast) long.sent.resolve();
+    else this.#long.push(long);
     this.#waitingBytes += headBytes;
     return messageFrame(isLast ? kinds.answer : kinds.part, number, part);
   }

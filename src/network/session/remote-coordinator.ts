@@ -28,7 +28,7 @@ function remoteCut(caller: Caller, answered: Answered, range: KeyRange | null): 
   const unpin = caller.pin();
   return {
     taken: answered(() => caller.call(methods.openCut, cut, range)),
-    getMany: (keys) => answered(() => caller.call(methods.readCut, cut, keys)),
+    getMany: (keys, keysOnly) => answered(() => caller.call(methods.readCut, cut, keys, keysOnly)),
     getSync: noSyncReads,
     iterate: (scanned) => {
       const number = caller.newResource();

@@ -51,8 +51,12 @@ export class RemoteReads {
     return this.#caller.read((answer) => (answer === null ? undefined : retainable(answer.rest())));
   }
 
-  async getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
-    return this.#caller.call(methods.getMany, this.#group, at, keys);
+  async getMany(
+    keys: readonly Uint8Array[],
+    at: ReadPoint,
+    keysOnly?: boolean,
+  ): Promise<(Buffer | undefined)[]> {
+    return this.#caller.call(methods.getMany, this.#group, at, keys, keysOnly);
   }
 
   iterate(range: KeyRange, at: ReadPoint): StoreCursor {

@@ -116,12 +116,16 @@ export class RemoteShard implements ShardService {
     }
   }
 
-  getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
+  getMany(
+    keys: readonly Uint8Array[],
+    at: ReadPoint,
+    keysOnly?: boolean,
+  ): Promise<(Buffer | undefined)[]> {
     return this.#answered(async () => {
       const reads = this.#readsAt(at);
       const [first, ...others] = keys;
-      if (first === undefined || others.length > 0) return reads.getMany(keys, at);
-      return [await reads.get(first, at)];
+      const isGet = first !== undefined && others.length === 0 && keysOnly !== true;
+      return isGet ? [await reads.get(first, at)] : reads.getMany(keys, at, keysOnly);
     });
   }
 

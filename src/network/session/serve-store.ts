@@ -32,6 +32,7 @@ export function serveStore(store: PublicStore, port: FramePort, isOpen = () => t
     shardOf: () => shard,
     arbiterOf: () => store.arbitration,
     pins: () => store.pins,
+    whenSent: (answer) => answerer.whenSent(answer),
     client: 'another process',
     mayBackUp: true,
   });
@@ -50,7 +51,7 @@ export function serveStore(store: PublicStore, port: FramePort, isOpen = () => t
       },
     }),
   };
-  new Answerer(port, {
+  const answerer: Answerer = new Answerer(port, {
     timers,
     serve: (method, body) => (handlers[method] ?? refuse(method))(body),
     ended: () => {

@@ -5,9 +5,10 @@
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import type { Transactions } from '../../protocols/transaction/index.js';
 import { assert } from '../../runtime/base/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
+import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
 import {
   type LeaseKind,
+  PageQueue,
   type PinHolder,
   PinnedCursor,
   type ReadPoint,
@@ -18,7 +19,7 @@ import {
 import { type Handlers, type Resource, Resources } from '../frames/index.js';
 import { malformed, point } from './calls/codecs.js';
 import { handlersOf, methods } from './calls/table.js';
-import { ServedCursor } from './served-cursor.js';
+import { type AdmitPage, ServedCursor } from './served-cursor.js';
 import { ServedTransaction } from './served-transaction.js';
 import { chunkHandlers } from './served-values.js';
 import { watchHandlers } from './served-watch.js';
@@ -36,6 +37,8 @@ export interface ServedCallsDeps {
   readonly shardOf: (shard: number) => ServedShard;
   readonly arbiterOf: (shard: number) => LeaseArbitration;
   readonly pins: () => SnapshotPins;
+  /** See Answerer. */
+  readonly whenSent: (answer: Uint8Array) => Promise<void> | null;
   /** The caller's name, for messages. */
   readonly client: string;
   /** Throws unless the caller may compact. */
@@ -53,10 +56,12 @@ export class ServedCalls {
   readonly #deps: ServedCallsDeps;
   /** The pins of each version that the caller holds. */
   readonly #held = new Map<number, Set<SnapshotPin>>();
+  readonly #pages: PageQueue;
   #isClosed = false;
 
   constructor(deps: ServedCallsDeps) {
     this.#deps = deps;
+    this.#pages = new PageQueue(deps.whenSent);
   }
 
   close(): void {
@@ -132,8 +137,10 @@ export class ServedCalls {
     };
   }
 
-  addCursor(number: number, cursor: StoreCursor, holder: PinHolder): ServedCursor {
-    const served = new ServedCursor(new PinnedCursor(cursor, this.pins, holder));
+  addCursor(number: number, cursor: StoreCursor, range: KeyRange, holder: PinHolder): ServedCursor {
+    const { pins } = this;
+    const admit: AdmitPage = (read) => this.#pages.read(pins.memory, read);
+    const served = new ServedCursor(new PinnedCursor(cursor, pins, holder), range, admit);
     this.keep(number, served);
     return served;
   }
@@ -147,9 +154,9 @@ export class ServedCalls {
   #readHandlers(): Handlers {
     const { shardOf, checkCompact, mayBackUp = false } = this.#deps;
     return handlersOf({
-      getMany: (group, at, keys) => {
+      getMany: (group, at, keys, keysOnly) => {
         const shard = shardOf(group);
-        return this.readAt(at, () => shard.getMany(keys, at));
+        return this.readAt(at, () => shard.getMany(keys, at, keysOnly));
       },
       stat: (shard, key) => shardOf(shard).stat(key),
       hold: async (group, number, isBackup) => {
@@ -162,7 +169,7 @@ export class ServedCalls {
       openCursor: (group, number, at, range) => {
         const shard = shardOf(group);
         return this.readAt(at, async (_, held) => {
-          this.addCursor(number, shard.iterate(range, at), this.holder('iterator', held));
+          this.addCursor(number, shard.iterate(range, at), range, this.holder('iterator', held));
         });
       },
       nextEntries: (number, count, target) => {
@@ -188,9 +195,9 @@ export class ServedCalls {
         const served = resources.add(number, new ServedTransaction(transactions, budget, protocol));
         return served.outcome.finally(() => resources.close(number));
       },
-      readInTransaction: async (number, attempt, keys) => {
+      readInTransaction: async (number, attempt, keys, keysOnly) => {
         const running = await transactionAt(number).attempt(attempt);
-        const values = await running.getMany(keys);
+        const values = await running.getMany(keys, keysOnly);
         return { values, expiries: keys.map((key) => running.expiryOf(key) ?? 0) };
       },
       versionInTransaction: async (number, attempt, key) => {
@@ -198,7 +205,7 @@ export class ServedCalls {
       },
       cursorInTransaction: async (number, attempt, cursor, range) => {
         const running = await transactionAt(number).attempt(attempt);
-        this.addCursor(cursor, running.iterate(range), this.holder('transaction'));
+        this.addCursor(cursor, running.iterate(range), range, this.holder('transaction'));
       },
       endAttempt: (number, attempt, operations) => transactionAt(number).end(attempt, operations),
     });

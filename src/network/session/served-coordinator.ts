@@ -19,11 +19,11 @@ export function coordinatorHandlers(
       calls.resources.add(number, new ServedCut(cut, calls, kind));
       return cut.taken;
     },
-    readCut: (number, keys) => cutAt(number).use((cut) => cut.getMany(keys)),
+    readCut: (number, keys, keysOnly) => cutAt(number).use((cut) => cut.getMany(keys, keysOnly)),
     cursorInCut: (number, cursor, range) => {
       const served = cutAt(number);
       return served.use(async (cut) => {
-        calls.addCursor(cursor, cut.iterate(range), calls.holder('iterator', served.pin));
+        calls.addCursor(cursor, cut.iterate(range), range, calls.holder('iterator', served.pin));
       });
     },
     cutPlaces: (number) => cutAt(number).use(async (cut) => cut.places()),

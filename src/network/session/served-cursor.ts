@@ -2,7 +2,12 @@
 import { assert, SerialQueue } from '../../runtime/base/index.js';
 import { BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { BlobReference, type StoreEntry } from '../../storage/state/index.js';
+import {
+  BlobReference,
+  type KeyRange,
+  omittedValue,
+  type StoreEntry,
+} from '../../storage/state/index.js';
 import type { PinnedCursor } from '../../store/contract/index.js';
 import type { Resource } from '../frames/index.js';
 import { entry } from './calls/codecs.js';
@@ -10,9 +15,16 @@ import { entry } from './calls/codecs.js';
 /** Most entries of one read from the store. */
 const entriesMax = 1_000;
 
+/** Runs the read of a page when the node has memory for it. */
+export type AdmitPage = (
+  read: () => Promise<Uint8Array | undefined>,
+) => Promise<Uint8Array | undefined>;
+
 /** Invariant: pages are read one at a time, and each entry that was read is sent once, in order. */
 export class ServedCursor implements Resource {
   readonly #cursor: PinnedCursor;
+  readonly #keysOnly: boolean;
+  readonly #admit: AdmitPage;
   /** Entries that were read and did not fit the last page. */
   #ahead: StoreEntry[] = [];
   #aheadAt = 0;
@@ -22,13 +34,16 @@ export class ServedCursor implements Resource {
   /** A sent entry has a TTL or a large value, so the caller may not reuse it after a seek. */
   #hasVolatile = false;
 
-  constructor(cursor: PinnedCursor) {
+  constructor(cursor: PinnedCursor, { keysOnly = false }: KeyRange, admit: AdmitPage) {
+    this.#admit = admit;
+    this.#keysOnly = keysOnly;
     this.#cursor = cursor;
   }
 
   /** Up to `count` entries, from `target` on if there is one; nothing at the end. */
   next(count: number, target: Uint8Array | null): Promise<Uint8Array | undefined> {
-    return this.#pages.take(() => this.#cursor.use(() => this.#page(count, target)));
+    const read = () => this.#cursor.use(() => this.#page(count, target));
+    return this.#pages.take(() => this.#admit(read));
   }
 
   /** The first page. `isWhole`: it can replace the cursor, which may be closed. */
@@ -52,10 +67,14 @@ export class ServedCursor implements Resource {
       const next = this.#ahead[this.#aheadAt] ?? (await this.#read(left));
       this.#isAtEnd = next === undefined;
       if (next === undefined) break;
-      this.#hasVolatile ||= next[2] !== undefined || next[1] instanceof BlobReference;
-      entry.write(page, next);
+      const sent = this.#keysOnly ? withoutValue(next) : next;
+      this.#hasVolatile ||= sent[2] !== undefined || sent[1] instanceof BlobReference;
+      entry.write(page, sent);
       this.#aheadAt++;
     }
+    // In place, since the promise of the last read has the same array.
+    this.#ahead.splice(0, this.#aheadAt);
+    this.#aheadAt = 0;
     return page.at === 0 ? undefined : page.view();
   }
 
@@ -66,4 +85,8 @@ export class ServedCursor implements Resource {
     this.#aheadAt = 0;
     return this.#ahead[0];
   }
+}
+
+function withoutValue([key, , ...expiry]: StoreEntry): StoreEntry {
+  return [key, omittedValue, ...expiry];
 }

@@ -106,6 +106,7 @@ export class ServedNode {
       shardOf: (group) => this.#replicaOf(group),
       arbiterOf: (group) => coordinator().arbiterOf(group),
       pins: () => engine().pins,
+      whenSent: (answer) => answerer.whenSent(answer),
       client,
       checkCompact: () => guard.authorize('compact', ['write']),
     });
@@ -119,7 +120,7 @@ export class ServedNode {
       ...this.#nodeHandlers(guard),
     };
     const limited = admit === undefined ? this.#load?.forClient() : undefined;
-    const answerer = new Answerer(port, {
+    const answerer: Answerer = new Answerer(port, {
       timers: this.#deps.timers,
       greeting: nodeGreeting(identity()),
       serve: (method, body) => {

@@ -10,7 +10,12 @@ import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
-import { openRanges, type PausedShard, type ShardService } from '../../store/contract/index.js';
+import {
+  openRanges,
+  type PausedShard,
+  type RangeRequest,
+  type ShardService,
+} from '../../store/contract/index.js';
 import type { Handlers, Resource } from '../frames/index.js';
 import * as codecs from './calls/codecs.js';
 import { handlersOf, methods } from './calls/table.js';
@@ -96,15 +101,15 @@ function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
     resume: (number) => resources.get(number, ServedPause).paused.resume(),
     openRange: async (shard, number, request) => {
       const { cursor, ...leader } = await serviceAt(shard).openRange(request);
-      return { ...leader, ...(await firstPage(calls, number, cursor, request.count)) };
+      return { ...leader, ...(await firstPage(calls, number, cursor, request)) };
     },
     openRanges: async (_, number, request) => {
       const { led } = request;
       if (led.length === 0 || new Set(led.map(({ shard }) => shard)).size < led.length) {
         throw new ThemisError('THEMIS_MESSAGE_INVALID', 'A scan names each of its shards once.');
       }
-      const { cursor, ...opened } = await openRanges(serviceAt, request);
-      return { ...opened, ...(await firstPage(calls, number, cursor, request.count)) };
+      const { cursor, ...opened } = await openRanges(serviceAt, request, calls.pins.memory);
+      return { ...opened, ...(await firstPage(calls, number, cursor, request)) };
     },
   });
 }
@@ -114,10 +119,10 @@ async function firstPage(
   calls: ServedCalls,
   number: number,
   cursor: StoreCursor | null,
-  count: number,
+  { range, count }: Pick<RangeRequest, 'range' | 'count'>,
 ): Promise<codecs.FirstPage<Uint8Array>> {
   if (cursor === null) return { state: 'refused', page: new Uint8Array(0) };
-  const served = calls.addCursor(number, cursor, calls.holder('iterator'));
+  const served = calls.addCursor(number, cursor, range, calls.holder('iterator'));
   const { page, isWhole } = await served.first(count).catch((error: unknown) => {
     calls.resources.close(number);
     throw error;
@@ -144,7 +149,7 @@ export function servedReplica(
     service,
     transactions: new TransactionRunner({ timers, hold, attempts }),
     get: async (key, at) => (await service.getMany([key], at))[0],
-    getMany: (keys, at) => service.getMany(keys, at),
+    getMany: (...read) => service.getMany(...read),
     iterate: (range, at) => service.iterate(range, at.kind === 'newest' ? settled : at),
     hold: async () => {
       const version = await service.hold();

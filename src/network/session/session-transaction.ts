@@ -23,8 +23,18 @@ export class SessionTransaction implements LeaderTransaction {
     this.outcome = caller.call(methods.transaction, group, this.#number, budget, protocol);
   }
 
-  getMany(attempt: number, keys: readonly Uint8Array[]): Promise<TrackedValues> {
-    const read = this.#caller.call(methods.readInTransaction, this.#number, attempt, keys);
+  getMany(
+    attempt: number,
+    keys: readonly Uint8Array[],
+    keysOnly?: boolean,
+  ): Promise<TrackedValues> {
+    const read = this.#caller.call(
+      methods.readInTransaction,
+      this.#number,
+      attempt,
+      keys,
+      keysOnly,
+    );
     return this.#explained(read);
   }
 

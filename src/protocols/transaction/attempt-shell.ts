@@ -31,7 +31,10 @@ export abstract class AttemptShell implements Attempt {
   /** The expiries of the values that were read, by the names of their keys; null for none. */
   #expiries: Map<string, number> | null = null;
 
-  abstract getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
+  abstract getMany(
+    keys: readonly Uint8Array[],
+    keysOnly?: boolean,
+  ): Promise<(Buffer | undefined)[]>;
   abstract versionOf(key: Uint8Array): Promise<number>;
   abstract iterate(range: KeyRange): StoreCursor;
   abstract commit(operations: readonly TransactionOperation[]): Promise<void>;

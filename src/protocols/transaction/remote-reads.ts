@@ -43,7 +43,7 @@ export async function trackedRead(
 async function readOnce(
   shard: TransactionShard,
   names: readonly string[],
-  { keys, span, withVersions, keepMs }: TrackRequest,
+  { keys, span, withVersions, keepMs, keysOnly }: TrackRequest,
 ): Promise<TrackedRead | null> {
   const { ballot, recentWrites, wallMs, proposedVersion: version } = shard;
   // The transaction may read other shards, too.
@@ -58,7 +58,7 @@ async function readOnce(
     return expiresMs <= wallMs;
   };
   const [values, versions] = await Promise.all([
-    shard.getMany(keys, hasExpired),
+    shard.getMany(keys, hasExpired, keysOnly),
     withVersions ? Promise.all(keys.map((key) => shard.versionOf(key, hasExpired))) : [],
     span === null ? null : shard.whenCommitted(version),
   ]);

@@ -32,8 +32,8 @@ export class ShardReads implements Reads {
     return this.keys.length === 0 && this.spans.length === 0;
   }
 
-  read(names: readonly string[], hasExpired: HasExpired): Promise<(Buffer | undefined)[]> {
-    return this.shard.getMany(names.map(keyOf), hasExpired);
+  read(names: readonly string[], hasExpired: HasExpired, keysOnly: boolean) {
+    return this.shard.getMany(names.map(keyOf), hasExpired, keysOnly);
   }
 
   /** Returns the value synchronously if it is in memory; otherwise `far`. */

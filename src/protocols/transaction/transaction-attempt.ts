@@ -78,7 +78,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     return value;
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  async getMany(keys: readonly Uint8Array[], keysOnly = false): Promise<(Buffer | undefined)[]> {
     this.checkCallback();
     const names = keys.map(nameOf);
     const values = names.map((name) => this.writes.get(name));
@@ -86,7 +86,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     const byShard = groupBy(missing, (at) => this.#shards.shardOf(keys[at] as Uint8Array));
     const reads = Array.from(byShard, async ([shard, places]) => {
       const wanted = places.map((at) => names[at] as string);
-      const stored = await this.#stored(shard, wanted);
+      const stored = await this.#stored(shard, wanted, keysOnly);
       for (const [i, at] of places.entries()) values[at] = stored[i];
     });
     await Promise.all(reads);
@@ -259,11 +259,11 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     return false;
   };
 
-  async #stored(shard: number, names: readonly string[]): Promise<(Buffer | undefined)[]> {
+  async #stored(shard: number, names: readonly string[], keysOnly: boolean) {
     const begun = await this.#begin(shard);
     for (const name of names) this.#track(begun, name);
     try {
-      const values = await begun.read(names, this.#hasExpired);
+      const values = await begun.read(names, this.#hasExpired, keysOnly);
       this.#checkUnchanged(begun, { keys: names, spans: [] });
       return values;
     } catch (error) {

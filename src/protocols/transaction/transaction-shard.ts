@@ -37,7 +37,11 @@ export interface TransactionShard {
    * values read commit, because the log keeps their order; a read-only caller must `confirm`. A key
    * locked by a cross-shard transaction is read after that transaction ends.
    */
-  getMany(keys: readonly Uint8Array[], hasExpired: HasExpired): Promise<(Buffer | undefined)[]>;
+  getMany(
+    keys: readonly Uint8Array[],
+    hasExpired: HasExpired,
+    keysOnly?: boolean,
+  ): Promise<(Buffer | undefined)[]>;
   /** Returns the value synchronously if it is in memory; otherwise `far`. */
   getNear(name: string, key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far;
   /** The wall time against which expiry is checked, in milliseconds since 1970. */

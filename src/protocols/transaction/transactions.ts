@@ -11,7 +11,8 @@ export interface Attempt {
   /** The last operation on each written key. */
   readonly operations: TransactionOperation[];
   get(key: Uint8Array): Promise<Buffer | undefined>;
-  getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
+  /** With `keysOnly`, a value may be `omittedValue`. */
+  getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]>;
   /** Local attempts only: the value if it is in memory, else `far`, which means "use `get`". */
   getNear?(key: Uint8Array): Buffer | undefined | typeof far;
   /** Version of the stored value, 0 for none; this transaction's own writes have none yet. */

@@ -16,6 +16,8 @@ export interface MemoryPlan {
   readonly entriesBytes: number;
   /** Entries that the leader of one group keeps although every member has them. */
   readonly settledBytes: number;
+  /** Pages and buffers of open scans; for all nodes of the process. */
+  readonly scansBytes: number;
 }
 
 interface MemoryOptions {
@@ -36,7 +38,7 @@ export function planMemory(options: MemoryOptions, nodes = 1): MemoryPlan {
     memoryBytes === undefined
       ? 3 * cacheBytesWithin(limits.nodeMemoryBytes)
       : memoryBytes - limits.runtimeBytes - cacheBytes;
-  // The parts leave a fifth to malloc, whose arenas do not share their free memory.
+  // The parts leave a twelfth to malloc, whose arenas do not share their free memory.
   const part = (divisor: number): number => Math.floor(rest / divisor / nodes);
   const isRingRaised = ringBytes > limits.ringBytes;
   return {
@@ -48,5 +50,6 @@ export function planMemory(options: MemoryOptions, nodes = 1): MemoryPlan {
     logRingBytes: Math.min(ringBytes, part(96)),
     entriesBytes: part(3),
     settledBytes: limits.acceptBytesMax,
+    scansBytes: Math.floor(rest / 8),
   };
 }

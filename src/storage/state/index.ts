@@ -133,6 +133,8 @@ export {
   expiresMsMax,
   expiryBytes,
   type HasExpired,
+  omittedValue,
+  omittedValues,
   type StoredValue,
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';

@@ -73,6 +73,8 @@ export interface KeyRange {
   readonly lt?: Uint8Array;
   readonly lte?: Uint8Array;
   readonly reverse?: boolean | undefined;
+  /** The caller ignores the values, so a cursor may return `omittedValue` in their place. */
+  readonly keysOnly?: boolean | undefined;
 }
 
 export type KeyValueEntry = [key: Buffer, value: Buffer];

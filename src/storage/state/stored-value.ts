@@ -37,6 +37,14 @@ export class BlobReference {
 
 export type StoredValue = Buffer | BlobReference;
 
+/** Stands for a value that exists, in a read with `keysOnly`. */
+export const omittedValue: Buffer = Buffer.alloc(0);
+
+/** The result of `hasMany` as that of a `getMany` with `keysOnly`. */
+export function omittedValues(found: readonly boolean[]): (Buffer | undefined)[] {
+  return found.map((isFound) => (isFound ? omittedValue : undefined));
+}
+
 /** `expiresMs` is there only for a value that expires: milliseconds since 1970. */
 export type VersionedEntry = [key: Buffer, value: StoredValue, expiresMs?: number];
 

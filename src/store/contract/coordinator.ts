@@ -25,7 +25,8 @@ export interface Cut {
    * were from the start. If it rejects, all reads reject.
    */
   readonly taken: Promise<void> | null;
-  getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
+  /** With `keysOnly`, a value may be `omittedValue`. */
+  getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]>;
   /** Only within a process. */
   getSync(key: Uint8Array): Buffer | undefined;
   iterate(range: KeyRange): StoreCursor;

@@ -5,6 +5,7 @@
 
 export { ArchiveBinding, type ArchiveStatus, type RunningArchive } from './archive-status.js';
 export type { BlobSource } from './blob-source.js';
+export { BoundedMerge } from './bounded-merge.js';
 export { caveatsOf, neverSurveyed } from './caveats.js';
 export type {
   ChangeFeed,
@@ -93,6 +94,7 @@ export {
   type UnfinishedRestore,
   unfinishedRestore,
 } from './restore-record.js';
+export { PageQueue, ScanMemory } from './scan-memory.js';
 export { committing, foreignCause, notLeader } from './shard-errors.js';
 export type {
   OpenedRange,

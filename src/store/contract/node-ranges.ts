@@ -1,6 +1,8 @@
 /** A node's part in a scan that pauses no shard: see router/unchanged-range.ts. */
 import { likelyShare, MergedCursor } from '../../protocols/transaction/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
+import { BoundedMerge } from './bounded-merge.js';
+import type { ScanMemory } from './scan-memory.js';
 import type { OpenedRange, OpenedRanges, RangesRequest, ShardService } from './shard-service.js';
 
 /**
@@ -10,6 +12,7 @@ import type { OpenedRange, OpenedRanges, RangesRequest, ShardService } from './s
 export async function openRanges(
   serviceOf: (shard: number) => ShardService,
   { range, count: all, hasAll, led, witnessed }: RangesRequest,
+  memory?: ScanMemory,
 ): Promise<OpenedRanges> {
   const count = likelyShare(all, led.length);
   const isAlone = hasAll && led.length === 1;
@@ -32,15 +35,22 @@ export async function openRanges(
   const leaders = opened.map(({ point, voters }) => ({ point, voters }));
   const cursors = opened.flatMap(({ cursor }) => cursor ?? []);
   if (cursors.length === opened.length) {
-    return { leaders, promises, cursor: mergedCursor(cursors, range.reverse === true) };
+    return { leaders, promises, cursor: mergedCursor(cursors, range.reverse === true, memory) };
   }
   for (const one of opened) closeRange(one);
   return { leaders, promises, cursor: null };
 }
 
-export function mergedCursor(cursors: readonly StoreCursor[], isReverse: boolean): StoreCursor {
+/** A node counts the buffers in its `memory`. */
+export function mergedCursor(
+  cursors: readonly StoreCursor[],
+  isReverse: boolean,
+  memory?: ScanMemory,
+): StoreCursor {
   const [first, second] = cursors;
-  return first !== undefined && second === undefined ? first : new MergedCursor(cursors, isReverse);
+  if (first !== undefined && second === undefined) return first;
+  if (memory === undefined) return new MergedCursor(cursors, isReverse);
+  return new BoundedMerge(cursors, isReverse, memory);
 }
 
 /** Closes the cursor of an answer that gets no reader. */

@@ -75,13 +75,13 @@ class RemoteAttempt extends AttemptShell {
     this.#number = number;
   }
 
-  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
     this.checkCallback();
     const values = keys.map((key) => this.writes.get(nameOf(key)));
     const missing = keys.filter((_, at) => values[at] === undefined);
     if (missing.length === 0) return values.map((value) => value ?? undefined);
     const { values: stored, expiries } = await this.#call((leader) => {
-      return leader.getMany(this.#number, missing);
+      return leader.getMany(this.#number, missing, keysOnly);
     });
     for (const [at, key] of missing.entries()) {
       const expiresMs = expiries[at] ?? 0;
@@ -222,7 +222,7 @@ export interface TrackedValues {
 export interface LeaderTransaction {
   /** Settles when the transaction ends at the leader. */
   readonly outcome: Promise<void>;
-  getMany(attempt: number, keys: readonly Uint8Array[]): Promise<TrackedValues>;
+  getMany(attempt: number, keys: readonly Uint8Array[], keysOnly?: boolean): Promise<TrackedValues>;
   versionOf(attempt: number, key: Uint8Array): Promise<number>;
   iterate(attempt: number, range: KeyRange): Promise<StoreCursor>;
   /** Commits the attempt, or aborts it (null). Resolves to whether another attempt has begun. */

@@ -124,7 +124,12 @@ export interface ShardService {
    * THEMIS_OUTCOME_UNKNOWN when the leader is lost: attach the session to the next one then.
    */
   write(write: SessionWrite): Promise<void>;
-  getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]>;
+  /** With `keysOnly`, a value may be `omittedValue`. */
+  getMany(
+    keys: readonly Uint8Array[],
+    at: ReadPoint,
+    keysOnly?: boolean,
+  ): Promise<(Buffer | undefined)[]>;
   /**
    * Confirms leadership; resolves with a version that has all writes acknowledged before the call.
    */

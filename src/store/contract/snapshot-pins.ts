@@ -4,8 +4,9 @@
  * in flight, and later reads fail.
  */
 import { assert, ThemisError } from '../../runtime/base/index.js';
-import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
+import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
+import { ScanMemory } from './scan-memory.js';
 
 /** Values of the label `kind`. A backup's pin does not expire. */
 export const pinKinds = ['snapshot', 'iterator', 'stream', 'transaction', 'backup'] as const;
@@ -32,18 +33,23 @@ export interface SnapshotPinsDeps {
   readonly timers: Pick<Timers, 'every' | 'defer'>;
   /** Age at which a pin expires; 0 for never. */
   readonly secondsMax: number;
+  /** See MemoryPlan. Default: no limit. */
+  readonly scansBytes?: number;
   /** Called for each pin that expires. */
   readonly expired?: (error: ThemisError) => void;
 }
 
 /** Invariant: the set has exactly the pins that are neither closed nor expired. */
 export class SnapshotPins {
+  /** The memory of the scans that hold these pins. */
+  readonly memory: ScanMemory;
   readonly #deps: SnapshotPinsDeps;
   readonly #held = new Set<SnapshotPin>();
   #checks: TimerHandle | null = null;
 
   constructor(deps: SnapshotPinsDeps) {
     this.#deps = deps;
+    this.memory = new ScanMemory(deps.scansBytes ?? Number.POSITIVE_INFINITY);
   }
 
   /** `release` is called once, unless the pin was closed before it expired. */
@@ -105,11 +111,12 @@ export class SnapshotPins {
 
 /** The pins for the callers of a store or of a node. */
 export function createPins(
-  { clock, timers }: Pick<SnapshotPinsDeps, 'clock' | 'timers'>,
+  backend: Pick<SnapshotPinsDeps, 'clock' | 'timers'> & { readonly memory: MemoryPlan },
   { snapshotSecondsMax: secondsMax }: Pick<ValidatedOptions, 'snapshotSecondsMax'>,
   { countFailure: expired }: { readonly countFailure: (error: unknown) => void },
 ): SnapshotPins {
-  return new SnapshotPins({ clock, timers, secondsMax, expired });
+  const { clock, timers, memory } = backend;
+  return new SnapshotPins({ clock, timers, secondsMax, scansBytes: memory.scansBytes, expired });
 }
 
 /**

@@ -46,6 +46,8 @@ export class HoldingCursor implements StoreCursor {
 export class WaitingCursor implements StoreCursor {
   readonly #opened: Promise<StoreCursor>;
   readonly #failed: (error: unknown) => void;
+  /** Set by the first read. Seeks then reach it at once, so that it can drop its buffers. */
+  #cursor: StoreCursor | null = null;
   #target: Uint8Array | null = null;
 
   constructor(opened: Promise<StoreCursor>, failed: (error: unknown) => void = () => undefined) {
@@ -64,7 +66,8 @@ export class WaitingCursor implements StoreCursor {
   }
 
   seek(target: Uint8Array): void {
-    this.#target = target;
+    if (this.#cursor === null) this.#target = target;
+    else this.#cursor.seek(target);
   }
 
   async close(): Promise<void> {
@@ -77,6 +80,7 @@ export class WaitingCursor implements StoreCursor {
       this.#failed(error);
       throw error;
     });
+    this.#cursor = cursor;
     if (this.#target !== null) cursor.seek(this.#target);
     this.#target = null;
     return cursor;

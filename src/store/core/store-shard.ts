@@ -23,6 +23,7 @@ import {
   type HasExpired,
   isReserved,
   type KeyRange,
+  omittedValues,
   type PendingIndex,
   type StoreCursor,
   versionFloorKey,
@@ -43,6 +44,7 @@ interface ReadableStore {
     version: number,
     hasExpired: HasExpired,
   ): Promise<(Buffer | undefined)[]>;
+  hasMany(keys: readonly Uint8Array[], version: number, hasExpired: HasExpired): Promise<boolean[]>;
   iterate(range: KeyRange, version: number, hasExpired: HasExpired): StoreCursor;
   changes(range: KeyRange): Promise<ChangeFeed>;
 }
@@ -165,8 +167,16 @@ export class StoreShard implements TransactionShard {
     return this.#deps.committer.beginTransaction();
   }
 
-  getMany(keys: readonly Uint8Array[], hasExpired: HasExpired): Promise<(Buffer | undefined)[]> {
-    const get = () => this.#store.getMany(keys, this.#deps.log.proposedIndex, hasExpired);
+  getMany(
+    keys: readonly Uint8Array[],
+    hasExpired: HasExpired,
+    keysOnly = false,
+  ): Promise<(Buffer | undefined)[]> {
+    const get = () => {
+      const { proposedIndex } = this.#deps.log;
+      if (keysOnly) return this.#store.hasMany(keys, proposedIndex, hasExpired).then(omittedValues);
+      return this.#store.getMany(keys, proposedIndex, hasExpired);
+    };
     return this.locks.areHeld ? this.locks.whenReleased(keys.map(nameOf)).then(get) : get();
   }
 

@@ -77,7 +77,7 @@ function unchangingAttempt(attempt: Attempt): Attempt {
       return attempt.operations;
     },
     get: (key) => attempt.get(key),
-    getMany: (keys) => attempt.getMany(keys),
+    getMany: (...read) => attempt.getMany(...read),
     versionOf: (key) => attempt.versionOf(key),
     expiryOf: (key) => attempt.expiryOf(key),
     iterate: (range) => attempt.iterate(range),

@@ -21,7 +21,7 @@ export async function run(context: CommandContext): Promise<void> {
   const range = rangeOf(context);
   const line = lineWriter(context);
   await readStore(context, async (store) => {
-    for await (const entry of listEntries(store, range)) {
+    for await (const entry of listEntries(store, range, !context.settings.isOn('keysOnly'))) {
       throwIfAborted(context.signal);
       const shown = await shownOf(context, store, entry);
       if (shown !== null) await context.terminal.write(line(entry[0], shown));

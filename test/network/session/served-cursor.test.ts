@@ -23,7 +23,11 @@ test('a page is full although the state returns a few entries at a time', async 
     },
     close: async () => undefined,
   };
-  const served = new ServedCursor(new PinnedCursor(cursor, lastingPins(), { kind: 'iterator' }));
+  const served = new ServedCursor(
+    new PinnedCursor(cursor, lastingPins(), { kind: 'iterator' }),
+    {},
+    (read) => read(),
+  );
   const keysOf = async (count: number, target: string | null = null): Promise<string> => {
     const page = await served.next(count, target === null ? null : Buffer.from(target));
     if (page === undefined) return '';

@@ -99,6 +99,7 @@ async function openRanges(count: number, shards: readonly number[]): Promise<unk
 const shardSteps: Steps = {
   get: () => Promise.all(keys.map((key) => shard.getMany([key], newest))),
   getMany: () => shard.getMany(keys, { kind: 'applied', from: 200 }),
+  'keys only': () => shard.getMany([b('a')], newest, true),
   'no keys': () => shard.getMany([], newest),
   'no such shard': () => new RemoteShard(node, 9).mark(),
   stat: () => Promise.all([shard.stat(b('a')), shard.stat(b('none'))]),
@@ -263,6 +264,7 @@ const storeSteps: Steps = {
     const ends = [await leader.end(1, null), await leader.end(2, operations)];
     return [read, scanned, ends, await leader.outcome];
   },
+  'scan of keys': () => scan(store.iterate({ keysOnly: true })),
 };
 
 const rangesSteps: Steps = {

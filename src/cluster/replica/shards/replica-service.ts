@@ -23,6 +23,7 @@ import {
   isUserScan,
   isUserWrite,
   type KeyRange,
+  omittedValues,
   readBy,
   type StoreCursor,
   transactionKeysStart,
@@ -112,27 +113,31 @@ export class ReplicaService implements ShardService {
     }
   }
 
-  getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
+  getMany(
+    keys: readonly Uint8Array[],
+    at: ReadPoint,
+    keysOnly = false,
+  ): Promise<(Buffer | undefined)[]> {
     const isRedirected = at.kind === 'newest' && !this.#host.isServing;
-    if (isRedirected || !isUserRead(keys)) return this.#getMany(keys, at);
+    if (isRedirected || !isUserRead(keys)) return this.#getMany(keys, at, keysOnly);
     return this.#calls.end(
       kinds.read,
       this.#calls.begin(kinds.read),
-      this.#getMany(keys, at),
+      this.#getMany(keys, at, keysOnly),
       keys,
     );
   }
 
-  #getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
+  #getMany(keys: readonly Uint8Array[], at: ReadPoint, keysOnly: boolean) {
     if (at.kind !== 'held') {
-      const read = (store: Store, version?: number) => valuesOf(store, keys, version);
+      const read = (store: Store, version?: number) => valuesOf(store, keys, keysOnly, version);
       if (at.kind !== 'newest') return this.#readApplied(at.from, read);
       // A read without keys probes for the leader.
       if (keys.length === 0) return this.#read(read);
       return keys.length === 1 ? this.#readOwned(read, keys) : this.#readTogether(read, keys);
     }
     const holder = this.#holderOf(at.version);
-    return this.#ofHolder(holder, () => valuesOf(holder.store, keys, at.version));
+    return this.#ofHolder(holder, () => valuesOf(holder.store, keys, keysOnly, at.version));
   }
 
   confirm(): Promise<number> {
@@ -501,11 +506,17 @@ function lagging(leader: number | null): ThemisError {
 async function valuesOf(
   store: Store,
   keys: readonly Uint8Array[],
+  keysOnly: boolean,
   version?: number,
 ): Promise<(Buffer | undefined)[]> {
   const [first, ...others] = keys;
   if (first === undefined) return [];
   if (others.length === 0 && isProbeKey(first)) return [await store.getRecord(first)];
+  if (keysOnly) {
+    const found =
+      others.length === 0 ? [await store.has(first, version)] : store.hasMany(keys, version);
+    return omittedValues(await found);
+  }
   return others.length === 0 ? [await store.get(first, version)] : store.getMany(keys, version);
 }
 

@@ -75,6 +75,15 @@ export const trailingFlag: Codec<boolean> = {
   read: (body) => body.left > 0 && flag.read(body),
 };
 
+/**
+ * A last argument: the answer may have empty values. Feature levels 0 and 1 ignore it and send the
+ * values, which is correct too, so a caller needs no fallback.
+ */
+export const keysOnly: Codec<boolean | undefined> = {
+  write: (body, isSet) => trailingFlag.write(body, isSet === true),
+  read: (body) => trailingFlag.read(body) || undefined,
+};
+
 /** One byte: the index of the name. */
 function oneOf<const Name>(names: readonly Name[], unknownMessage: string): Codec<Name> {
   return {
@@ -112,6 +121,8 @@ export const countLimit: Codec<number> = {
 
 const bounds = ['gte', 'gt', 'lte', 'lt'] as const;
 const reverseFlag = 1 << bounds.length;
+/** Like the argument `keysOnly`. */
+const keysOnlyFlag = 0x40;
 /** Marks a range or an operation as internal traffic. Feature level 0 ignores it. */
 const internalFlag = 0x80;
 
@@ -126,6 +137,7 @@ function marked<T extends object>(flags: number, read: T): T {
 export const range: Codec<KeyRange, KeyRange & MaybeInternal> = {
   write: (body, written) => {
     let flags = (written.reverse === true ? reverseFlag : 0) | internalFlagOf(written);
+    if (written.keysOnly === true) flags |= keysOnlyFlag;
     for (const [at, bound] of bounds.entries()) if (written[bound] !== undefined) flags |= 1 << at;
     body.u8(flags);
     for (const bound of bounds) {
@@ -140,6 +152,7 @@ export const range: Codec<KeyRange, KeyRange & MaybeInternal> = {
       if ((flags & (1 << at)) !== 0) read[bound] = bytes.read(body);
     }
     if ((flags & reverseFlag) !== 0) read.reverse = true;
+    if ((flags & keysOnlyFlag) !== 0) read.keysOnly = true;
     return marked(flags, read);
   },
 };
@@ -245,9 +258,9 @@ export function readValues(body: BodyReader, count: number): (Buffer | undefined
   return all;
 }
 
-/** The keys of a call that has them as its last argument. */
+/** The keys of a call that has one list among its arguments. */
 export function keysIn(asked: readonly unknown[]): readonly Uint8Array[] {
-  return asked.at(-1) as readonly Uint8Array[];
+  return asked.find(Array.isArray) as readonly Uint8Array[];
 }
 
 export const values = answerOf({

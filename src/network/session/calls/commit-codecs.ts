@@ -37,6 +37,7 @@ import {
   expiry,
   keys,
   keysIn,
+  keysOnly,
   malformed,
   operations,
   readValues,
@@ -200,6 +201,7 @@ export const trackRequest = fields<TrackRequest>({
   span: orNull(keySpan),
   withVersions: flag,
   keepMs: varint,
+  keysOnly,
 });
 
 const trackedHead = fields<Omit<TrackedRead, 'values'>>({

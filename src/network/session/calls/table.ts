@@ -103,7 +103,7 @@ const resource = varint;
 const attempt = varint;
 const version = varint;
 const numbers = allOf(varint);
-const { keys, lastView, point, range } = c;
+const { keys, keysOnly, lastView, point, range } = c;
 
 const aNumber = answerOf(varint);
 const aNumberOrNull = answerOf(varintOrNull);
@@ -122,7 +122,7 @@ export const methods = {
   // Reads of a shard or of a whole store.
   /** | shard | point | key |, answered by the value or `done`. */
   get: byHand(1, read, { load: 'read' }),
-  getMany: row(2, read, [shard, point, c.keyViews], c.values),
+  getMany: row(2, read, [shard, point, c.keyViews, keysOnly], c.values),
   stat: row(3, read, [shard, lastView], orDone(undefined, jsonAnswer<ValueStat>())),
   /** The flag marks the hold of a backup; nodes ignore it. */
   hold: row(4, read, [shard, resource, c.trailingFlag], aNumber),
@@ -146,7 +146,7 @@ export const methods = {
 
   // Transactions whose attempts run at the other end: see served-transaction.ts.
   transaction: row(11, both, [shard, resource, t.budget, t.protocol], done, changes),
-  readInTransaction: row(22, both, [resource, attempt, keys], t.attemptValues),
+  readInTransaction: row(22, both, [resource, attempt, keys, keysOnly], t.attemptValues),
   versionInTransaction: row(23, both, [resource, attempt, lastBytes], aNumber),
   cursorInTransaction: row(24, both, [resource, attempt, resource, range], done),
   /** Null aborts. The answer says whether another attempt runs. */
@@ -210,7 +210,7 @@ export const methods = {
     load: 'read',
   }),
   openCut: row(126, read, [resource, orNull(range)], done, since1),
-  readCut: row(127, read, [resource, keys], c.values, since1),
+  readCut: row(127, read, [resource, keys, keysOnly], c.values, since1),
   cursorInCut: row(128, read, [resource, resource, range], done, since1),
   cutPlaces: row(129, read, [resource], answerOf(c.cutPlaces), since1),
 

@@ -37,6 +37,8 @@ export interface TrackRequest {
   readonly withVersions: boolean;
   /** How long the leader records later writes for the validation, in milliseconds. */
   readonly keepMs: number;
+  /** The answer may have `omittedValue` in place of the values. */
+  readonly keysOnly?: boolean | undefined;
 }
 
 export interface TrackedRead {

@@ -77,6 +77,7 @@ const memoryPlan: MemoryPlan = {
   logRingBytes: 64 * KiB,
   entriesBytes: 1024 * KiB,
   settledBytes: 16 * KiB,
+  scansBytes: 512 * KiB,
 };
 
 /** The locked folders of each simulated disk. */

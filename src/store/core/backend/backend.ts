@@ -62,7 +62,7 @@ export interface Backend extends Runtime {
   ): Promise<StartedLogClient>;
   /** Size of the read cache of a store, or of all those of a node, in bytes. */
   readonly cacheBytes: number;
-  /** The memory budget of a node; a plain store does not use it. */
+  /** The memory budget of a node; a plain store uses only `scansBytes`. */
   readonly memory: MemoryPlan;
   /** Frees the pages of a view, if it can; its contents are undefined afterwards. */
   readonly discard: (bytes: Uint8Array) => void;

@@ -17,8 +17,12 @@ export interface StoreRange {
 export type ListedEntry = readonly [key: Uint8Array, value: Uint8Array | null];
 
 /** Entries in the order of their keys; values that lie on devices are not read. */
-export async function* listEntries(store: Themis, range: StoreRange): AsyncGenerator<ListedEntry> {
-  const options = { ...range, ...asBytes, largeValues: false };
+export async function* listEntries(
+  store: Themis,
+  range: StoreRange,
+  values = true,
+): AsyncGenerator<ListedEntry> {
+  const options = { ...range, ...asBytes, values, largeValues: false };
   const entries = store.iterator<Uint8Array, Uint8Array | undefined>(options);
   for await (const [key, value] of entries) yield [key, value ?? null];
 }
