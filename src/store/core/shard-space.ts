@@ -14,6 +14,7 @@ import type { KeyTotals, StoreContents, StoreSpace } from '../contract/index.js'
 import type { StateClient } from './backend/state-client.js';
 import { BlobCatalog } from './blob-catalog.js';
 import type { Checkpoint } from './checkpoint.js';
+import { estimateKeys } from './key-estimate.js';
 
 export interface ShardSpaceDeps {
   /** The applied state. */
@@ -29,7 +30,6 @@ export interface ShardSpaceDeps {
 const countedKeysMax = 100_000;
 /** Large values that are read from the state in one call. */
 const listedMax = 256;
-const firstKey = new Uint8Array(0);
 const keysEnd = toStoredKey(reservedKeysStart);
 
 export class ShardSpace implements StoreSpace {
@@ -71,15 +71,12 @@ export class ShardSpace implements StoreSpace {
     return { keys, isExact: isExact && isApplied, largeValues: count, largeBytes: bytes };
   }
 
-  /** Counts the first keys, and extrapolates by the size of their range. */
+  /** Counts the first keys, and estimates the others. */
   async #keys(): Promise<Pick<StoreContents, 'keys' | 'isExact'>> {
     const { store } = this.#deps;
     const { keys, last } = await store.countKeys({ lt: keysEnd }, countedKeysMax);
     if (keys < countedKeysMax || last === null) return { keys, isExact: true };
-    const counted = await store.approximateBytes(firstKey, last);
-    const all = await store.approximateBytes(firstKey, keysEnd);
-    const factor = counted === 0 ? 1 : Math.max(1, all / counted);
-    return { keys: Math.round(keys * factor), isExact: false };
+    return { keys: keys + (await estimateKeys(store, last, keysEnd)), isExact: false };
   }
 
   async #large(isWanted: (key: Uint8Array) => boolean) {
