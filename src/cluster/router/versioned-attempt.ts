@@ -175,9 +175,8 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     for (const { number, isEmpty } of this.#isSerializable ? this.#ledgers.values() : []) {
       if (!isEmpty && !written.has(number)) shards.push(number);
     }
-    const expiresMs = this.commitBeforeMs(
-      this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)],
-    );
+    const timed = this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)];
+    const expiresMs = this.commitBeforeMs(this.#deps.outlastsExpiries ? [this.replaced] : timed);
     const parts = shards.map((shard) => {
       const own = written.get(shard) ?? [];
       const guarded = this.#isSerializable ? undefined : writtenKeys(own);
@@ -288,7 +287,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     try {
       await Promise.all(reads);
       // A value that has expired by then must not be seen beside the writes or expiries after it.
-      if (this.#wallMs >= this.firstExpiryMs) throw writeConflict();
+      if (this.#wallMs >= this.firstExpiryMs && !this.#deps.outlastsExpiries) throw writeConflict();
     } catch (error) {
       if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflicted(error);
       throw error;
@@ -337,6 +336,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
    * of many short-lived values from ever ending.
    */
   #expiryBeside(cursor: StoreCursor): number | undefined {
+    if (this.#deps.outlastsExpiries) return undefined;
     let first: number | undefined;
     for (const [by, ms] of this.#expiresMsBy) if (by !== cursor) first = Math.min(first ?? ms, ms);
     return first;

@@ -8,8 +8,9 @@
  */
 import { groupBy, ThemisError } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
-import { isInSpans, joined, keyOf, nameOf } from './common/key-span.js';
+import { isInSpans, joined, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
+import { ScanStarts } from './scan-starts.js';
 import { TransactionCursor, type TransactionCursorDeps } from './transaction-cursor.js';
 import type { Attempt } from './transactions.js';
 import { type TransactionOperation, WriteSet } from './write-set.js';
@@ -24,10 +25,13 @@ export abstract class AttemptShell implements Attempt {
   /** The operations that were given to `commit`. */
   protected committed: readonly TransactionOperation[] = [];
   /** The earliest expiry among the values that were read. */
-  protected firstExpiryMs = Number.POSITIVE_INFINITY;
+  firstExpiryMs = Number.POSITIVE_INFINITY;
   #state: AttemptState = { kind: 'open' };
   #conflict: ThemisError | null = null;
   #cursors: Set<StoreCursor> | null = null;
+  /** The ranges of the cursors that have not reached their end, with the spans that each has read. */
+  #unfinished: Map<KeySpan, KeySpan[]> | null = null;
+  #starts: ScanStarts | null = null;
   /** The expiries of the values that were read, by the names of their keys; null for none. */
   #expiries: Map<string, number> | null = null;
 
@@ -65,7 +69,22 @@ export abstract class AttemptShell implements Attempt {
 
   write(operations: readonly TransactionOperation[]): void {
     this.checkCallback();
-    for (const operation of operations) this.writes.add(operation);
+    for (const operation of operations) {
+      this.writes.add(operation);
+      if (operation.type === 'put') this.#starts?.put(nameOf(operation.key));
+    }
+  }
+
+  /**
+   * The ranges that the attempt has read in part, and where it wrote a key that it had passed. An
+   * attempt without writes may have met its conflict before it could write one.
+   */
+  contested(): KeySpan[] {
+    if (this.#unfinished === null) return [];
+    const read = joined([...this.#unfinished.values()].flat());
+    const names = [...this.writes.names()];
+    const isTaking = names.length === 0 || names.some((name) => isInSpans(name, read));
+    return isTaking ? joined([...this.#unfinished.keys()]) : [];
   }
 
   endCallback(): void {
@@ -106,13 +125,22 @@ export abstract class AttemptShell implements Attempt {
     range: KeyRange,
     { open, track, check }: Pick<TransactionCursorDeps, 'open' | 'track' | 'check'>,
   ): StoreCursor {
+    const [whole, read] = [spanOf(range), [] as KeySpan[]];
+    this.#unfinished ??= new Map();
+    this.#unfinished.set(whole, read);
+    this.#starts ??= new ScanStarts();
     const cursor = new TransactionCursor({
       checkOpen: () => this.checkCallback(),
       open,
       range,
       own: this.writes.cursor(range),
-      track,
+      start: this.#starts.of(range),
+      track: (span) => {
+        read.push(span);
+        track(span);
+      },
       check,
+      finished: () => this.#unfinished?.delete(whole),
       closed: () => this.#cursors?.delete(cursor),
     });
     this.#cursors ??= new Set();
@@ -144,6 +172,12 @@ export abstract class AttemptShell implements Attempt {
       for (const [name, ms] of expiries) if (ms < first && isInSpans(name, disjoint)) first = ms;
     }
     return Number.isFinite(first) ? first : undefined;
+  }
+
+  /** The keys whose expiry still refuses a commit that outlasts expiries: it must revive none. */
+  protected get replaced(): Reads {
+    const puts = this.committed.filter(({ type }) => type === 'put');
+    return { keys: puts.map(({ key }) => nameOf(key)), spans: [] };
   }
 
   /** Adds the written keys to the reads of each shard. */

@@ -2,7 +2,7 @@
 import { groupBy, ThemisError } from '../../runtime/base/index.js';
 import { staysWithShard } from '../../storage/state/index.js';
 import type { CommitProtocol } from './commit-protocol.js';
-import { nameOf } from './common/key-span.js';
+import { type KeySpan, nameOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
 import type { Attempt } from './transactions.js';
 import type { TransactionOperation } from './write-set.js';
@@ -17,6 +17,8 @@ export interface AttemptDeps {
   readonly tickets: ReadonlyMap<number, number>;
   /** True if the attempt has a turn, which makes other transactions on its keys wait. */
   readonly hasTurn: boolean;
+  /** True if only the values that the attempt replaces must not expire before its commit. */
+  readonly outlastsExpiries?: boolean;
   /** Called when the commit is proposed, from when other transactions can read its writes. */
   readonly proposed: () => void;
 }
@@ -29,6 +31,10 @@ export interface RunningAttempt extends Attempt {
   readonly unlocked: Promise<unknown> | null;
   /** The keys and ranges that it has read or written, by shard. */
   touched(): Map<number, Reads>;
+  /** The ranges whose first keys it competes for; the next attempt will read other keys there. */
+  contested(): KeySpan[];
+  /** The earliest expiry among the values that it has read; infinite for none. */
+  readonly firstExpiryMs: number;
   /** Rejects all further reads and writes. */
   end(error?: () => ThemisError): void;
   /** Refuses calls made after the callback has returned, because the commit would miss them. */

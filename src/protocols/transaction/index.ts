@@ -51,6 +51,7 @@ export type { Claim, LockedKeys } from './common/key-locks.js';
 export { KeyLocks } from './common/key-locks.js';
 export {
   isInRange,
+  isInSpans,
   joined,
   type KeySpan,
   keyName,

@@ -52,7 +52,8 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     this.#shards = shards;
     this.#deps = options;
     // Begins at the shards of the last attempt: joining them later could conflict every time.
-    if (!this.#isSerializable) for (const shard of options.shardsBefore) this.#beginEarly(shard);
+    if (this.#isSerializable && options.outlastsExpiries !== true) return;
+    for (const shard of options.shardsBefore) this.#beginEarly(shard);
   }
 
   /** Resolves when a retry would not meet the same locks; null when it can start at once. */
@@ -138,7 +139,9 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     this.committed = operations;
     if (Number.isFinite(this.firstExpiryMs) && operations.length > 0) {
       const guarded = this.#isSerializable ? this.#begun : [writtenKeys(operations)];
-      this.#commitBeforeMs = this.commitBeforeMs(guarded);
+      this.#commitBeforeMs = this.commitBeforeMs(
+        this.#deps.outlastsExpiries ? [this.replaced] : guarded,
+      );
     }
     return this.#shards.several === undefined && operations.length > 0
       ? this.#commitWithin(onlyShard, operations)

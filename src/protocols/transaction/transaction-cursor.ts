@@ -14,6 +14,7 @@ import {
   type StoreEntry,
 } from '../../storage/state/index.js';
 import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
+import type { ScanStart } from './scan-starts.js';
 import type { OwnCursor } from './sorted-writes.js';
 
 export interface TransactionCursorDeps {
@@ -24,10 +25,13 @@ export interface TransactionCursorDeps {
   readonly range: KeyRange;
   /** Cursor over the transaction's own writes in the range. */
   readonly own: OwnCursor;
+  readonly start: ScanStart;
   /** Adds a span to the transaction's reads. The cursor extends that span as it advances. */
   readonly track: (span: KeySpan) => void;
   /** Called after each read with the added span; throws when that span was written meanwhile. */
   readonly check: (span: KeySpan) => void;
+  /** Called when a read reaches the end of the range. */
+  readonly finished: () => void;
   readonly closed: () => void;
 }
 
@@ -45,12 +49,15 @@ export class TransactionCursor implements StoreCursor {
   #stored: { readonly name: string; readonly entry: StoreEntry }[] = [];
   #storedAt = 0;
   #isDone = false;
+  /** True until the cursor returns an entry or seeks: it has passed only deleted keys. */
+  #isAtStart = true;
 
   constructor(deps: TransactionCursorDeps) {
     this.#deps = deps;
     this.#isReverse = deps.range.reverse === true;
     const { low, high } = spanOf(deps.range);
     this.#from = this.#isReverse ? high : low;
+    if (deps.start.name !== null) this.#moveTo(deps.start.name);
   }
 
   async nextv(count: number): Promise<StoreEntry[]> {
@@ -78,13 +85,19 @@ export class TransactionCursor implements StoreCursor {
       }
       this.#deps.own.next();
       if (value !== null) entries.push([keyOf(name), Buffer.from(value)]);
+      else if (this.#isAtStart && entries.length === 0) this.#deps.start.passed(name);
     }
+    this.#isAtStart = false;
     return entries;
   }
 
   seek(target: Uint8Array): void {
-    const name = nameOf(target);
-    this.#target = Uint8Array.from(target);
+    this.#isAtStart = false;
+    this.#moveTo(nameOf(target));
+  }
+
+  #moveTo(name: string): void {
+    this.#target = keyOf(name);
     this.#stored = [];
     this.#storedAt = 0;
     this.#isDone = false;
@@ -107,6 +120,7 @@ export class TransactionCursor implements StoreCursor {
     this.#stored = entries.map((entry) => ({ name: nameOf(entry[0]), entry }));
     this.#storedAt = 0;
     this.#isDone = entries.length === 0;
+    if (this.#isDone) this.#deps.finished();
     this.#extendSpan(this.#stored.at(-1)?.name);
   }
 

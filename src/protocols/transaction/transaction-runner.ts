@@ -7,6 +7,12 @@
  *   from attempt 6   also takes turns on them at their leaders (participant/leader-turns.ts), so
  *                    that plain writes and other processes wait, too
  *   from attempt 11  reserves its whole shards if they are local: each run may touch other keys
+ *
+ * Workers that take the first key of a range touch another key in each run. They take a turn on
+ * the whole range at its leaders, from attempt 2.
+ *
+ * No turn holds up an expiry, and in a range of short-lived values one expires during each run.
+ * After `expiryConflictsMax` such runs, a value counts as of the start of the run that reads it.
  */
 import { assert, Deferred, KeyOrder, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -39,10 +45,13 @@ interface Turn {
 /** State of one transaction across its attempts. */
 interface RetryState {
   /**
-   * False once a turn at a leader has timed out: the callback may be waiting for a write that the
-   * turn blocks.
+   * The last attempt whose turn at a leader timed out, or null. Its callback may be waiting for a
+   * write that the turn blocks, so later attempts take none.
    */
-  mayHoldOthers: boolean;
+  timedOut: number | null;
+  /** The first expiry that the last attempt read, and the attempts in a row in which it rose. */
+  firstExpiryMs: number;
+  lapses: number;
 }
 
 const allKeys: Reads = { keys: [], spans: [{ low: '', high: null }] };
@@ -74,7 +83,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     if (!this.#enter()) await this.#wait();
     const { attempts, groups } = this.#deps;
     const { timeoutMs } = budget;
-    const retry = { mayHoldOthers: true };
+    const retry = { timedOut: null, firstExpiryMs: 0, lapses: 0 };
     const protocol = commitProtocols[work.protocol ?? defaultProtocol];
     let before: A | null = null;
     try {
@@ -82,7 +91,16 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
         const turn = before === null ? noTurn : await this.#takeTurn(before, number, retry);
         const { shardsBefore, tickets, leave: proposed } = turn;
         const hasTurn = turn !== noTurn;
-        const options = { protocol, timeoutMs, shardsBefore, tickets, hasTurn, proposed };
+        const outlastsExpiries = retry.lapses >= limits.expiryConflictsMax;
+        const options = {
+          protocol,
+          timeoutMs,
+          shardsBefore,
+          tickets,
+          hasTurn,
+          outlastsExpiries,
+          proposed,
+        };
         const attempt: A = attempts.begin(options);
         try {
           if (this.#closed !== null) throw this.#closed;
@@ -100,6 +118,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
           turn.leave();
         }
         before = attempt;
+        if (!outlastsExpiries) countLapse(retry, attempt);
       }
     } finally {
       this.#leave();
@@ -153,8 +172,8 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     const ascending = [...touched].sort(([a], [b]) => a - b);
     const shardsBefore = ascending.map(([shard]) => shard);
     const end = await this.#turns.take(keysOf(touched));
-    const isLocalOnly = number <= limits.optimisticAttemptsMax || !retry.mayHoldOthers;
-    if (isLocalOnly) return { shardsBefore, tickets: noTickets, leave: end };
+    const contested = before.contested();
+    if (!takesLeaderTurn(number, retry, contested.length > 0)) return { shardsBefore, tickets: noTickets, leave: end };
     const { attempts } = this.#deps;
     const isWholeShard = attempts.mayHoldShards && number > 2 * limits.optimisticAttemptsMax;
     const tickets = new Map<number, number>();
@@ -166,8 +185,9 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
       end();
     };
     try {
-      for (const [shard, keys] of ascending) {
-        const turn = await attempts.takeTurn(shard, isWholeShard ? allKeys : keys);
+      for (const [shard, { keys, spans }] of ascending) {
+        const wanted = isWholeShard ? allKeys : { keys, spans: [...spans, ...contested] };
+        const turn = await attempts.takeTurn(shard, wanted);
         if (turn === null) continue;
         tickets.set(shard, turn.ticket);
         taken.push(turn);
@@ -177,11 +197,24 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
       throw error;
     }
     timer = this.#deps.timers.after(limits.transactionTurnMs, () => {
-      retry.mayHoldOthers = false;
+      retry.timedOut = number;
       leave();
     });
     return { shardsBefore, tickets, leave };
   }
+}
+
+/** A worker of a queue would starve without turns, so it takes them again after a pause. */
+function takesLeaderTurn(number: number, { timedOut }: RetryState, isContested: boolean): boolean {
+  if (timedOut === null) return isContested || number > limits.optimisticAttemptsMax;
+  return isContested && number > timedOut + limits.optimisticAttemptsMax;
+}
+
+/** A later first expiry than in the attempt before shows that the earlier value has gone. */
+function countLapse(retry: RetryState, { firstExpiryMs }: RunningAttempt): void {
+  const hasRisen = Number.isFinite(firstExpiryMs) && firstExpiryMs > retry.firstExpiryMs;
+  retry.lapses = hasRisen ? retry.lapses + 1 : 0;
+  retry.firstExpiryMs = Number.isFinite(firstExpiryMs) ? firstExpiryMs : 0;
 }
 
 function keysOf(touched: ReadonlyMap<number, Reads>): string[] {
@@ -190,8 +223,8 @@ function keysOf(touched: ReadonlyMap<number, Reads>): string[] {
 
 function attemptsExhausted(attempts: number, cause: ThemisError): ThemisError {
   const message =
-    `Other writes conflicted in each of ${attempts} attempts; nothing was written. Retry, or ` +
-    'let the transaction read less and end sooner. Inside of it, write through it only.';
+    `Other writes conflicted in each of ${attempts} attempts; the transaction wrote nothing. ` +
+    'Retry, or let it read less and end sooner. Inside of it, write through it only.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
 }
 

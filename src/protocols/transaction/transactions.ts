@@ -2,6 +2,7 @@
 import { limits } from '../../runtime/config/index.js';
 import type { far, KeyRange, StoreCursor } from '../../storage/state/index.js';
 import type { ProtocolName } from './common/cross-shard-commit.js';
+import type { Reads } from './common/recent-writes.js';
 import type { TransactionOperation } from './write-set.js';
 
 /** One run of a transaction's callback, with its reads and its buffered writes. */
@@ -22,6 +23,8 @@ export interface Attempt {
   /** Entries as of this call, including the transaction's own writes. */
   iterate(range: KeyRange): StoreCursor;
   write(operations: readonly TransactionOperation[]): void;
+  /** The keys and ranges that it has read or written, by shard; absent in another process. */
+  touched?(): Map<number, Reads>;
   /** Commits `operations`, which are the buffered writes as hooks have changed them. */
   commit(operations: readonly TransactionOperation[]): Promise<void>;
 }

@@ -42,6 +42,11 @@ export const transactionTimeoutMs = 10_000;
 export const transactionAttemptsMax = 100;
 /** Optimistic attempts of a transaction. Later attempts hold up other writes of their keys. */
 export const optimisticAttemptsMax = 5;
+/** Attempts in a row that a transaction loses to expiries, before these stop being conflicts. */
+export const expiryConflictsMax = 3;
+/** Longest large value that a watch reads for a change, and the most bytes of them in a commit. */
+export const watchValueBytesMax = MiB;
+export const watchCommitBytesMax = 64 * MiB;
 /** Longest time for which one attempt blocks others. */
 export const transactionTurnMs = 1_000;
 /** Concurrent transactions of one store; further ones wait in order. */

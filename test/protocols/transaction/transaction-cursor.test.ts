@@ -19,6 +19,8 @@ test('keys that the transaction has deleted are passed in few reads', async () =
     ...{ checkOpen: nothing, track: nothing, check: nothing, closed: nothing },
     open: async () => ({ nextv, seek: nothing, close: async () => undefined }),
     range: {},
+    start: { name: null, passed: nothing },
+    finished: nothing,
     own: writes.cursor({}),
   });
   assert.equal(
