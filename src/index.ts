@@ -7,70 +7,137 @@
 
 export { type ConnectOptions, connect } from './api/client/index.js';
 export {
+  type Change,
+  type Commit,
+  type CountOptions,
+  type EntryOptions,
+  type LeaseList,
   type LeaseOptions,
+  type NestedSublevels,
   open,
+  type ProgressOptions,
+  type RangeOptions,
   type RepairOptions,
   type RestoreOptions,
   type RestoreReport,
   restore,
+  type SagaList,
   type SublevelMethods,
   type SublevelOf,
+  type SublevelWatchOptions,
   Themis,
   type Transaction,
   type TransactionBatch,
+  type TransactionList,
   type TransactionOptions,
+  type TransactionWriteOptions,
+  type UpdateOptions,
   type ValueEntry,
+  type Watch,
+  type WatchOptions,
+  type WriteEncodings,
 } from './api/database/index.js';
 export type {
+  KeyOptions,
   PutStreamOptions,
   SignalOptions,
   StreamOptions,
+  Sublevel,
   ThemisSnapshot,
+  Tuple,
   WriteConditions,
 } from './api/level/index.js';
 export { startNode } from './api/server/index.js';
-export type { NodeFailure, NodeOptions, NodeStatus, RunningNode } from './cluster/member/index.js';
-export type { Lease, LeaseStatus } from './protocols/leases/index.js';
+export type {
+  NodeCheck,
+  NodeFailure,
+  NodeOptions,
+  NodePhase,
+  NodeStatus,
+  NodeStoreOptions,
+  RunningNode,
+} from './cluster/member/index.js';
+export type { ReplicaSummary } from './cluster/replica/index.js';
+export type { CallFailure } from './network/frames/index.js';
+export type { MemberName } from './protocols/consensus/index.js';
+export type { Fence, Lease, LeaseStatus } from './protocols/leases/index.js';
+export type { NodeRecord, NodeState, ShardRecord } from './protocols/metadata/index.js';
 export type {
   CompensationContext,
+  Direction,
+  Json,
   SagaContext,
   SagaDefinition,
+  SagaState,
   SagaStatus,
   SagaStep,
+  StepTransactionOptions,
+  ThrownError,
 } from './protocols/saga/index.js';
 export type {
+  Isolation,
+  ProtocolName,
   TransactionListing,
   TransactionListOptions,
   TransactionOutcome,
   TransactionStatus,
 } from './protocols/transaction/index.js';
-export { type ErrorCode, ThemisError } from './runtime/base/index.js';
-export type { ThemisOptions } from './runtime/config/index.js';
+export {
+  type ErrorCode,
+  type ErrorHints,
+  type EventDetails,
+  ThemisError,
+} from './runtime/base/index.js';
+export type {
+  BalancerName,
+  EncodingOption,
+  MetricsRegistry,
+  ThemisOptions,
+} from './runtime/config/index.js';
 export type { EventLevel, EventQuery, ThemisEvent } from './runtime/events/index.js';
 export type {
+  AvailabilitySlo,
+  BurnRate,
+  BurnWindow,
   BusyClient,
   BusyKey,
+  CallKind,
   CallPhases,
+  CapacityLimit,
+  CapacityPlan,
   CapacityReport,
+  ConsistencySlo,
+  LatencySlo,
+  NodeCapacity,
   NodeUsage,
+  SloOptions,
   SloReport,
+  SloWarning,
   SlowCall,
   StatedLoad,
   TrafficReport,
   UsageHistory,
+  UsageOptions,
   UsagePoint,
 } from './runtime/slo/index.js';
-export type { RepairJob, ShardHealthReport } from './storage/blob/index.js';
+export type { RepairJob, ShardHealthReport, ShardStatus } from './storage/blob/index.js';
 export type { BackupOptions, BackupProgress, BackupReport } from './store/backup/index.js';
 export type {
   Activity,
+  ArchiveStatus,
   AuditProgress,
   DeviceStatus,
   GroupHealth,
+  GroupStatus,
   Health,
+  LeaseKind,
+  Lifetime,
   NodeHealth,
+  OldestSnapshot,
   RecoveryReport,
   ReplicaHealth,
+  ReplicaStatus,
+  StateRebuildReport,
   StoreContents,
   StoreStatus,
   ValueStat,

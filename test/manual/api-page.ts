@@ -146,12 +146,21 @@ function reached(functions: readonly Documented[]): Declaration[] {
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-export function apiPage(): string {
-  const head = readFileSync(apiUrl, 'utf8').split(marker)[0] + marker;
+/** The types that the page describes. */
+export function listedTypes(): string[] {
+  return reached(exportedFunctions()).map(({ name }) => name);
+}
+
+function exportedFunctions(): Documented[] {
   const names = exportedNames();
-  const functions = listed(
+  return listed(
     declarations.filter(({ kind, name }) => kind === 'function' && names.includes(name)),
   ).sort((a, b) => (a.code < b.code ? -1 : 1));
+}
+
+export function apiPage(): string {
+  const head = readFileSync(apiUrl, 'utf8').split(marker)[0] + marker;
+  const functions = exportedFunctions();
   const types = reached(functions);
   const shapes = types.filter(({ kind }) => kind === 'class' || kind === 'interface');
   const groupOf = (one: Declaration): string => {

@@ -9,7 +9,7 @@ import { commands } from '../../src/tools/cli/commands.js';
 import { environmentName, flagName } from '../../src/tools/cli/common/flag.js';
 import { globalFlags } from '../../src/tools/cli/common/global-flags.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { apiPage, exportedNames } from './api-page.js';
+import { apiPage, exportedNames, listedTypes } from './api-page.js';
 import { blocksOf, pages, root } from './pages.js';
 
 const api = pages.get('docs/API.md') ?? '';
@@ -148,6 +148,14 @@ test('API names every export, and every member that a database has', () => {
   ];
   assert.equal(
     names.filter((name) => !new RegExp(`(?:\`|### )${name}\\b`).test(api)),
+    [],
+  );
+});
+
+test('every type that API describes is exported', () => {
+  const exported = exportedNames();
+  assert.equal(
+    listedTypes().filter((name) => !exported.includes(name)),
     [],
   );
 });

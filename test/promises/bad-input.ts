@@ -84,7 +84,7 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
     (db) => db.keys({ signal: wrong<never>({}) }).all(),
     (db, key) => db.update(key, wrong(null)),
     (db, key) => db.saga(key, null, wrong(undefined)),
-    (db, key) => db.clear(wrong<object>({ gte: key, lte: key, prefix: key })),
+    (db, key) => db.clear(wrong<object>({ gte: key, lte: key, match: key })),
     (db, key) => db.clear({ gte: key, lte: key, limit: wrong<never>('10') }),
     (db, key) => {
       const keys = db.sublevel(key).keys();
@@ -122,10 +122,6 @@ function refusesAll(code: string, calls: readonly Mistake[]): Check {
     await db.put(a, 'goes on');
   };
 }
-
-/** Each warning comes once in a process. */
-const warnings: string[] = [];
-process.on('warning', ({ message }) => warnings.push(message));
 
 export const badInput: Topic = {
   ...Object.fromEntries(
@@ -169,35 +165,6 @@ export const badInput: Topic = {
       db.transaction((tx) => tx.batch([wrong({ ...put(a), type: 'merge' })])),
     );
     assert.equal([code === 'ok', await db.has(a)], [false, false]);
-  },
-
-  'a near miss of an option gives one warning, and options for hooks give none': async ({
-    db,
-    keys: [a],
-    prefix,
-    range,
-  }) => {
-    for (const _ of [1, 2]) {
-      await db.put(a, 'v', wrong<object>({ ttl: 1, author: 'ada', version: 2 }));
-      await db.sublevel(prefix).batch([wrong({ ...put(a), ttl: 1, ifabsent: true })]);
-      await db.transaction(
-        (tx) => tx.put(a, 'v', wrong<object>({ expires: 1 })),
-        wrong<object>({ timeout: 1 }),
-      );
-      await db.keys(wrong<object>({ ...range, prefix })).all();
-      await db.watch(wrong<object>({ ...range, revision: 1 })).close();
-    }
-    const advice = warnings.flatMap(
-      (text) => /^Themis ignores the option (.*)\?$/.exec(text)?.[1] ?? [],
-    );
-    assert.equal(advice, [
-      'ttl; did you mean ttlMs',
-      'ifabsent; did you mean ifAbsent',
-      'timeout; did you mean timeoutMs',
-      'expires; did you mean expiresMs',
-      'prefix; did you mean gte and lt',
-      'revision; did you mean since',
-    ]);
   },
 
   'closed iterators of transactions do not count as open': async ({ db, prefix }) => {

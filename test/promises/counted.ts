@@ -33,6 +33,7 @@ const rows: Readonly<Record<string, Row>> = {
   iterator: [(db, keys) => db.iterator(range(keys)).all(), 's', 's+'],
   keys: [(db, keys) => db.keys(range(keys)).all(), 's', 's+'],
   values: [(db, keys) => db.values(range(keys)).all(), 's', 's+'],
+  count: [(db, keys) => db.count(range(keys)), 's', 's+'],
   transaction: [(db, [a]) => db.transaction((tx) => tx.put(a, 'v')), 't'],
   'transaction that only reads': [(db, [a]) => db.transaction((tx) => tx.get(a)), 't', 'r'],
   update: [(db, [a]) => db.update(a, () => 'w'), 't', 'rt'],

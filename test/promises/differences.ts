@@ -104,13 +104,12 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
       await db.removeDevice((await db.addDevice(temporaryFolder(), { spare: true })).number);
     });
   },
-  'Longest value in the log, and in a change of a watch, by default': async ({ db, keys: [a] }) => {
+  'Longest value in the log, by default': async ({ db, keys: [a] }) => {
     const watch = db.watch({ gte: a, lte: a });
     const isInLog = async (bytes: number): Promise<boolean> => {
       await db.put(a, 'x'.repeat(bytes));
-      const isInChange = (await take(watch, 1))[0]?.changes[0]?.value !== undefined;
-      assert.is((await db.stat(a))?.large === null, isInChange);
-      return isInChange;
+      assert.is((await take(watch, 1))[0]?.changes[0]?.value !== undefined, bytes <= MiB);
+      return (await db.stat(a))?.large === null;
     };
     for (const [text, bytes] of Object.entries({ '64 KiB': 64 * KiB, '1 MiB': MiB })) {
       if ((await isInLog(bytes)) && !(await isInLog(bytes + 1))) return text;

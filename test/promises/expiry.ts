@@ -30,7 +30,10 @@ async function putBrief(db: Themis, key: string, value = 'brief'): Promise<() =>
 }
 
 /** Replaces `Date.now`, as the fake timers of test runners do. */
-async function withClock<T>(clock: { offsetMs: number }, work: () => Promise<T>): Promise<T> {
+export async function withClock<T>(
+  clock: { offsetMs: number },
+  work: () => Promise<T>,
+): Promise<T> {
   const { now } = Date;
   Date.now = () => now() + clock.offsetMs;
   return work().finally(() => {

@@ -5,6 +5,7 @@ import { steady } from './forms.js';
 import { type Keys, keyIn, shardOf } from './keys.js';
 import {
   all,
+  asAnother,
   beside,
   type Check,
   del,
@@ -252,7 +253,7 @@ export const isolation: Topic = {
       const [left, report] = trial.keys.filter((key) => key !== right && late.areApart(key, right));
       if (left === undefined || report === undefined) continue;
       const move = async (from: string, to: string) => {
-        await db.batch([del(from), put(to)]);
+        await asAnother(() => db.batch([del(from), put(to)]));
         // This waits until both shards have released their locks.
         await db.getMany([from, to]);
       };
@@ -345,7 +346,7 @@ export const isolation: Topic = {
         const work = async (tx: Transaction) => {
           await tx.getMany(keys);
           await tx.batch(keys.map((key) => put(key)));
-          const write = other.put(keys[0] ?? '', 'between');
+          const write = asAnother(() => other.put(keys[0] ?? '', 'between'));
           writes.push(write);
           await giveWay(write, 300);
         };
@@ -359,7 +360,7 @@ export const isolation: Topic = {
     const writes: Promise<void>[] = [];
     const work = async (tx: Transaction) => {
       await tx.get(keys[0] ?? '');
-      const between = keys.map((key) => other.put(key, 'between'));
+      const between = keys.map((key) => asAnother(() => other.put(key, 'between')));
       writes.push(...between);
       await giveWay(all(between), 100);
       for (const key of keys) await tx.put(key, `${await tx.get(key)}!`);
@@ -380,7 +381,7 @@ export const isolation: Topic = {
       const writes: Promise<void>[] = [];
       const work = async (tx: Transaction) => {
         await tx.get(keys[0] ?? '');
-        const between = keys.map((key) => other.put(key, 'between'));
+        const between = keys.map((key) => asAnother(() => other.put(key, 'between')));
         writes.push(...between);
         await giveWay(all(between), 50);
         await read(tx);
@@ -398,7 +399,7 @@ export const isolation: Topic = {
       await tx.put(key, `${await tx.get(key)}!`);
       let isWritten = false;
       writes.push(
-        other.put(key, 'between').then(() => {
+        asAnother(() => other.put(key, 'between')).then(() => {
           isWritten = true;
         }),
       );
@@ -422,7 +423,7 @@ export const isolation: Topic = {
         await tx.put(key, `${await tx.get(key)}!`);
         if (++runs !== 2) return conflict();
         const ifVersion = (await db.getEntry(key))?.version ?? 0;
-        waiting = outcome(db.put(key, 'later', { ifVersion }));
+        waiting = outcome(asAnother(() => db.put(key, 'later', { ifVersion })));
         for (const _ of keys) await db.getMany([...keys]);
         isEarlier = (await db.get(key)) === 'between';
       });

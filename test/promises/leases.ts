@@ -32,6 +32,14 @@ function waiters(db: Themis, name: string, count: number): Promise<void> {
 }
 
 export const leases: Topic = {
+  'await using releases a lease': async ({ db, prefix }) => {
+    {
+      await using lease = await db.lease(prefix, lasting);
+      assert.is((await db.leases.get(prefix))?.token, lease.token);
+    }
+    assert.is(await db.leases.get(prefix), undefined);
+  },
+
   'one holder at a time, and each has a higher token': async ({ db, another, prefix }) => {
     const other = await another();
     const tokens: number[] = [];

@@ -4,6 +4,7 @@ import { type SagaStep, type Themis, ThemisError, type Transaction } from '../..
 import { runChild } from './run-child.js';
 import {
   all,
+  asAnother,
   type Check,
   codeOf,
   failure,
@@ -225,7 +226,7 @@ export const sagas: Topic = {
     let calls = 0;
     const work = async (tx: Transaction) => {
       await tx.get(a);
-      await db.put(a, `beside ${++calls}`);
+      await asAnother(() => db.put(a, `beside ${++calls}`));
       await tx.put(a, 'v');
     };
     const run: Step['run'] = ({ transaction }) => outcome(transaction(work, { attemptsMax: 2 }));

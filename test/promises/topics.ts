@@ -10,7 +10,10 @@ import { durability } from './durability.js';
 import { expiry } from './expiry.js';
 import { isolation } from './isolation.js';
 import { leases } from './leases.js';
+import { mistakes } from './mistakes.js';
 import { options } from './options.js';
+import { patterns, shortLived } from './patterns.js';
+import { ranges } from './ranges.js';
 import { reads } from './reads.js';
 import { sagas } from './sagas.js';
 import { signals } from './signals.js';
@@ -39,9 +42,12 @@ const topics = {
   signals,
   streams,
   'bad input': badInput,
+  mistakes,
+  ranges,
+  patterns,
   durability,
   client,
-  expiry,
+  expiry: { ...expiry, ...shortLived },
 };
 
 export const promises: ReadonlyMap<string, Check> = new Map(

@@ -5,6 +5,7 @@ import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { clustered, openBy, steady } from './forms.js';
 import {
   all,
+  asAnother,
   type Check,
   del,
   failure,
@@ -384,7 +385,7 @@ export const transactions: Topic = {
     const work = async (tx: Transaction) => {
       runs++;
       await tx.put(b, `${await tx.get(a)}`);
-      await db.put(a, `${runs}`);
+      await asAnother(() => db.put(a, `${runs}`));
     };
     await refused('THEMIS_TRANSACTION_CONFLICT', db.transaction(work, { attemptsMax: 3 }));
     assert.ok(runs >= 1 && runs <= 4, `${runs} runs`);

@@ -1,4 +1,5 @@
 /** One run of one promise: its keys in the shared store, and the helpers that all topics use. */
+import { AsyncResource } from 'node:async_hooks';
 import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Themis, ThemisSnapshot } from '../../src/index.js';
@@ -127,6 +128,13 @@ export function once(work: () => unknown): () => Promise<void> {
     isDone = true;
     await work();
   };
+}
+
+const elsewhere = new AsyncResource('another caller');
+
+/** Makes a call from a transaction's callback as another caller of the same handle would. */
+export function asAnother<T>(call: () => T): T {
+  return elsewhere.runInAsyncScope(call);
 }
 
 /** A promise that is resolved from outside. */

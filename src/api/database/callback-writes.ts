@@ -13,19 +13,27 @@ import {
 } from '../../protocols/transaction/index.js';
 import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import { checkUserKey } from '../../storage/state/index.js';
+import { checkUserKey, type KeyRange, pagesOf } from '../../storage/state/index.js';
 import { checkKey, copyOf } from '../../store/contract/index.js';
 import {
   type AnyLevel,
+  callOptions,
   checkedWrite,
   checkHolds,
+  checkSignal,
+  checkWrite,
+  clearedRange,
   coded,
   expectedVersion,
   hookedOperations,
   isObserved,
+  type KeyOptions,
+  levelIn,
   noFences,
+  type OptionsCheck,
   readFences,
   storedKey,
+  storedRange,
   storedValue,
   versionConflict,
   type WriteConditions,
@@ -34,7 +42,11 @@ import {
 } from '../level/index.js';
 import { CallOrder, type PendingCall } from './call-order.js';
 
+type LimitedOptions = KeyOptions & { readonly limit?: number };
+
 const done = Promise.resolve();
+/** Keys that a clear reads at once. */
+const clearedAtOnce = 1000;
 
 /**
  * Invariants: `finish` succeeds only when no write is still reading and none was refused; no write
@@ -49,7 +61,9 @@ export class CallbackWrites {
   readonly #clock: Clock;
   readonly #arbitration: LeaseArbitration;
   readonly #events: WriteEvents = new Map();
-  /** Writes that wait for a read: updates, and writes with a condition. */
+  /** The events `clear`, which follow the commit. */
+  #clears: (readonly [AnyLevel, object])[] | null = null;
+  /** Writes that wait for a read: updates, clears, and writes with a condition. */
   #reading = 0;
   readonly #onRead = new Waiters();
   #refusal: { readonly error: unknown } | null = null;
@@ -67,11 +81,13 @@ export class CallbackWrites {
   write(
     level: AnyLevel,
     given: readonly object[],
-    options: object,
+    givenOptions: object | undefined,
+    call: OptionsCheck,
     update?: PendingCall,
   ): Promise<void> {
     try {
       if (this.#isOver) throw endedError();
+      const options: object = checkWrite(level, call, givenOptions, given);
       if (!Array.isArray(given)) {
         throw new ThemisError('THEMIS_CONFIG_INVALID', 'The operations of a batch are an array.');
       }
@@ -91,6 +107,37 @@ export class CallbackWrites {
     } catch (error) {
       this.#refusal ??= { error: coded(error) };
       return Promise.reject(coded(error));
+    }
+  }
+
+  /** Deletes the keys that a scan would give. Later calls of any key wait for it. */
+  clear(from: AnyLevel, given: object | undefined): Promise<void> {
+    const cleared = async (): Promise<void> => {
+      if (this.#isOver) throw endedError();
+      const checked = callOptions.newestClear.check<LimitedOptions>(given);
+      const level = levelIn(from, checked);
+      const options = { ...clearedRange(level, checked) };
+      checkSignal(options.signal);
+      const range = storedRange(level, options);
+      const limit = (options.limit ?? -1) < 0 ? Number.POSITIVE_INFINITY : Number(options.limit);
+      await this.order.run('write', 'all', () => this.#deleteAll(range, limit));
+      this.#clears ??= [];
+      this.#clears.push([level, options]);
+      if ('db' in level) {
+        this.#clears.push([level.db as AnyLevel, { ...range, limit, keyEncoding: 'buffer' }]);
+      }
+    };
+    return this.awaited(cleared());
+  }
+
+  async #deleteAll(range: KeyRange, limit: number): Promise<void> {
+    if (limit === 0) return;
+    let left = limit;
+    for await (const page of pagesOf(this.#attempt.iterate(range), Math.min(left, clearedAtOnce))) {
+      const deletes = page.slice(0, left).map(([key]) => ({ type: 'del', key }) as const);
+      await this.#apply(deletes, []);
+      left -= deletes.length;
+      if (left === 0) return;
     }
   }
 
@@ -123,6 +170,11 @@ export class CallbackWrites {
     if (lease === undefined) return;
     if (this.#isOver) throw endedError();
     this.fences = withFence(this.fences, lease);
+  }
+
+  /** Fails the transaction for a write that the callback made beside it. */
+  refuse(error: unknown): void {
+    this.#refusal ??= { error };
   }
 
   /** Makes the commit wait for a write that reads first. */
@@ -162,8 +214,9 @@ export class CallbackWrites {
     return readFences(this.#attempt, { fences, arbitration: this.#arbitration });
   }
 
-  /** Emits one event `write` at each level, after the commit. */
+  /** Emits the events `clear`, and one event `write` at each level, after the commit. */
   committed(): void {
+    for (const [level, options] of this.#clears ?? []) level.emit('clear', options);
     for (const [level, operations] of this.#events) {
       if (operations.length > 0) level.emit('write', operations);
     }

@@ -1,6 +1,7 @@
 /** Derives the types of keys and values from the encodings in the options. */
 import type { Transcoder } from 'abstract-level';
 import type { EncodingOption } from '../../runtime/config/index.js';
+import type { Tuple } from '../level/index.js';
 
 export interface Encodings<KE extends EncodingOption, VE extends EncodingOption> {
   readonly keyEncoding?: KE | undefined;
@@ -10,8 +11,10 @@ export interface Encodings<KE extends EncodingOption, VE extends EncodingOption>
 /** Decoded type of an encoding; text when the options name none. */
 export type Decoded<E extends EncodingOption> = string extends E
   ? string
-  : E extends Transcoder.KnownEncodingName
-    ? Transcoder.KnownEncodingOutput<E>
-    : E extends Transcoder.PartialEncoding<infer T>
-      ? T
-      : string;
+  : E extends 'tuple'
+    ? Tuple
+    : E extends Transcoder.KnownEncodingName
+      ? Transcoder.KnownEncodingOutput<E>
+      : E extends Transcoder.PartialEncoding<infer T>
+        ? T
+        : string;

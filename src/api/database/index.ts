@@ -5,13 +5,27 @@
 export { attach, type Unattached } from './attach.js';
 export { backUpStoppedNode, readStoppedNode, storeOf } from './copied-store.js';
 export type { Decoded, Encodings } from './encodings.js';
-export type { TransactionOptions, ValueEntry } from './entry-methods.js';
-export { type LeaseOptions, listLeases } from './leases.js';
+export type {
+  EntryOptions,
+  TransactionOptions,
+  UpdateOptions,
+  ValueEntry,
+} from './entry-methods.js';
+export { type LeaseList, type LeaseOptions, listLeases } from './leases.js';
 export { open, opened } from './open.js';
+export type { SublevelWatchOptions, WatchOptions } from './open-watch.js';
+export type { CountOptions, RangeOptions } from './range-methods.js';
 export { RemoteThemis } from './remote-themis.js';
-export type { RepairOptions } from './repair-options.js';
+export type { ProgressOptions, RepairOptions } from './repair-options.js';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';
-export type { SublevelMethods, SublevelOf } from './sublevel.js';
+export type { NestedSublevels, SublevelMethods, SublevelOf } from './sublevel.js';
 export { Themis } from './themis.js';
-export type { Transaction, TransactionBatch } from './transaction.js';
+export type {
+  Transaction,
+  TransactionBatch,
+  TransactionWriteOptions,
+  WriteEncodings,
+} from './transaction.js';
+export type { SagaList, TransactionList } from './unfinished-work.js';
+export type { Change, Commit, Watch } from './watch.js';

@@ -11,11 +11,12 @@ import {
   leaseRecordKeys,
   uniqueId,
 } from '../../protocols/leases/index.js';
-import { inLanes, ThemisError } from '../../runtime/base/index.js';
+import { inLanes } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { pagesOf } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { abortable, onAbort, optionNames, type SignalOptions } from '../level/index.js';
+import { abortable, callOptions, onAbort, type SignalOptions } from '../level/index.js';
+import { signalled } from './unfinished-work.js';
 
 export interface LeaseOptions extends SignalOptions {
   /** How long the lease outlasts its holder, in milliseconds: 100 to 3,600,000. Default 10,000. */
@@ -42,10 +43,7 @@ export async function takeLease(
   name: string,
   options: LeaseOptions,
 ): Promise<Lease> {
-  if (typeof options !== 'object' || options === null) {
-    throw new ThemisError('THEMIS_CONFIG_INVALID', 'The options of a lease are an object.');
-  }
-  optionNames.lease.refuse(options);
+  callOptions.lease.check(options);
   const { ttlMs = limits.leaseTtlMs, waitMs = Number.POSITIVE_INFINITY, signal } = options;
   const { holder = `${hostname()}:${process.pid}` } = options;
   const request: AcquireRequest = { kind: 'acquire', name, id: uniqueId(), holder, ttlMs, waitMs };
@@ -67,9 +65,9 @@ export async function takeLease(
 
 export function leaseList(opened: () => Promise<PublicStore>): LeaseList {
   return {
-    list: (options) => abortable(options?.signal, async () => listLeases(await opened())),
+    list: (options) => signalled(options, async () => listLeases(await opened())),
     get: (name, options) =>
-      abortable(options?.signal, async () => {
+      signalled(options, async () => {
         checkName(name);
         return (await (await opened()).arbitration.statusOf(name)) ?? undefined;
       }),

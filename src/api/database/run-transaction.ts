@@ -8,7 +8,6 @@ import {
   defaultProtocol,
   type ProtocolName,
   readingWork,
-  type TransactionBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
 import { codeOf, ThemisError } from '../../runtime/base/index.js';
@@ -17,17 +16,21 @@ import type { Clock } from '../../runtime/io/index.js';
 import { kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import {
+  type AnyLevel,
   abortable,
+  callingRun,
+  callOptions,
+  isHooked,
   keptKey,
-  optionNames,
   ownOptions,
-  refuseSnapshot,
   runOwnTransaction,
   sendCommit,
 } from '../level/index.js';
+import { CallbackRuns } from './callback-runs.js';
 import { CallbackScope, outerScope } from './callback-scopes.js';
 import { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
+import { OpenIterators } from './open-iterators.js';
 import { soleUpdate, Transaction } from './transaction.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
@@ -55,9 +58,6 @@ export interface TransactionRecords {
   operations(): readonly TransactionOperation[];
 }
 
-/** Longest delay of a Node.js timer, in milliseconds. */
-const timeoutMsMax = 2 ** 31 - 1;
-
 /** Runs a transaction and records its latency, which includes the callback and its retries. */
 export function timedTransaction<K, V, T>(
   store: Pick<PublicStore, 'calls'> | null,
@@ -70,59 +70,58 @@ export function timedTransaction<K, V, T>(
 async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   const { db, clock, callback, records } = call;
   const { order, transactions, arbitration, expiryClock, calls = unmeasured } = call.store();
-  const budget = checkedBudget(call.options);
-  const protocol = checkedProtocol(call.options);
-  if (typeof callback !== 'function') {
-    const message = 'The first argument of transaction() is a function that gets the transaction.';
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-  }
-  optionNames.transaction.warnOf(call.options);
-  if (!(soleUpdate in callback)) refuseCallOptions(call.options);
-  const { signal, lease } = call.options;
-  if (lease !== undefined) checkFence(lease);
+  const { budget, protocol, signal, lease } = checkedCall(call);
   const isSerializable = commitProtocols[protocol].isolation === 'serializable';
   const outer = outerScope(transactions);
   let writes: CallbackWrites | undefined;
-  let runs = 0;
+  const runs = new CallbackRuns(transactions, isSerializable);
+  const caller = callingRun(transactions);
   const run = (attempt: Attempt): Promise<T> => {
-    runs++;
     try {
       const scope = new CallbackScope(transactions, attempt, outer);
-      records?.begin(scope);
       writes = new CallbackWrites(attempt, clock, arbitration);
-      const transaction = new Transaction(db, { scope, writes });
+      runs.begin(attempt, writes);
+      records?.begin(scope);
+      const transaction = new Transaction(db, { scope, writes, iterators: runs.iterators });
       const { finish } = writes;
       const thrown = (error: unknown): never => {
         if (error instanceof Error && codeOf(error) !== codeOf(scope.failure)) calls.excuse(error);
         throw error;
       };
-      const begin = () =>
-        Promise.resolve(scope.run(() => callback(transaction))).then(finish, thrown);
+      const inScope = () => scope.run(() => callback(transaction));
+      const begin = () => Promise.resolve(runs.run(inScope)).then(finish, thrown);
       const own = writes;
       return abortable(signal, lease === undefined ? begin : () => own.fenceAll(lease).then(begin));
     } catch (error) {
       return Promise.reject(error);
     }
   };
-  const result = await abortable(signal, (sending) => {
+  const committed = abortable(signal, (sending) => {
     const commit = (attempt: Attempt): Promise<void> => {
       const operations = attempt.operations.concat(records?.operations() ?? []);
       if (operations.length === 0) return attempt.commit(operations);
+      caller?.checkKeys(operations);
       if (!isSerializable) operations.push(...(writes?.fences ?? []).map(fenceWrite));
       return order.commit(operations, () => sendCommit(sending, () => attempt.commit(operations)));
     };
     const start = (): Promise<T> => {
-      const left = runs === 0 ? budget : { ...budget, attemptsMax: budget.attemptsMax - runs };
+      const { count } = runs;
+      const left = count === 0 ? budget : { ...budget, attemptsMax: budget.attemptsMax - count };
       return transactions.run({ run, commit, protocol }, left);
     };
     const again = (error: unknown, wasRetried = false): Promise<T> => {
-      if (runs >= budget.attemptsMax) throw error;
+      if (runs.count >= budget.attemptsMax) throw error;
       return order.retry(error, start, wasRetried).catch((next) => again(next, true));
     };
     return (expiryClock?.whenSet()?.then(start) ?? start()).catch(again);
   });
-  writes?.committed();
-  return result;
+  try {
+    const result = await committed;
+    writes?.committed();
+    return result;
+  } finally {
+    runs.end();
+  }
 }
 
 /** Reads an entry in a transaction that may be called from the callback of another one. */
@@ -137,41 +136,27 @@ export function readEntry<K, V>(
   const run = (attempt: Attempt) => {
     const scope = new CallbackScope(transactions, attempt, null);
     const writes = new CallbackWrites(attempt, clock, arbitration);
-    return new Transaction(db, { scope, writes }).getEntry(kept(), options);
+    const iterators = new OpenIterators();
+    return new Transaction(db, { scope, writes, iterators }).getEntry(kept(), options);
   };
   return runOwnTransaction(transactions, readingWork(run));
 }
 
-/** Options that belong to the calls of `tx`, not to the transaction. */
-const callOptions = [
-  ...['ttlMs', 'expiresMs', 'ifAbsent', 'ifVersion'],
-  ...['sublevel', 'keyEncoding', 'valueEncoding'],
-];
-
-function refuseCallOptions(options: TransactionOptions): void {
-  refuseSnapshot('A transaction', options);
-  const given = callOptions.find((name) => (Reflect.get(options, name) ?? null) !== null);
-  if (given === undefined) return;
-  const message = `A transaction takes no ${given}; give it to the calls of tx.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-}
-
-function checkedBudget(options: TransactionOptions): TransactionBudget {
-  if (typeof options !== 'object' || options === null) {
-    throw new ThemisError('THEMIS_CONFIG_INVALID', 'The options of a transaction are an object.');
+/** Throws THEMIS_CONFIG_INVALID. */
+function checkedCall<K, V, T>({ callback, options: given }: TransactionCall<K, V, T>) {
+  if (typeof callback !== 'function') {
+    const message = 'The first argument of transaction() is a function that gets the transaction.';
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
-  const { timeoutMs = limits.transactionTimeoutMs, attemptsMax = limits.transactionAttemptsMax } =
-    options;
-  checkCount('timeoutMs', timeoutMs);
-  checkCount('attemptsMax', attemptsMax);
-  return { timeoutMs, attemptsMax };
-}
-
-function checkCount(name: string, value: unknown): void {
-  if (Number.isSafeInteger(value) && (value as number) > 0 && (value as number) <= timeoutMsMax)
-    return;
-  const message = `${name} is ${String(value)}; give a whole number from 1 to ${timeoutMsMax}.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  const updated: AnyLevel | undefined = Reflect.get(callback, soleUpdate);
+  const options =
+    updated === undefined
+      ? callOptions.transaction.check(given)
+      : callOptions.update.check(given, isHooked(updated));
+  const { timeoutMs = limits.transactionTimeoutMs, signal, lease } = options;
+  const { attemptsMax = limits.transactionAttemptsMax } = options;
+  if (lease !== undefined) checkFence(lease);
+  return { budget: { timeoutMs, attemptsMax }, protocol: checkedProtocol(options), signal, lease };
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */

@@ -13,11 +13,10 @@ import {
   defaultBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
 import { type Clock, holdProcess, nodeTimers, systemRandom } from '../../runtime/io/index.js';
 import { pagesOf, sagaKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { levelOf, OptionNames, optionsOf, type Sublevel, warnOnce } from '../level/index.js';
+import { levelOf, meantBy, type Sublevel, warnOnce } from '../level/index.js';
 import type { CallbackScope } from './callback-scopes.js';
 import { timedTransaction } from './run-transaction.js';
 import type { Transaction } from './transaction.js';
@@ -131,14 +130,6 @@ async function* listed(
   }
 }
 
-/** Throws THEMIS_CONFIG_INVALID. */
-export function refuseSagaLease(options: object): void {
-  if ((optionsOf<{ lease?: unknown }>(options).lease ?? null) === null) return;
-  const message =
-    'A saga takes no lease, which it may outlast; give it to the transactions of steps.';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-}
-
 /** Only misspellings of these go unnoticed: a step without `name` or `run` is refused. */
 const optionalFields = ['compensate', 'attemptsMax', 'timeoutMs', 'isPivot'];
 
@@ -158,10 +149,10 @@ export function warnOfSagaFields(definition: { readonly steps: readonly object[]
 
 /** Yields each property or inherited method whose name resembles a field, with that field. */
 function* nearMisses(object: object, fields: readonly string[]): Generator<[string, string]> {
-  const names = new OptionNames(fields);
   for (let owner = object; owner !== null; owner = Object.getPrototypeOf(owner)) {
     for (const member of Object.getOwnPropertyNames(owner)) {
-      for (const field of names.meantBy(member)) yield [member, field];
+      const field = meantBy(member, fields);
+      if (field !== null) yield [member, field];
     }
   }
 }

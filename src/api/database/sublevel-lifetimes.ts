@@ -1,4 +1,5 @@
 /** Applies a sublevel's default TTL to the puts that have no expiry of their own. */
+import { hasOnlyLifetimes } from '../level/index.js';
 
 /** An operation as abstract-level's hooks get it. */
 interface HookedOperation {
@@ -45,6 +46,7 @@ function addHook(level: HookedLevel, ttlOf: TtlOf): void {
   // Operations that a hook adds pass no hook of that level, so they get their TTL here.
   let run = prewrite.run;
   const set = (next: HookFunction): void => {
+    Reflect.set(prewrite, hasOnlyLifetimes, next === give);
     run = (operation, batch) => {
       const add = (added: HookedOperation): HookBatch => {
         batch.add(give(added));

@@ -2,23 +2,29 @@
 import type { Readable } from 'node:stream';
 import {
   type AbstractDeferOptions,
+  type AbstractOpenOptions,
+  type AbstractResource,
   AbstractSublevel,
   type AbstractSublevelOptions,
 } from 'abstract-level';
+import { ThemisError } from '../../runtime/base/index.js';
 import type { EncodingOption } from '../../runtime/config/index.js';
 import { checkTtl, type ValueStat } from '../../store/contract/index.js';
 import {
   type AnyLevel,
+  addEncodings,
+  callOptions,
   chainedBatch,
   entryFormOf,
   forParent,
+  forwarded,
   guardCalls,
+  isOptions,
   type KeyOptions,
-  optionNames,
-  optionsOf,
   type PutStreamOptions,
   type RunningCalls,
   type StreamOptions,
+  withEncodings,
 } from '../level/index.js';
 import type { Decoded, Encodings } from './encodings.js';
 import type {
@@ -28,11 +34,28 @@ import type {
   UpdateOptions,
   ValueEntry,
 } from './entry-methods.js';
+import type { WatchOptions } from './open-watch.js';
+import {
+  type CountOptions,
+  countKeys,
+  isRangeCall,
+  type RangeOptions,
+  type SpanArguments,
+} from './range-methods.js';
 import { timeWritesOf } from './sublevel-lifetimes.js';
 import { type Transaction, updating } from './transaction.js';
+import type { Watch } from './watch.js';
 
 /** Methods of sublevels beyond abstract-level's; `Themis` documents them. */
-export interface SublevelMethods<K, V> extends ByteMethods<K>, EntryMethods<K, V> {}
+export interface SublevelMethods<K, V> extends ByteMethods<K>, EntryMethods<K, V> {
+  count(options?: CountOptions<K>): Promise<number>;
+  /** `tx` has the prefix and the encodings of the sublevel; `tx.in` reaches any other level. */
+  transaction<T>(
+    callback: (tx: Transaction<K, V>) => Promise<T> | T,
+    options?: TransactionOptions,
+  ): Promise<T>;
+  watch(options?: WatchOptions<K>): Watch<K, V>;
+}
 
 /** A sublevel as `sublevel()` returns it, at any depth. */
 export type SublevelOf<Parent, K, V> = NestedSublevels &
@@ -45,7 +68,7 @@ export type SublevelOptionsOf<KE extends EncodingOption, VE extends EncodingOpti
 > &
   Encodings<KE, VE>;
 
-interface NestedSublevels {
+export interface NestedSublevels {
   /** As `Themis.sublevel`. */
   sublevel<KE extends EncodingOption, VE extends EncodingOption, _Inferred>(
     name: string | string[],
@@ -70,18 +93,34 @@ interface ByteMethods<K> {
     end: K | Uint8Array,
     options?: KeyOptions,
   ): Promise<number>;
+  approximateSize(range: RangeOptions<K>): Promise<number>;
   compactRange(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): Promise<void>;
+  compactRange(range: RangeOptions<K>): Promise<void>;
 }
 
 /** The database that contains a sublevel; the option `sublevel` gives its methods these types. */
 interface RootDatabase<K, V> extends ByteMethods<K>, Pick<EntryMethods<K, V>, 'getEntry'> {
   readonly status: string;
   transaction<T>(
-    callback: (tx: Pick<Transaction, 'in'>) => Promise<T>,
+    callback: (tx: Pick<Transaction, 'in'>) => Promise<T> | T,
     options?: TransactionOptions,
   ): Promise<T>;
+  watch(options: object): unknown;
 }
 
+/** Events that show whether a sublevel closes and opens with its parent. */
+const statusEvents: readonly string[] = ['opening', 'open', 'closing', 'closed'];
+
+const base: { _open(options: object): Promise<void>; _close(): Promise<void> } = Reflect.get(
+  AbstractSublevel,
+  'prototype',
+) as never;
+
+/**
+ * Invariant: the parent holds a sublevel only while its close would have an effect there: on a
+ * resource, a listener or a hook. The garbage collector frees any other sublevel, whose status
+ * follows that of its parent.
+ */
 export class ThemisSublevel<Parent, K, V>
   extends AbstractSublevel<Parent, Uint8Array, K, V>
   implements SublevelMethods<K, V>
@@ -95,6 +134,9 @@ export class ThemisSublevel<Parent, K, V>
 
   readonly #root: RootDatabase<K, V>;
   readonly #running: RunningCalls;
+  readonly #resources = new Set<AbstractResource>();
+  /** True from the end of `_open` to `_close`. */
+  #isOpen = false;
 
   constructor(
     parent: Parent,
@@ -105,16 +147,64 @@ export class ThemisSublevel<Parent, K, V>
   ) {
     const { ttlMs } = options;
     checkTtl(ttlMs);
-    optionNames.sublevel.warnOf(options);
-    super(parent, name, options);
+    super(parent, name, withEncodings(options));
+    addEncodings(this, options);
     this.#root = root as RootDatabase<K, V>;
     this.#running = running;
     this.ttlMs = ttlMs ?? (parent instanceof ThemisSublevel ? parent.ttlMs : undefined);
     if (this.ttlMs !== undefined) timeWritesOf(this, ttlOf);
+    this.on('newListener', (event: string) => this.#attach(statusEvents.includes(event)));
+    this.on('removeListener', () => this.#attach());
   }
 
-  getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
-    return this.#root.getEntry(key, this.#here(options));
+  override get status(): AnyLevel['status'] {
+    const own = super.status;
+    return own === 'open' ? this.#parent.status : own;
+  }
+
+  override open(options?: AbstractOpenOptions): Promise<void> {
+    const open = () => super.open(options as AbstractOpenOptions);
+    return this.status === super.status ? open() : this.#parent.open({ passive: true }).then(open);
+  }
+
+  override attachResource(resource: AbstractResource): void {
+    super.attachResource(resource);
+    this.#resources.add(resource);
+    this.#attach();
+  }
+
+  override detachResource(resource: AbstractResource): void {
+    super.detachResource(resource);
+    this.#resources.delete(resource);
+    this.#attach();
+  }
+
+  override sublevel<SubK, SubV>(
+    name: string | string[],
+    options?: AbstractSublevelOptions<SubK, SubV>,
+  ): AbstractSublevel<this, Uint8Array, SubK, SubV> {
+    return super.sublevel(name, checkSublevel(this, name, options));
+  }
+
+  count(options?: CountOptions<K>): Promise<number> {
+    return countKeys(this, callOptions.scan, options);
+  }
+
+  transaction<T>(
+    callback: (tx: Transaction<K, V>) => Promise<T> | T,
+    options?: TransactionOptions,
+  ): Promise<T> {
+    const here = (tx: Pick<Transaction, 'in'>) => callback(tx.in(this));
+    // The database refuses a callback that is no function.
+    return this.#root.transaction(typeof callback === 'function' ? here : callback, options);
+  }
+
+  watch(options?: WatchOptions<K>): Watch<K, V> {
+    return this.#root.watch(this.#here(options)) as Watch<K, V>;
+  }
+
+  async getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
+    return this.#root.getEntry(key, this.#here(callOptions.newest.check(options)));
   }
 
   update<T extends V | undefined>(
@@ -138,20 +228,22 @@ export class ThemisSublevel<Parent, K, V>
     return this.#root.getStream(key, this.#here(options));
   }
 
-  stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined> {
-    return this.#root.stat(key, this.#here(options));
+  async stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined> {
+    return this.#root.stat(key, this.#here(callOptions.newest.check(options)));
   }
 
-  approximateSize(
-    start: K | Uint8Array,
-    end: K | Uint8Array,
-    options?: KeyOptions,
-  ): Promise<number> {
-    return this.#root.approximateSize(start, end, this.#here(options));
+  async approximateSize(...[first, end, options]: SpanArguments<K>): Promise<number> {
+    if (isRangeCall<K>(first, end)) return this.#root.approximateSize(this.#here(first));
+    return this.#root.approximateSize(
+      first,
+      end as K,
+      this.#here(callOptions.newest.check(options)),
+    );
   }
 
-  compactRange(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): Promise<void> {
-    return this.#root.compactRange(start, end, this.#here(options));
+  async compactRange(...[first, end, options]: SpanArguments<K>): Promise<void> {
+    if (isRangeCall<K>(first, end)) return this.#root.compactRange(this.#here(first));
+    return this.#root.compactRange(first, end as K, this.#here(callOptions.newest.check(options)));
   }
 
   /** A new sublevel defers its calls for a moment, although the database is open. */
@@ -160,8 +252,28 @@ export class ThemisSublevel<Parent, K, V>
     return this.#root.status === 'open' ? this.#running.run(deferred) : deferred();
   }
 
+  async _open(options: object): Promise<void> {
+    await base._open.call(this, options);
+    this.#isOpen = true;
+    this.#attach();
+  }
+
+  _close(): Promise<void> {
+    this.#isOpen = false;
+    this.#resources.clear();
+    return base._close.call(this);
+  }
+
+  _put(key: Uint8Array, value: Uint8Array, options: object): Promise<void> {
+    return forwarded(() => this.#parent.put(key, value, options));
+  }
+
+  _del(key: Uint8Array, options: object): Promise<void> {
+    return forwarded(() => this.#parent.del(key, options));
+  }
+
   _batch(operations: never[], options: object): Promise<void> {
-    return (this.parent as AnyLevel).batch(operations, forParent(options));
+    return forwarded(() => this.#parent.batch(operations, forParent(options)));
   }
 
   _iterator(options: object): object {
@@ -187,6 +299,22 @@ export class ThemisSublevel<Parent, K, V>
     return new ThemisSublevel<this, SubK, SubV>(this, name, options, this.#root, this.#running);
   }
 
+  get #parent(): AnyLevel {
+    return this.parent as AnyLevel;
+  }
+
+  /** Restores the invariant. `isListened`: a listener of the status is being added. */
+  #attach(isListened = false): void {
+    if (!this.#isOpen) return;
+    const isNeeded =
+      isListened ||
+      this.#resources.size > 0 ||
+      statusEvents.some((event) => this.listenerCount(event) > 0) ||
+      !Reflect.get(this.hooks.postopen, 'noop');
+    if (isNeeded) this.#parent.attachResource(this);
+    else this.#parent.detachResource(this);
+  }
+
   /** abstract-level reads through an iterator of the database, which lacks these encodings. */
   #scan(method: '_iterator' | '_keys' | '_values', options: object): object {
     const own = Object.assign(options, { entryForm: entryFormOf(options) });
@@ -195,8 +323,24 @@ export class ThemisSublevel<Parent, K, V>
 
   /** The options with which a method of the root database acts on this sublevel. */
   #here<T extends KeyOptions>(options: T | undefined): T {
-    return { ...optionsOf(options), sublevel: options?.sublevel ?? this } as T;
+    // The database refuses an argument that is no object of options.
+    if (options && !isOptions(options)) return options;
+    return { ...options, sublevel: options?.sublevel ?? this } as T;
   }
+}
+
+/** Returns the options of a new sublevel. Throws THEMIS_CONFIG_INVALID. */
+export function checkSublevel<T extends object>(
+  parent: { readonly hooks: { readonly newsub: object } },
+  name: unknown,
+  options: T | undefined,
+): Partial<T> {
+  const names = [name].flat();
+  if (names.length === 0 || names.some((one) => typeof one !== 'string')) {
+    const message = 'The name of a sublevel is a string, or an array of strings; give String(id).';
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
+  return callOptions.sublevel.check(options, !Reflect.get(parent.hooks.newsub, 'noop'));
 }
 
 /** The default time to live of a level. */

@@ -43,9 +43,10 @@ import { absolute, databaseOptions, pinnedIn } from '../../store/core/index.js';
 import {
   abortable,
   abortableStream,
+  callOptions,
   callStore,
-  checkedRange,
   checkStreamEncoding,
+  countWrite,
   currentStore,
   expiryClock,
   heldLeases,
@@ -56,15 +57,12 @@ import {
   type OpenFlags,
   openedStore,
   openVersion,
-  optionNames,
   optionsOf,
   ownLevel,
   ownOptions,
   type PutStreamOptions,
   prefixed,
   ReportingLevel,
-  refuseConditions,
-  refuseSnapshot,
   runningCalls,
   type SignalOptions,
   type StreamOptions,
@@ -83,10 +81,24 @@ import { type LeaseList, type LeaseOptions, leaseList, takeLease } from './lease
 import { openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
 import { withOwnErrors } from './own-errors.js';
+import {
+  type CountOptions,
+  countKeys,
+  isRangeCall,
+  type RangeOptions,
+  type SpanArguments,
+  storedSpan,
+} from './range-methods.js';
 import { type ProgressOptions, type RepairOptions, runRepair } from './repair-options.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
-import { refuseSagaLease, sagaDatabase, sagasOf, warnOfSagaFields } from './saga-records.js';
-import { type SublevelOf, type SublevelOptionsOf, ThemisSublevel, ttlOf } from './sublevel.js';
+import { sagaDatabase, sagasOf, warnOfSagaFields } from './saga-records.js';
+import {
+  checkSublevel,
+  type SublevelOf,
+  type SublevelOptionsOf,
+  ThemisSublevel,
+  ttlOf,
+} from './sublevel.js';
 import { type Transaction, updating } from './transaction.js';
 import {
   type SagaList,
@@ -145,9 +157,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     const options = optionsOf(given);
     const chunks = new StreamSource(source, options);
     try {
+      callOptions.putStream.check(given);
       const level = levelIn(this, options);
-      optionNames.putStream.warnOf(options);
-      refuseConditions('putStream', options as object);
       checkStreamEncoding(level, options);
       const { expiresMs, ttlMs = expiresMs === undefined ? ttlOf(level) : undefined } = options;
       const expiry = () => expiryOf({ ttlMs, expiresMs }, this.#clock);
@@ -155,6 +166,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
       const own = ownKey(this.#encoded(key, options));
       const put = async () => {
         const store = this[openedStore]();
+        countWrite(store.transactions)?.checkKeys([{ key: own }]);
         const set = ttlMs !== undefined && store.expiryClock?.whenSet();
         return streamedWrite(
           store,
@@ -178,7 +190,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    * fails with THEMIS_KEY_NOT_FOUND when there is none.
    */
   getStream(key: K | Uint8Array, options: StreamOptions = {}): Readable {
-    optionNames.getStream.warnOf(checkedRange(options));
+    callOptions.getStream.check(options);
     // An invalid key fails the stream, not this call.
     const own = keptKey(this, key, options);
     return abortableStream(this.#chunks(own, { ...options }), options.signal);
@@ -186,42 +198,46 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
 
   /** The length of a value, and its layout if it is large; undefined for no value. */
   async stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined> {
-    refuseSnapshot('stat', options);
     const own = ownKey(this.#encoded(key, options));
     const read = (store: PublicStore) => timedRead(store, () => store.stat(own));
-    return this[callStore](options, read, optionNames.read);
+    return this[callStore](options, read, callOptions.newest);
+  }
+
+  /** The exact number of keys in a range, at one point in time. It reads every key of the range. */
+  count(options?: CountOptions<K>): Promise<number> {
+    return countKeys(this, callOptions.scan, options);
   }
 
   /** Bytes on disk of the keys in [start, end); the newest writes may not be counted yet. */
-  async approximateSize(
+  approximateSize(
     start: K | Uint8Array,
     end: K | Uint8Array,
     options?: KeyOptions,
-  ): Promise<number> {
-    refuseSnapshot('approximateSize', options);
-    const [from, to] = this.#bounds(start, end, options);
+  ): Promise<number>;
+  /** The same for a prefix or bounds. */
+  approximateSize(range: RangeOptions<K>): Promise<number>;
+  async approximateSize(...args: SpanArguments<K>): Promise<number> {
+    const [options, from, to] = this.#span(...args);
     return this[callStore](
       options,
       ({ space }) => space.approximateSize(from, to),
-      optionNames.read,
+      callOptions.space,
     );
   }
 
   /**
    * Frees the disk space of deleted and replaced values in [start, end). Also runs automatically.
    */
-  async compactRange(
-    start: K | Uint8Array,
-    end: K | Uint8Array,
-    options?: KeyOptions,
-  ): Promise<void> {
-    refuseSnapshot('compactRange', options);
-    const [from, to] = this.#bounds(start, end, options);
-    await this[callStore](options, ({ space }) => space.compact(from, to), optionNames.read);
+  compactRange(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): Promise<void>;
+  /** The same for a prefix or bounds. */
+  compactRange(range: RangeOptions<K>): Promise<void>;
+  async compactRange(...args: SpanArguments<K>): Promise<void> {
+    const [options, from, to] = this.#span(...args);
+    await this[callStore](options, ({ space }) => space.compact(from, to), callOptions.space);
   }
 
   /**
-   * Keys, large values and disk space. Counts up to 100,000 keys, so it takes a moment. Each shard
+   * Keys, large values and disk space. Estimates beyond 100,000 keys; `count` is exact. Each shard
    * counts what it has written, which may lack a commit over several that was just acknowledged.
    */
   contents(options?: SignalOptions): Promise<StoreContents> {
@@ -301,8 +317,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     input: unknown,
     options: SignalOptions & { readonly id: string },
   ): Promise<Results> {
-    const { id, signal } = optionsOf(options);
-    refuseSagaLease(options);
+    const { id, signal } = callOptions.saga.check(options);
     // `close` drops the definitions, so report the closed database and not an unknown saga.
     if (this.status === 'closed') await this.#ready();
     const run = () => this.#sagasHere().run(name, input, id as string);
@@ -328,27 +343,27 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     return this[callStore](
       options,
       (store) => timedRead(store, () => read(store)),
-      optionNames.read,
+      callOptions.newest,
     );
   }
 
   /**
-   * Yields the commits after a version in order, and then each new one. A commit has all of its
-   * changes in the range, and the version to resume from after a restart.
+   * Yields the commits after a position in order, and then each new one. A commit has all of its
+   * changes in the range, and the position to resume from after a restart.
    *
-   * `next` rejects with THEMIS_REVISION_COMPACTED when the log no longer has that version.
+   * `next` rejects with THEMIS_REVISION_COMPACTED when the log no longer has that position.
    */
   watch<SubK, SubV>(options: SublevelWatchOptions<SubK, SubV>): Watch<SubK, SubV>;
   watch(options?: WatchOptions<K>): Watch<K, V>;
   watch<SubK, SubV>(
-    options: WatchOptions<K> | SublevelWatchOptions<SubK, SubV> = {},
+    given?: WatchOptions<K> | SublevelWatchOptions<SubK, SubV>,
   ): Watch<K, V> | Watch<SubK, SubV> {
-    optionNames.watch.warnOf(options);
+    const options = callOptions.watch.check(given) as NonNullable<typeof given>;
     const open = async (): Promise<PublicStore | null> => {
       await this.#deferred();
       return this[currentStore];
     };
-    const database = { opened: this[currentStore], open };
+    const database = { opened: this[currentStore], open, values: this as Themis<unknown, unknown> };
     if (options.sublevel === undefined) return openWatch(this, database, options);
     return openWatch(ownLevel(this, options.sublevel), database, options);
   }
@@ -365,7 +380,11 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   addDevice(path: string, options?: SignalOptions & { spare?: boolean }): Promise<DeviceStatus> {
     const isSpare = options?.spare === true;
     const whole = pinnedIn(this.#location, absolute(path));
-    return this[callStore](options, ({ blobs }) => blobs.addDevice(whole, isSpare));
+    return this[callStore](
+      options,
+      ({ blobs }) => blobs.addDevice(whole, isSpare),
+      callOptions.addDevice,
+    );
   }
 
   /** Replaces a device by an empty folder, and rebuilds its fragments there. */
@@ -385,15 +404,23 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    */
   repair(options?: RepairOptions<K>): Promise<RepairJob> {
     const { key } = optionsOf(options);
-    return this[callStore](options, ({ blobs }) => {
-      if (key === undefined) return runRepair(blobs, { kind: 'survey' }, options);
-      return runRepair(blobs, { kind: 'key', key: ownKey(this.#encoded(key, options)) }, options);
-    });
+    return this[callStore](
+      options,
+      ({ blobs }) => {
+        if (key === undefined) return runRepair(blobs, { kind: 'survey' }, options);
+        return runRepair(blobs, { kind: 'key', key: ownKey(this.#encoded(key, options)) }, options);
+      },
+      callOptions.repair,
+    );
   }
 
   /** Reads and verifies all large values at full speed, and repairs damaged fragments. */
   scrub(options?: ProgressOptions): Promise<RepairJob> {
-    return this[callStore](options, ({ blobs }) => runRepair(blobs, { kind: 'scrub' }, options));
+    return this[callStore](
+      options,
+      ({ blobs }) => runRepair(blobs, { kind: 'scrub' }, options),
+      callOptions.scrub,
+    );
   }
 
   /**
@@ -409,12 +436,11 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    * earlier backup there is replaced when the new one is complete; only differences are written.
    */
   async backup(folder: string, options: BackupOptions = {}): Promise<BackupReport> {
-    const own = ownOptions(options);
-    optionNames.other.warnOf(own);
+    const own = ownOptions(callOptions.backup.check(options));
     refuseUrl(folder);
     const whole = absolute(folder);
     // An open store takes the backup's snapshot during this call.
-    if (this.status === 'opening') await abortable(options.signal, () => this.#deferred());
+    if (this.status === 'opening') await abortable(own.signal, () => this.#deferred());
     const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
     const [fileSystem, clock, timers] = [nodeFileSystem(), nodeClock(), nodeTimers()];
     const ports = { openStore: openAnyStore, fileSystem, clock, timers };
@@ -439,7 +465,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     name: string | string[],
     options: AbstractSublevelOptions<SubK, SubV> = {},
   ): SublevelOf<this, SubK, SubV> {
-    return super.sublevel(name, options) as SublevelOf<this, SubK, SubV>;
+    return super.sublevel(name, checkSublevel(this, name, options)) as SublevelOf<this, SubK, SubV>;
   }
 
   override snapshot(
@@ -496,8 +522,16 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     return this[openedStore]();
   }
 
-  #bounds(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): [Buffer, Buffer] {
-    return [Buffer.from(this.#encoded(start, options)), Buffer.from(this.#encoded(end, options))];
+  /** The options and the stored bounds of a call that takes two keys or a range. */
+  #span(...[first, end, given]: SpanArguments<K>): [KeyOptions, Buffer, Buffer] {
+    if (isRangeCall<K>(first, end)) {
+      const range = callOptions.space.check(first);
+      return [range, ...storedSpan(levelIn(this, range), range)];
+    }
+    const options = callOptions.newest.check(given);
+    const encoded = (key: K | Uint8Array | undefined) =>
+      Buffer.from(this.#encoded(key as K, options));
+    return [options, encoded(first), encoded(end)];
   }
 
   /** The stored form of a key. A Uint8Array counts as encoded already. */

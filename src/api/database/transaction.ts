@@ -4,8 +4,10 @@
  * their options; writes pass the hooks at the call, and are kept until the commit.
  */
 import type {
+  AbstractClearOptions,
   AbstractGetManyOptions,
   AbstractGetOptions,
+  AbstractHasManyOptions,
   AbstractHasOptions,
   AbstractIterator,
   AbstractIteratorOptions,
@@ -21,13 +23,14 @@ import { checkUserKey, far, type KeyRange, type StoreCursor } from '../../storag
 import { type Lifetime, WaitingCursor } from '../../store/contract/index.js';
 import {
   type AnyLevel,
+  callOptions,
+  isHooked,
   keptKey,
   levelIn,
-  optionNames,
+  type OptionsCheck,
   optionsOf,
   ownLevel,
   ownOptions,
-  refuseSnapshot,
   type SignalOptions,
   type Sublevel,
   storedKey,
@@ -37,6 +40,8 @@ import { type PendingCall, runChange } from './call-order.js';
 import type { CallbackScope } from './callback-scopes.js';
 import type { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
+import type { OpenIterators } from './open-iterators.js';
+import { type CountOptions, countKeys } from './range-methods.js';
 
 export const soleUpdate = Symbol('soleUpdate');
 
@@ -48,7 +53,7 @@ export interface WriteEncodings {
   readonly valueEncoding?: string;
 }
 
-type TransactionWriteOptions<K, V> = WriteEncodings &
+export type TransactionWriteOptions<K, V> = WriteEncodings &
   WriteConditions &
   SignalOptions & { readonly sublevel?: Sublevel<K, V> };
 
@@ -62,6 +67,7 @@ export type TransactionBatch<K, V> = readonly (TransactionWriteOptions<K, V> &
 export interface CallbackRun {
   readonly scope: CallbackScope;
   readonly writes: CallbackWrites;
+  readonly iterators: OpenIterators;
 }
 
 /** Options of reads. An encoding is a name or an object. */
@@ -108,6 +114,16 @@ export class Transaction<K = string, V = string> {
     );
   }
 
+  hasMany(keys: K[], options?: AbstractHasManyOptions<K>): Promise<boolean[]> {
+    if (!Array.isArray(keys)) return this.#level.hasMany(keys);
+    return this.#read([...keys], options, (all, own) => this.#level.hasMany(all, this.#with(own)));
+  }
+
+  /** The number of keys in a range, including the transaction's own writes. */
+  count(options?: CountOptions<K>): Promise<number> {
+    return this.#resuming(countKeys(this, callOptions.newestScan, options));
+  }
+
   /** A value with its version and the time when it expires; undefined for no value. */
   getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
     return this.#read([key], options, (keys, own) => this.#entryOf(keys[0] as K, optionsOf(own)));
@@ -120,11 +136,12 @@ export class Transaction<K = string, V = string> {
     given?: UpdateOptions,
   ): Promise<T> {
     const { writes } = this.#run;
-    const options = ownOptions(optionsOf(given));
-    const kept = keptKey(this.#level, key, options);
-    const updated = writes.order.run('write', this.#namesOf([key], options), (call) =>
-      this.#update(kept, change, options, call),
-    );
+    const own = ownOptions(given);
+    const kept = keptKey(this.#level, key, own);
+    const updated = writes.order.run('write', this.#namesOf([key], optionsOf(own)), (call) => {
+      const options = callOptions.update.check(own, isHooked(this.#level as AnyLevel));
+      return this.#update(kept, change, options, call);
+    });
     return this.#resuming(writes.awaited(updated));
   }
 
@@ -145,7 +162,7 @@ export class Transaction<K = string, V = string> {
   }
 
   del(key: K, options?: TransactionWriteOptions<K, V>): Promise<void> {
-    return this.#write([{ type: 'del', key }], options);
+    return this.#write([{ type: 'del', key }], options, callOptions.del);
   }
 
   /** The options are defaults for each operation. */
@@ -156,23 +173,32 @@ export class Transaction<K = string, V = string> {
     return this.#write(operations, options);
   }
 
+  /** Deletes the keys of a range, at the commit. They count as writes of the transaction. */
+  clear(options?: AbstractClearOptions<K>): Promise<void> {
+    return this.#resuming(this.#run.writes.clear(this.#level as AnyLevel, options));
+  }
+
   /** Entries as of the call, including the transaction's own writes. */
   iterator(
     options: AbstractIteratorOptions<K, V> = {},
   ): AbstractIterator<TransactionLevel<K, V>, K, V> {
-    return this.#level.iterator(this.#scanning(options));
+    return this.#kept(this.#level.iterator(this.#scanning(options)));
   }
 
   keys(
     options: AbstractKeyIteratorOptions<K> = {},
   ): AbstractKeyIterator<TransactionLevel<K, V>, K> {
-    return this.#level.keys(this.#scanning(options));
+    return this.#kept(this.#level.keys(this.#scanning(options)));
   }
 
   values(
     options: AbstractValueIteratorOptions<K, V> = {},
   ): AbstractValueIterator<TransactionLevel<K, V>, K, V> {
-    return this.#level.values(this.#scanning(options));
+    return this.#kept(this.#level.values(this.#scanning(options)));
+  }
+
+  #kept<T extends Parameters<OpenIterators['add']>[0]>(iterator: T): T {
+    return this.#run.iterators.add(iterator, this.#run.scope);
   }
 
   /** Reads after the earlier calls of these keys. */
@@ -183,7 +209,7 @@ export class Transaction<K = string, V = string> {
   ): Promise<T> {
     const options = optionsOf<NearOptions>(given);
     try {
-      refuseSnapshot('A transaction or getEntry', options);
+      callOptions.newest.check(given);
     } catch (error) {
       return this.#resuming(Promise.reject(error));
     }
@@ -245,12 +271,10 @@ export class Transaction<K = string, V = string> {
     options: UpdateOptions,
     call?: PendingCall,
   ): Promise<T> {
-    refuseSnapshot('update', options);
     if (typeof change !== 'function') {
       const message = 'The second argument of update() is a function that returns the new value.';
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
-    optionNames.write.warnOf(options);
     this.#run.writes.requireLease(options);
     const old = await this.#resuming(this.#get(key(), options));
     const value = await (call === undefined ? change(old) : runChange(call, () => change(old)));
@@ -265,6 +289,7 @@ export class Transaction<K = string, V = string> {
       this.#level as AnyLevel,
       [{ type: 'put', key: key(), value }],
       timed,
+      callOptions.update,
       call,
     );
     return value;
@@ -277,7 +302,6 @@ export class Transaction<K = string, V = string> {
     if (attempt.getNear === undefined || level.status !== 'open') return far;
     const options = optionsOf(given);
     if ((options.signal ?? options.sublevel) !== undefined) return far;
-    optionNames.read.warnOf(options);
     try {
       const stored = storedKey(level as AnyLevel, key, options.keyEncoding);
       checkUserKey(stored);
@@ -295,8 +319,8 @@ export class Transaction<K = string, V = string> {
   }
 
   /** Routes an iterator to the transaction; its cursor opens after the pending updates. */
-  #scanning<T extends NearOptions>(options: T): T {
-    refuseSnapshot('A transaction', options);
+  #scanning<T extends NearOptions>(given: T): T {
+    const options = callOptions.newestScan.check(given) as T;
     const { order } = this.#run.writes;
     if (order.isIdle && !this.#isDeferred) return this.#with(options);
     let range: KeyRange | undefined;
@@ -307,16 +331,20 @@ export class Transaction<K = string, V = string> {
     });
     // A level that does not open fails the iterator itself.
     opening.catch(() => undefined);
-    const iterate = (given: KeyRange): StoreCursor => {
-      range = given;
+    const iterate = (encoded: KeyRange): StoreCursor => {
+      range = encoded;
       return new WaitingCursor(opening.then((cursor) => must(cursor, 'a range gets a cursor')));
     };
     return { ...options, transaction: { iterate } };
   }
 
-  #write(operations: readonly object[], options: object | undefined): Promise<void> {
+  #write(
+    operations: readonly object[],
+    options: object | undefined,
+    call: OptionsCheck = callOptions.write,
+  ): Promise<void> {
     const { writes } = this.#run;
-    return this.#resuming(writes.write(this.#level as AnyLevel, operations, optionsOf(options)));
+    return this.#resuming(writes.write(this.#level as AnyLevel, operations, options, call));
   }
 
   #resuming<T>(work: Promise<T>): Promise<T> {
@@ -328,7 +356,7 @@ export class Transaction<K = string, V = string> {
   }
 }
 
-/** The callback of `db.update`. Its mark lets the transaction accept the options of a write. */
+/** The callback of `db.update`. Its mark names the level, whose write the options are for. */
 export function updating<K, V, T extends V | undefined>(
   level: Sublevel<K, V>,
   key: K,
@@ -339,6 +367,6 @@ export function updating<K, V, T extends V | undefined>(
   const kept = keptKey(level, key, options);
   const update = (tx: Pick<Transaction<unknown, unknown>, 'in'>): Promise<T> =>
     tx.in(level)[soleUpdate](kept, change, options);
-  update[soleUpdate] = true;
+  update[soleUpdate] = level;
   return update;
 }

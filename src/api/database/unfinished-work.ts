@@ -9,7 +9,7 @@ import type {
   UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { abortable, ownOptions, type SignalOptions } from '../level/index.js';
+import { abortable, callOptions, ownOptions, type SignalOptions } from '../level/index.js';
 
 export interface SagaList {
   list(options?: SignalOptions): Promise<SagaStatus[]>;
@@ -23,11 +23,19 @@ export interface TransactionList {
   resolve(id: string, options?: SignalOptions): Promise<TransactionOutcome>;
 }
 
+/** Runs a call whose options are those of `SignalOptions`. */
+export async function signalled<T>(
+  options: SignalOptions | undefined,
+  work: () => Promise<T>,
+): Promise<T> {
+  return abortable(callOptions.other.check(options).signal, work);
+}
+
 export function sagaList(sagas: Pick<Sagas<never>, keyof SagaList>): SagaList {
   return {
-    list: (options) => abortable(options?.signal, () => sagas.list()),
-    get: (id, options) => abortable(options?.signal, () => sagas.get(id).catch(throwLate)),
-    resume: (id, options) => abortable(options?.signal, () => sagas.resume(id).catch(throwLate)),
+    list: (options) => signalled(options, () => sagas.list()),
+    get: (id, options) => signalled(options, () => sagas.get(id).catch(throwLate)),
+    resume: (id, options) => signalled(options, () => sagas.resume(id).catch(throwLate)),
   };
 }
 
@@ -42,8 +50,8 @@ function throwLate(error: unknown): never {
 
 export function transactionList(unfinished: UnfinishedTransactions): TransactionList {
   return {
-    list: (options) => abortable(options?.signal, () => unfinished.list(ownOptions(options))),
-    get: (id, options) => abortable(options?.signal, () => unfinished.get(id)),
-    resolve: (id, options) => abortable(options?.signal, () => unfinished.resolve(id)),
+    list: (options) => signalled(options, () => unfinished.list(ownOptions(options))),
+    get: (id, options) => signalled(options, () => unfinished.get(id)),
+    resolve: (id, options) => signalled(options, () => unfinished.resolve(id)),
   };
 }

@@ -9,9 +9,10 @@ import type { AbstractResource } from 'abstract-level';
 import { assert, ThemisError } from '../../runtime/base/index.js';
 import type { ChangeStream, RawChange } from '../../store/contract/index.js';
 import { abortable, onAbort } from '../level/index.js';
+import { lacksValue, type ValueReader, withLargeValues } from './watched-values.js';
 
 export type Change<K = string, V = string> =
-  /** `value` is undefined for a large value: read it with `get` or `getStream`. */
+  /** `value` is undefined above 1 MiB, and for a large value that was replaced since. */
   | { readonly type: 'put'; readonly key: K; readonly value: V | undefined }
   | { readonly type: 'del'; readonly key: K; readonly value?: undefined };
 
@@ -27,6 +28,7 @@ export interface Commit<K = string, V = string> {
 export interface WatchSource<K, V> {
   /** A promise while the database opens; null when it is closed. */
   readonly stream: ChangeStream | Promise<ChangeStream | null>;
+  readonly values: ValueReader;
   readonly decodeKey: (key: Buffer) => K;
   readonly decodeValue: (value: Buffer) => V;
   /** Ends the watch, and makes `next` reject. */
@@ -133,11 +135,12 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
       if (commit === null) return undefined;
       this.#undelivered.push(before);
       const { version, position } = commit;
-      return {
-        version,
-        position,
-        changes: commit.changes.map((one) => this.#decoded(one, position)),
-      };
+      const changes = commit.changes.some(lacksValue)
+        ? await withLargeValues(this.#source.values, commit)
+        : commit.changes;
+      // A close may have interrupted the reads of the values; `position` stays before the commit.
+      if (this.#isClosed && changes !== commit.changes) return undefined;
+      return { version, position, changes: changes.map((one) => this.#decoded(one, position)) };
     } catch (error) {
       this.#end();
       throw error;

@@ -3,11 +3,12 @@ import { AbstractChainedBatch } from 'abstract-level';
 import { ThemisError } from '../../runtime/base/index.js';
 import type { Lifetime } from '../../store/contract/index.js';
 import { overDefaults } from './batch-defaults.js';
+import { callOptions } from './call-table.js';
 import type { EncodedOperation } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import type { WriteConditions } from './conditional-writes.js';
+import { checkWrite } from './guarded-calls.js';
 import { type AnyLevel, isWithin, levelIn, optionsOf } from './levels.js';
-import { optionNames } from './near-misses.js';
 import { ownOptions } from './own-arguments.js';
 
 interface ChainedOptions extends Lifetime, WriteConditions {
@@ -38,6 +39,7 @@ class ChainedBatch extends Batch {
   #areTimed: boolean[] = [];
 
   override put(key: unknown, value: unknown, options?: object): this {
+    checkWrite(this.db, callOptions.write, options);
     try {
       super.put(key, value, options as object);
     } catch (error) {
@@ -49,7 +51,8 @@ class ChainedBatch extends Batch {
   }
 
   override del(key: unknown, options?: object): this {
-    const { sublevel } = optionsOf<ChainedOptions>(options);
+    // abstract-level's test suite passes a string in place of the options.
+    const { sublevel } = checkWrite(this.db, callOptions.del, optionsOf(options));
     // abstract-level would give the key the prefixes of both levels.
     if (sublevel && !isWithin(levelIn(this.db, { sublevel }), this.db)) {
       const message = 'A chained batch deletes keys of its own level and below; use db.batch([]).';
@@ -62,6 +65,16 @@ class ChainedBatch extends Batch {
     }
     this.#areTimed.push(false);
     return this;
+  }
+
+  override async write(options?: object): Promise<void> {
+    try {
+      checkWrite(this.db, callOptions.write, options);
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+    return super.write(options as object);
   }
 
   _add(operation: EncodedOperation): void {
@@ -79,7 +92,6 @@ class ChainedBatch extends Batch {
   }
 
   async _write(options: ChainedOptions): Promise<void> {
-    optionNames.write.warnOf(options);
     this.#checkEncoded(options);
     const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
     const conditions =

@@ -52,13 +52,6 @@ export function expectedVersion({ ifVersion, ifAbsent }: WriteConditions): numbe
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-/** Throws THEMIS_CONFIG_INVALID for conditions, which `method` cannot check. */
-export function refuseConditions(method: string, options: WriteConditions): void {
-  if (expectedVersion(options) === null && options.lease === undefined) return;
-  const message = `${method} takes neither ifAbsent nor ifVersion nor lease; put, del and batch do.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-}
-
 /** Conditions that are read at once. More would delay the leader's heartbeats. */
 const conditionsAtOnce = 2_048;
 

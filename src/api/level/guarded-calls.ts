@@ -1,22 +1,21 @@
 /**
- * Wraps the public methods of abstract-level, for databases and sublevels alike. The wrappers see a
- * caller's options before abstract-level changes them, and give its bare TypeErrors a code.
+ * Wraps the public methods of abstract-level, for databases and sublevels alike. The wrappers check
+ * a caller's options before abstract-level changes them, and give its bare TypeErrors a code.
  */
 import { AbstractLevel } from 'abstract-level';
-import { ThemisError } from '../../runtime/base/index.js';
 import { overDefaults } from './batch-defaults.js';
+import type { OptionsCheck } from './call-options.js';
+import { callOptions } from './call-table.js';
 import { coded, throwCoded } from './coded-errors.js';
-import { refuseConditions, type WriteConditions } from './conditional-writes.js';
-import { type AnyLevel, levelIn } from './levels.js';
-import { type OptionNames, optionNames, warnOnce } from './near-misses.js';
+import { type AnyLevel, isHooked, levelIn } from './levels.js';
+import { clearedRange, levelRange } from './ranges.js';
 import type { StringGets } from './string-gets.js';
 
-interface GivenOptions extends WriteConditions {
+interface GivenOptions {
   readonly sublevel?: unknown;
-  readonly limit?: unknown;
+  readonly keyEncoding?: unknown;
 }
 
-/** abstract-level treats any value that is no object as absent options. */
 type Given = GivenOptions | undefined;
 type LevelMethod<R> = (this: AnyLevel, ...args: unknown[]) => R;
 type ReadName = 'get' | 'getMany' | 'has' | 'hasMany';
@@ -52,14 +51,47 @@ export const directPut = Symbol('directPut');
 
 type DirectLevel = AnyLevel & { [directPut]?(key: unknown, value: unknown): Promise<void> | null };
 
-/** Warns of near misses; true if the options name a sublevel. */
-function isDelegated(
-  options: Given,
-  names: OptionNames,
-): options is GivenOptions & { readonly sublevel: object } {
-  if (typeof options !== 'object' || options === null) return false;
-  names.warnOf(options);
-  return options.sublevel !== undefined && options.sublevel !== null;
+function isDelegated({ sublevel }: GivenOptions): boolean {
+  return sublevel !== undefined && sublevel !== null;
+}
+
+let isForwarding = false;
+
+/** Passes a sublevel's write to its parent. The sublevel has checked it, and knows its hooks. */
+export function forwarded<T>(write: () => T): T {
+  const before = isForwarding;
+  isForwarding = true;
+  try {
+    return write();
+  } finally {
+    isForwarding = before;
+  }
+}
+
+/** Checks the options of a write, and those in the operations of a batch. */
+export function checkWrite(
+  level: AnyLevel,
+  call: OptionsCheck,
+  given: object | undefined,
+  operations?: unknown,
+): GivenOptions {
+  if (isForwarding) return given ?? {};
+  const hooked = isHooked(level);
+  if (Array.isArray(operations)) for (const one of operations) call.checkFields(one, hooked);
+  return call.check(given, hooked);
+}
+
+/** An asynchronous method reports a refusal by its promise. */
+function rejecting<Args extends unknown[]>(
+  method: (this: AnyLevel, ...args: Args) => Promise<unknown>,
+) {
+  return function (this: AnyLevel, ...args: Args): Promise<unknown> {
+    try {
+      return method.apply(this, args);
+    } catch (error) {
+      return Promise.reject(coded(error));
+    }
+  };
 }
 
 /** Calls a method of the sublevel that the options name. */
@@ -69,25 +101,22 @@ function delegate<R>(level: AnyLevel, method: string, args: unknown[], options: 
   return (Reflect.get(target, method) as LevelMethod<R>).call(target, ...args, others);
 }
 
-async function delegateAsync(...call: Parameters<typeof delegate>): Promise<unknown> {
-  return delegate(...call);
-}
-
 function read(name: ReadName) {
   const method = base[name];
-  return function (this: AnyLevel, keys: unknown, options: Given): Promise<unknown> {
-    if (isDelegated(options, optionNames.read)) return delegateAsync(this, name, [keys], options);
-    return codedUnlessPassed(passedCalls.count, method.call(this, keys, options));
-  };
+  return rejecting(function (keys: unknown, given: Given) {
+    const options = callOptions.read.check(given);
+    if (isDelegated(options)) return delegate(this, name, [keys], options);
+    return codedUnlessPassed(passedCalls.count, method.call(this, keys, given));
+  });
 }
 
 function scan(name: ScanName) {
   const method = base[name];
-  return function (this: AnyLevel, options: Given): Scan {
-    if (isDelegated(options, optionNames.range)) return delegate(this, name, [], options);
-    if (!isLimit(options?.limit)) warnOnce('Themis ignores a limit that is no whole number.');
+  return function (this: AnyLevel, given: Given): Scan {
+    const options = callOptions.scan.check(given);
+    if (isDelegated(options)) return delegate(this, name, [], options);
     try {
-      const iterator = method.call(this, options);
+      const iterator = method.call(this, levelRange(this, options));
       iterator.nextv = nextv;
       return iterator;
     } catch (error) {
@@ -101,22 +130,20 @@ function nextv(this: Scan, size: number, options?: object): Promise<unknown> {
   return Number.isInteger(size) ? page : page.catch(throwCoded);
 }
 
-/** abstract-level treats any other value as no limit. */
-function isLimit(limit: unknown): boolean {
-  return Number.isInteger(limit ?? 0) || limit === Number.POSITIVE_INFINITY;
-}
-
-/** An ignored option would make a clear delete more than its caller meant. */
-function checkClear(options: Given): void {
-  if (typeof options !== 'object' || options === null) return;
-  optionNames.range.refuse(options);
-  refuseConditions('clear', options);
-  if (isLimit(options.limit)) return;
-  const message = `limit is the ${typeof options.limit} ${String(options.limit)}; give a whole number.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-}
-
 const get = read('get');
+
+const put = rejecting(function (key: unknown, value: unknown, given: Given) {
+  if (given !== undefined && isDelegated(checkWrite(this, callOptions.write, given))) {
+    return batch.call(this, [{ type: 'put', key, value }], given);
+  }
+  return codedUnlessPassed(passedCalls.count, base.put.call(this, key, value, given));
+});
+
+const batch = rejecting(function (given: object[], options: Given) {
+  checkWrite(this, callOptions.write, options, given);
+  const operations = options === undefined ? given : overDefaults(given, options);
+  return codedUnlessPassed(passedCalls.count, base.batch.call(this, operations, options));
+});
 
 const guarded = {
   getMany: read('getMany'),
@@ -131,10 +158,11 @@ const guarded = {
     return this[stringGets]?.get(key) ?? get.call(this, key, options);
   },
 
-  getSync(this: AnyLevel, key: unknown, options: Given): unknown {
-    if (isDelegated(options, optionNames.read)) return delegate(this, 'getSync', [key], options);
+  getSync(this: AnyLevel, key: unknown, given: Given): unknown {
+    const options = callOptions.read.check(given);
+    if (isDelegated(options)) return delegate(this, 'getSync', [key], options);
     try {
-      return base.getSync.call(this, key, options);
+      return base.getSync.call(this, key, given);
     } catch (error) {
       throw coded(error);
     }
@@ -142,33 +170,27 @@ const guarded = {
 
   put(this: AnyLevel, key: unknown, value: unknown, options: Given): Promise<unknown> {
     const direct = options === undefined ? (this as DirectLevel)[directPut]?.(key, value) : null;
-    if (direct) return direct;
-    if (!isDelegated(options, optionNames.write)) {
-      return codedUnlessPassed(passedCalls.count, base.put.call(this, key, value, options));
-    }
-    return guarded.batch.call(this, [{ type: 'put', key, value }], options);
+    return direct ?? put.call(this, key, value, options);
   },
 
-  del(this: AnyLevel, key: unknown, options: Given): Promise<unknown> {
-    if (!isDelegated(options, optionNames.write)) {
-      return codedUnlessPassed(passedCalls.count, base.del.call(this, key, options));
+  del: rejecting(function (key: unknown, given: Given) {
+    if (given !== undefined && isDelegated(checkWrite(this, callOptions.del, given))) {
+      return batch.call(this, [{ type: 'del', key }], given);
     }
-    return guarded.batch.call(this, [{ type: 'del', key }], options);
-  },
+    const options = typeof given === 'object' ? given : undefined;
+    return codedUnlessPassed(passedCalls.count, base.del.call(this, key, options));
+  }),
 
   /** Without arguments it returns a chained batch. */
-  batch(this: AnyLevel, ...args: unknown[]): Promise<unknown> {
-    if (args.length === 0) return base.batch.call(this);
-    const [given, options] = args as [object[], Given];
-    const operations = options === undefined ? given : overDefaults(given, options);
-    return codedUnlessPassed(passedCalls.count, base.batch.call(this, operations, options));
+  batch(this: AnyLevel, ...args: [operations?: object[], options?: Given]): Promise<unknown> {
+    return args.length === 0 ? base.batch.call(this) : batch.call(this, args[0] as [], args[1]);
   },
 
-  async clear(this: AnyLevel, options: Given): Promise<unknown> {
-    checkClear(options);
-    if (isDelegated(options, optionNames.range)) return delegate(this, 'clear', [], options);
-    return codedUnlessPassed(passedCalls.count, base.clear.call(this, options));
-  },
+  clear: rejecting(function (given: Given) {
+    const options = callOptions.clear.check(given);
+    if (isDelegated(options)) return delegate(this, 'clear', [], options);
+    return codedUnlessPassed(passedCalls.count, base.clear.call(this, clearedRange(this, options)));
+  }),
 };
 
 /** Overrides the methods on the prototype of a class; their declared types stay abstract-level's. */

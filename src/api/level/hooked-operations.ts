@@ -17,7 +17,6 @@ import {
   prefixed,
   present,
 } from './levels.js';
-import { optionNames } from './near-misses.js';
 
 /** The operations for the event `write`, by the levels that have listeners. */
 export type WriteEvents = Map<AnyLevel, object[]>;
@@ -50,7 +49,6 @@ export function hookedOperations(
   const operations = new LevelPass(level, events).over(overDefaults(given, options), options);
   const parent = parentOf(level);
   if (parent !== null) return hookedOperations(parent, operations, forParent(options), events);
-  for (const operation of operations) optionNames.write.warnOf(operation);
   return operations as EncodedOperation[];
 }
 

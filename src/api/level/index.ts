@@ -3,6 +3,9 @@
  * Invariants: a write is validated once, and reaches the store in the order of its call.
  */
 
+export { addEncodings, withEncodings } from './built-in-encodings.js';
+export { isOptions, type OptionsCheck } from './call-options.js';
+export { callOptions } from './call-table.js';
 export { chainedBatch } from './chained-batch.js';
 export { checkedWrite, type EncodedOperation, noFences, withFence } from './checked-write.js';
 export { coded } from './coded-errors.js';
@@ -11,28 +14,27 @@ export {
   expectedVersion,
   type Fencing,
   readFences,
-  refuseConditions,
   runOwnTransaction,
   versionConflict,
   type WriteConditions,
   writeUnder,
 } from './conditional-writes.js';
 export { entryFormOf } from './entry-form.js';
-export { guardCalls } from './guarded-calls.js';
+export { checkWrite, forwarded, guardCalls } from './guarded-calls.js';
 export { hookedOperations, type WriteEvents } from './hooked-operations.js';
 export { levelManifest } from './level-manifest.js';
 export {
-  checkedRange,
   checkStreamEncoding,
   openVersion,
   type PutStreamOptions,
-  refuseSnapshot,
   type StreamOptions,
 } from './level-options.js';
 export {
   type AnyLevel,
   bytesOf,
   forParent,
+  hasOnlyLifetimes,
+  isHooked,
   isObserved,
   type KeyOptions,
   levelIn,
@@ -44,8 +46,16 @@ export {
   storedKey,
   storedValue,
 } from './levels.js';
-export { OptionNames, optionNames, warnOnce } from './near-misses.js';
+export { meantBy, warnOnce } from './near-misses.js';
 export { keptKey, ownOptions } from './own-arguments.js';
+export { clearedRange, type KeyBounds, levelRange, storedRange } from './ranges.js';
+export {
+  callingRun,
+  countWrite,
+  plainWrites,
+  RepeatedRun,
+  type RepeatedRunDeps,
+} from './repeated-runs.js';
 export { callStore, ReportingLevel } from './reporting-level.js';
 export { RunningCalls } from './running-calls.js';
 export {
@@ -65,3 +75,4 @@ export {
   openedStore,
   runningCalls,
 } from './store-level.js';
+export type { Tuple } from './tuple-keys.js';

@@ -25,6 +25,7 @@ export const levelManifest = {
     approximateSize: true,
     compactRange: true,
     contents: true,
+    count: true,
     transaction: true,
     update: true,
     registerSaga: true,

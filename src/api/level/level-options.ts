@@ -6,7 +6,7 @@ import type { ByteRange } from '../../storage/blob/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
 import type { Lifetime, SourceOptions } from '../../store/contract/index.js';
 import type { FormOptions } from './entry-form.js';
-import { type AnyLevel, type KeyOptions, optionsOf } from './levels.js';
+import type { AnyLevel, KeyOptions } from './levels.js';
 import type { SignalOptions } from './signals.js';
 import { ThemisSnapshot } from './snapshot.js';
 
@@ -39,20 +39,6 @@ export interface IteratorOptions extends KeyRange, ReadOptions, FormOptions {
   readonly limit?: number;
 }
 
-/** Throws THEMIS_CONFIG_INVALID. */
-export function checkedRange(options: StreamOptions): StreamOptions {
-  if (typeof options !== 'object' || options === null) {
-    throw new ThemisError('THEMIS_CONFIG_INVALID', 'The options of a stream are an object.');
-  }
-  for (const name of ['start', 'end'] as const) {
-    const value = options[name];
-    if (value === undefined || (Number.isSafeInteger(value) && value >= 0)) continue;
-    const message = `${name} is ${String(value)}; it must be a number of bytes from 0.`;
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-  }
-  return options;
-}
-
 /** For reads that abstract-level does not check. Throws LEVEL_SNAPSHOT_NOT_OPEN. */
 export function openVersion(snapshot: ReadOptions['snapshot'], store: object): number | undefined {
   if (snapshot === undefined || snapshot === null) return undefined;
@@ -62,17 +48,6 @@ export function openVersion(snapshot: ReadOptions['snapshot'], store: object): n
   snapshot.ref();
   snapshot.unref();
   return snapshot.versionIn(store);
-}
-
-/** Throws THEMIS_CONFIG_INVALID. */
-export function refuseSnapshot(
-  method: string,
-  options: object | undefined,
-  advice = 'get, getStream and iterators do',
-): void {
-  if ((optionsOf<ReadOptions>(options).snapshot ?? null) === null) return;
-  const message = `${method} takes no snapshot; ${advice}.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 /** Encodings that store text and bytes unchanged. */

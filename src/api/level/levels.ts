@@ -83,6 +83,17 @@ export function isObserved(level: AnyLevel | null): boolean {
   return hasHook || level.listenerCount('write') > 0 || isObserved(parentOf(level));
 }
 
+/** Marks a prewrite hook whose only function is the one that applies a sublevel's TTL. */
+export const hasOnlyLifetimes = Symbol('hasOnlyLifetimes');
+
+/** Whether code of the application would get the options of a write of this level. */
+export function isHooked(level: AnyLevel | null): boolean {
+  if (level === null) return false;
+  const { prewrite } = level.hooks;
+  const hasHook = !Reflect.get(prewrite, 'noop') && !Reflect.get(prewrite, hasOnlyLifetimes);
+  return hasHook || level.listenerCount('write') > 0 || isHooked(parentOf(level));
+}
+
 /** `isLocal`: with the prefix of this level only, as its parent takes the key. */
 export function prefixed(level: AnyLevel, key: Uint8Array, isLocal = false): Uint8Array {
   return level.prefixKey(bufferOf(key), 'buffer', isLocal);

@@ -1,11 +1,12 @@
 /** Copies of the arguments that a call reads after it has returned: its caller may reuse them. */
 import { ownFence } from '../../protocols/leases/index.js';
+import { isOptions } from './call-options.js';
 import { type AnyLevel, bytesOf, levelIn, optionsOf } from './levels.js';
 
-/** Copies options. A value that is no object is returned as it is, for the call to reject. */
+/** Copies options. Anything else is returned as it is, for the call to reject. */
 export function ownOptions<T>(options: T): T {
-  if (typeof options !== 'object' || options === null) return options;
-  const own: T & { lease?: unknown } = { ...options };
+  if (!isOptions(options)) return options;
+  const own: T & { lease?: unknown } = { ...(options as T & object) };
   if (own.lease !== undefined) own.lease = ownFence(own.lease);
   return own;
 }

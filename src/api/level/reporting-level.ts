@@ -23,20 +23,15 @@ import {
   type StoreStatus,
 } from '../../store/contract/index.js';
 import { register } from '../../store/core/index.js';
+import type { OptionsCheck } from './call-options.js';
+import { callOptions } from './call-table.js';
 import { throwCoded } from './coded-errors.js';
 import type { levelManifest } from './level-manifest.js';
 import { optionsOf } from './levels.js';
-import { OptionNames, optionNames } from './near-misses.js';
 import { abortable, checkSignal, type SignalOptions } from './signals.js';
 import { type OpenFlags, openedStore, StoreLevel, type StoreLevelDeps } from './store-level.js';
 
 export const callStore = Symbol('callStore');
-
-const names = {
-  slo: new OptionNames(['signal', 'windowSeconds']),
-  usage: new OptionNames(['signal', 'seconds']),
-  capacity: new OptionNames(['signal', 'readsPerSecond', 'writesPerSecond', 'dataBytes']),
-};
 
 export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
   readonly #registry: ThemisOptions['registry'];
@@ -60,7 +55,7 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
   /** Recent events, oldest first: elections, joins, clears, repairs. */
   events(options?: EventQuery & SignalOptions): Promise<ThemisEvent[]> {
     const read = (store: PublicStore) => store.events(checkEventQuery(options ?? {}));
-    return this[callStore](options, read, optionNames.events);
+    return this[callStore](options, read, callOptions.events);
   }
 
   /** Kernel, durability, positions, queues and the report of the last recovery. */
@@ -75,12 +70,16 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
 
   /** Availability, latency, durability, lag and elections against their objectives. */
   slo(options?: SloOptions & SignalOptions): Promise<SloReport> {
-    return this[callStore](options, (store) => sloOf(store, optionsOf(options)), names.slo);
+    return this[callStore](options, (store) => sloOf(store, optionsOf(options)), callOptions.slo);
   }
 
   /** Rates, latency and size over time, and the busiest shards. */
   usage(options?: UsageOptions & SignalOptions): Promise<UsageHistory> {
-    return this[callStore](options, (store) => usageOf(store, optionsOf(options)), names.usage);
+    return this[callStore](
+      options,
+      (store) => usageOf(store, optionsOf(options)),
+      callOptions.usage,
+    );
   }
 
   /** Slow calls with their phases, the busiest keys and clients, and each node's delays. */
@@ -96,7 +95,7 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
     return this[callStore](
       options,
       (store) => capacityOf(store, optionsOf(options)),
-      names.capacity,
+      callOptions.capacity,
     );
   }
 
@@ -127,10 +126,9 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
   protected async [callStore]<T>(
     given: SignalOptions | undefined,
     work: (store: PublicStore) => Promise<T> | T,
-    names: OptionNames = optionNames.other,
+    call: OptionsCheck = callOptions.other,
   ): Promise<T> {
-    const options = optionsOf(given);
-    names.warnOf(options);
+    const options = call.check(given);
     return abortable(options.signal, async () => {
       if (this.status === 'opening') await this.open({ passive: true });
       checkSignal(options.signal);

@@ -25,6 +25,7 @@ import {
   stoppedClock,
   type WriteHooks,
 } from '../../store/contract/index.js';
+import { addEncodings, withEncodings } from './built-in-encodings.js';
 import { chainedBatch } from './chained-batch.js';
 import { type CheckedWrite, checkedWrite, type EncodedOperation } from './checked-write.js';
 import { coded } from './coded-errors.js';
@@ -35,8 +36,8 @@ import { ThemisIterator } from './iterator.js';
 import type { levelManifest } from './level-manifest.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.js';
 import { type AnyLevel, isObserved, storedKey, storedValue } from './levels.js';
-import { optionNames } from './near-misses.js';
 import { KeyIterator, ValueIterator } from './part-iterators.js';
+import { countWrite } from './repeated-runs.js';
 import { RunningCalls } from './running-calls.js';
 import {
   abortable,
@@ -105,7 +106,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   #level: OpenedLevel | null = null;
 
   constructor(features: typeof levelManifest, options: ThemisOptions, deps: StoreLevelDeps) {
-    super(features, options);
+    super(features, withEncodings(options));
+    addEncodings(this, options);
     this.#deps = deps;
     this.#options = { ...options };
   }
@@ -193,6 +195,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   _put(key: Uint8Array, value: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
     const { store, calls } = this.#opened();
+    countWrite(store.transactions)?.checkKeys([{ key }]);
     if (isPlain(options)) return calls.end(write, calls.begin(write), store.put(key, value), key);
     const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
     const operation = { type: 'put', key, value, ttlMs, expiresMs, ifVersion, ifAbsent } as const;
@@ -202,14 +205,16 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   _del(key: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
     const { store, calls } = this.#opened();
+    countWrite(store.transactions)?.checkKeys([{ key }]);
     if (isPlain(options)) return calls.end(write, calls.begin(write), store.delete(key), key);
     const { ifVersion, ifAbsent } = options;
     return this.#write([{ type: 'del', key, ifVersion, ifAbsent }], options, sendSingle);
   }
 
   async _batch(operations: readonly EncodedOperation[], options: SignalOptions): Promise<void> {
-    for (const operation of operations) optionNames.write.warnOf(operation);
-    if (operations.length > 0) await this.#write(operations, options, sendBatch);
+    if (operations.length === 0) return;
+    countWrite(this.#opened().store.transactions)?.checkKeys(operations);
+    await this.#write(operations, options, sendBatch);
   }
 
   _chainedBatch(): object {
@@ -282,6 +287,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     const range = ownRange(options);
     const most = limit === undefined || limit < 0 ? Number.POSITIVE_INFINITY : limit;
     const { store, calls } = this.#opened();
+    countWrite(store.transactions)?.checkRange(range);
     const cleared = abortable(signal, async (sending) => {
       // After an abort abstract-level no longer keeps the snapshot open.
       snapshot?.ref();

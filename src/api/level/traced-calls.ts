@@ -37,7 +37,11 @@ class CallTracer {
   trace(level: unknown): void {
     if (!(level instanceof AbstractLevel) || this.#traced.has(level)) return;
     this.#traced.add(level);
-    for (const name of calls) wrap(level, name, (method, args) => this.#call(name, method, args));
+    for (const name of calls) {
+      // A sublevel's transaction is one of the database, which makes the span.
+      if (name === 'transaction' && 'db' in level) continue;
+      wrap(level, name, (method, args) => this.#call(name, method, args));
+    }
     wrap(level, '_sublevel', (method, args) => {
       const sublevel = method(...args);
       this.trace(sublevel);

@@ -14,6 +14,8 @@ export interface Lease extends Fence {
   readonly signal: AbortSignal;
   /** Aborts the signal, and hands the lease to the next waiter. May be called again. */
   release(): Promise<void>;
+  /** Releases it at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export interface HeldLeaseDeps extends Timing {
@@ -75,6 +77,10 @@ export class HeldLease implements Lease {
     this.#released ??= this.#giveBack();
     this.#end(fenced(this, 'was released'), this.#released);
     return this.#released;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
   }
 
   async #renew(): Promise<void> {

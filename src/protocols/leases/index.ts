@@ -1,7 +1,7 @@
 /** leases: locks with a TTL and a fencing token, their queues of waiters, and fenced writes. */
 export { acquire } from './acquire.js';
 export { checkUnexpired, fenceWrite, ownFence, readFence } from './fenced-write.js';
-export type { Lease } from './held-lease.js';
+export { HeldLease, type Lease } from './held-lease.js';
 export { HeldLeases } from './held-leases.js';
 export { LeaseArbiter, uniqueId } from './lease-arbiter.js';
 export { leaseNameOf, leaseRecordKeys, recordKeyOf } from './lease-keys.js';

@@ -19,9 +19,11 @@ export type {
   SagaContext,
   SagaDefinition,
   SagaStep,
+  StepTransactionOptions,
 } from './definition.js';
 export { addSagaCounts, ReportedSagas, type SagaCount } from './saga-counts.js';
 export type { SagaDatabase, SagaRecords } from './saga-database.js';
 export { defineSagaMetrics, type SagaMeter, silentSagaMeter } from './saga-metrics.js';
+export type { Direction, SagaState, ThrownError } from './saga-record.js';
 export { openSagas, type SagaStatus } from './saga-status.js';
 export { Sagas } from './sagas.js';

@@ -173,7 +173,8 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     const shardsBefore = ascending.map(([shard]) => shard);
     const end = await this.#turns.take(keysOf(touched));
     const contested = before.contested();
-    if (!takesLeaderTurn(number, retry, contested.length > 0)) return { shardsBefore, tickets: noTickets, leave: end };
+    if (!takesLeaderTurn(number, retry, contested.length > 0))
+      return { shardsBefore, tickets: noTickets, leave: end };
     const { attempts } = this.#deps;
     const isWholeShard = attempts.mayHoldShards && number > 2 * limits.optimisticAttemptsMax;
     const tickets = new Map<number, number>();

@@ -109,7 +109,7 @@ const registry = {
   THEMIS_TASK_FAILED: { retryable: true, status: 'INTERNAL' }, // A pool task failed, or its thread exited, as one does that starts without free file descriptors.
   THEMIS_TRANSACTION_CONFLICT: { retryable: true, status: 'ABORTED' }, // Every attempt conflicted with other writes; nothing was written.
   THEMIS_TRANSACTION_ENDED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A transaction was used after its callback had ended, or resolved after its end.
-  THEMIS_TRANSACTION_NESTED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A transaction was started inside another one.
+  THEMIS_TRANSACTION_NESTED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A callback of a transaction began another one, or wrote its own keys through the database.
   THEMIS_UNAUTHENTICATED: { retryable: false, status: 'UNAUTHENTICATED' }, // A certificate or its CA is expired, revoked or not trusted, or names no identity of this cluster.
   THEMIS_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // No quorum of a group can be reached; nothing was done.
   THEMIS_USAGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // An invalid command line.

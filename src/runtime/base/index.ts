@@ -24,6 +24,7 @@ export {
 export {
   codeOf,
   type ErrorCode,
+  type ErrorHints,
   errorCodes,
   fellSilent,
   isErrorCode,

@@ -18,7 +18,13 @@ export {
   untimed,
 } from './call-meter.js';
 export type { CallPhases, CallSubject, SampledKeys, SlowCall } from './call-sampler.js';
-export type { CapacityReport, StatedLoad } from './capacity.js';
+export type {
+  CapacityLimit,
+  CapacityPlan,
+  CapacityReport,
+  NodeCapacity,
+  StatedLoad,
+} from './capacity.js';
 export { DiskGauge } from './disk-gauge.js';
 export { diskFamilies, monitorFamilies } from './families.js';
 export { checkedGivenUp, GivenUpCalls } from './given-up-calls.js';
@@ -30,7 +36,13 @@ export {
   SloMonitor,
   type Standstill,
 } from './monitor.js';
-export type { Durability, Measurements, Observable, SloQuestion } from './observation.js';
+export type {
+  Durability,
+  Measurements,
+  Observable,
+  SloQuestion,
+  SloWarning,
+} from './observation.js';
 export { sloPage } from './page.js';
 export {
   capacityOf,
@@ -41,7 +53,14 @@ export {
   type UsageOptions,
   usageOf,
 } from './questions.js';
-export type { SloReport } from './report.js';
-export { boundsMs, callKinds, type KindNumber, kinds } from './tally.js';
+export type {
+  AvailabilitySlo,
+  BurnRate,
+  BurnWindow,
+  ConsistencySlo,
+  LatencySlo,
+  SloReport,
+} from './report.js';
+export { boundsMs, type CallKind, callKinds, type KindNumber, kinds } from './tally.js';
 export type { BusyClient, BusyKey, TrafficReport } from './traffic.js';
 export type { NodeUsage, UsageHistory, UsagePoint } from './usage.js';

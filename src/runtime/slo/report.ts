@@ -16,7 +16,7 @@ import {
 } from './tally.js';
 
 const burnWindows = { '5m': 300, '30m': 1_800, '1h': 3_600, '6h': 21_600, '3d': 259_200 } as const;
-type BurnWindow = keyof typeof burnWindows;
+export type BurnWindow = keyof typeof burnWindows;
 
 /** A rule fires while both windows burn faster than its threshold; the short one ends it soon. */
 const burnRules = [

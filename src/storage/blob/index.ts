@@ -74,6 +74,7 @@ export {
 export { Scrub, type ScrubStep } from './scrub.js';
 export {
   type ShardHealthReport,
+  type ShardStatus,
   sumOfReports,
 } from './shard-health-report.js';
 export { ShardRepair } from './shard-repair.js';

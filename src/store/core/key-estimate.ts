@@ -20,7 +20,11 @@ const sampleKeys = 4096;
 const halvingsMax = 16;
 
 /** The keys after `after` and before `end`. */
-export async function estimateKeys(store: SampledStore, after: Uint8Array, end: Uint8Array): Promise<number> {
+export async function estimateKeys(
+  store: SampledStore,
+  after: Uint8Array,
+  end: Uint8Array,
+): Promise<number> {
   let counted = 0;
   const parts: UncountedKeys[] = [];
   const sample = async (from: Uint8Array, high: Uint8Array | undefined): Promise<void> => {
@@ -54,7 +58,8 @@ async function lastKey(store: SampledStore, range: Parameters<SampledStore['iter
 /** The mean of two keys, as fractions with one digit for each byte. */
 function keyBetween(low: Uint8Array, high: Uint8Array): Buffer {
   const digits = 2 * Math.max(low.length, high.length);
-  const fraction = (key: Uint8Array) => BigInt(`0x${Buffer.from(key).toString('hex').padEnd(digits, '0')}`);
+  const fraction = (key: Uint8Array) =>
+    BigInt(`0x${Buffer.from(key).toString('hex').padEnd(digits, '0')}`);
   const mean = (fraction(low) + fraction(high)) / 2n;
   const middle = Buffer.from(mean.toString(16).padStart(digits, '0'), 'hex');
   // The mean may be `high` with zeros appended.

@@ -22,7 +22,14 @@ const cursors: Readonly<Record<string, () => StoreCursor>> = {
   shards: () => new MergedCursor([listOf('ace'), listOf('bd')], false),
   'a transaction': () => {
     const open = async () => listOf('abcde');
-    const calls = { checkOpen: ignore, track: ignore, check: ignore, closed: ignore, finished: ignore, start: { name: null, passed: ignore } };
+    const calls = {
+      checkOpen: ignore,
+      track: ignore,
+      check: ignore,
+      closed: ignore,
+      finished: ignore,
+      start: { name: null, passed: ignore },
+    };
     return new TransactionCursor({ ...calls, open, range: {}, own: new WriteSet().cursor({}) });
   },
 };

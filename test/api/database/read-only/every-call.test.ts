@@ -27,6 +27,7 @@ const reads: Record<string, [call: Call, result: unknown]> = {
   has: [({ db }) => db.has('a'), true],
   hasMany: [({ db }) => db.hasMany(['a', 'c']), [true, false]],
   stat: [async ({ db }) => (await db.stat('a'))?.bytes, 1],
+  count: [({ db }) => db.count(), 2],
   keys: [({ db }) => db.keys().all(), ['a', 'b']],
   values: [({ db }) => db.values().all(), ['1', '2']],
   iterator: [({ db }) => db.iterator({ limit: 1 }).all(), [['a', '1']]],

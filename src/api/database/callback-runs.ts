@@ -1,0 +1,45 @@
+/** The runs of one transaction's callback, and the state that ends with each. */
+import type { Attempt, Transactions } from '../../protocols/transaction/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { plainWrites, RepeatedRun, type RepeatedRunDeps } from '../level/index.js';
+import type { CallbackWrites } from './callback-writes.js';
+import { OpenIterators } from './open-iterators.js';
+
+/** Invariant: `#guard` and the open iterators belong to the latest run. */
+export class CallbackRuns {
+  count = 0;
+  readonly iterators = new OpenIterators();
+  readonly #deps: Pick<RepeatedRunDeps, 'transactions' | 'isSerializable'>;
+  readonly #plainWrites = plainWrites();
+  #attempt: Attempt | null = null;
+  #guard: RepeatedRun | null = null;
+
+  constructor(transactions: Transactions, isSerializable: boolean) {
+    this.#deps = { transactions, isSerializable };
+  }
+
+  /** Ends the run before. */
+  begin(attempt: Attempt, writes: CallbackWrites): void {
+    const before = this.#attempt;
+    this.end();
+    this.count++;
+    this.#attempt = attempt;
+    // Without plain writes, only a nested transaction can be the callback's own write. That cause
+    // is rare, so contended transactions pay for the guard late.
+    const isSuspect =
+      plainWrites() !== this.#plainWrites || this.count > limits.optimisticAttemptsMax;
+    if (before === null || !isSuspect) return;
+    const refused = (error: unknown) => writes.refuse(error);
+    this.#guard = new RepeatedRun({ ...this.#deps, attempt, before, refused });
+  }
+
+  run<T>(callback: () => T): T {
+    return this.#guard === null ? callback() : this.#guard.run(callback);
+  }
+
+  end(): void {
+    this.iterators.end();
+    this.#guard?.end();
+    this.#guard = null;
+  }
+}

@@ -1,0 +1,58 @@
+/** The methods that Themis adds for ranges, common to databases, sublevels and transactions. */
+import type { AbstractSnapshot } from 'abstract-level';
+import { pagesOf, reservedKeysStart } from '../../storage/state/index.js';
+import {
+  type AnyLevel,
+  isOptions,
+  type KeyBounds,
+  type KeyOptions,
+  levelRange,
+  type OptionsCheck,
+  storedRange,
+} from '../level/index.js';
+
+/** A range of keys, with the options of its call. */
+export interface RangeOptions<K = string> extends KeyBounds<K>, KeyOptions {}
+
+export interface CountOptions<K = string> extends RangeOptions<K> {
+  /** Stops counting at this number. */
+  readonly limit?: number | undefined;
+  /** Counts the keys of this snapshot. */
+  readonly snapshot?: AbstractSnapshot | undefined;
+}
+
+interface Scanned {
+  iterator(options: object): { nextv(size: number): Promise<unknown[]>; close(): Promise<void> };
+}
+
+const pageEntries = 4096;
+
+export async function countKeys(
+  level: Scanned,
+  call: OptionsCheck,
+  options: object | undefined,
+): Promise<number> {
+  const iterator = level.iterator({ ...call.check(options), keys: false, values: false });
+  let count = 0;
+  for await (const { length } of pagesOf(iterator, pageEntries)) count += length;
+  return count;
+}
+
+/** The arguments of `approximateSize` and `compactRange`: two keys, or a range. */
+export type SpanArguments<K> = [
+  first: K | Uint8Array | RangeOptions<K>,
+  end?: K | Uint8Array,
+  options?: KeyOptions | undefined,
+];
+
+/** Whether `approximateSize` or `compactRange` got a range in place of two keys. */
+export function isRangeCall<K>(first: unknown, second: unknown): first is RangeOptions<K> {
+  return second === undefined && isOptions(first);
+}
+
+/** The stored keys [start, end) of a range. */
+export function storedSpan(level: AnyLevel, options: KeyBounds<unknown>): [Buffer, Buffer] {
+  const { gte, gt, lte, lt } = storedRange(level, levelRange(level, options));
+  const after = (key: Uint8Array | undefined) => key && Buffer.concat([key, Buffer.of(0)]);
+  return [Buffer.from(gte ?? after(gt) ?? []), Buffer.from(after(lte) ?? lt ?? reservedKeysStart)];
+}

@@ -1,0 +1,197 @@
+/**
+ * The encodings that have a name. They store the same bytes as abstract-level's, but refuse what
+ * those would destroy. Every key and value passes an encoding, also that of a hook or of `seek`,
+ * so no method needs a check of its own.
+ */
+import { types } from 'node:util';
+import { invalid, shown } from './call-options.js';
+import type { AnyLevel } from './levels.js';
+import { decodeTuple, encodeTuple, tuplesFrom } from './tuple-keys.js';
+
+/** The encoded keys [low, high); null is no bound. */
+export type EncodedSpan = readonly [low: Buffer, high: Buffer | null];
+
+export interface BuiltInEncoding {
+  /** abstract-level's name for the encoding over a store of Buffers. */
+  readonly name: string;
+  readonly format: 'buffer';
+  readonly encode: (data: unknown) => Buffer;
+  readonly decode: (bytes: Buffer) => unknown;
+  /** The keys that begin with a prefix. */
+  readonly spanOf: (prefix: unknown) => EncodedSpan;
+}
+
+/** Bounds that were computed from a prefix; every encoding passes them on unchanged. */
+const encodedBounds = new WeakSet<object>();
+
+export function asEncoded(bound: Buffer): Buffer {
+  const own = Buffer.from(bound);
+  encodedBounds.add(own);
+  return own;
+}
+
+function isEncoded(data: unknown): data is Buffer {
+  return data instanceof Uint8Array && encodedBounds.has(data);
+}
+
+/** The keys that begin with these bytes. */
+export function spanFrom(low: Buffer): EncodedSpan {
+  const last = low.findLastIndex((byte) => byte < 0xff);
+  if (last < 0) return [low, null];
+  const high = Buffer.from(low.subarray(0, last + 1));
+  high[last] = high.readUInt8(last) + 1;
+  return [low, high];
+}
+
+/** An encoding that stores bytes as they are, and anything else as the string that it stands for. */
+function raw(
+  name: string,
+  decode: BuiltInEncoding['decode'],
+  parse: (text: string) => Buffer = (text) => Buffer.from(text),
+): BuiltInEncoding {
+  const encode = (data: unknown): Buffer => {
+    if (typeof data === 'string') return parse(data);
+    if (Buffer.isBuffer(data)) return data;
+    if (ArrayBuffer.isView(data)) return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
+    if (hasText(data)) return parse(String(data));
+    const advice =
+      data instanceof Date
+        ? 'Give date.toISOString().'
+        : "Give a string or bytes, or set valueEncoding to 'json' (for a key: keyEncoding to " +
+          "'tuple' or 'json'). A sublevel does not inherit the encodings of its parent.";
+    throw invalid(`The encoding ${name.split('+')[0]} would destroy ${shown(data)}. ${advice}`);
+  };
+  return { name, format: 'buffer', encode, decode, spanOf: (prefix) => spanFrom(encode(prefix)) };
+}
+
+/** Whether `String` keeps the content: true for a number, and for an id or a URL with `toString`. */
+function hasText(data: unknown): boolean {
+  if (typeof data !== 'object') return ['number', 'bigint', 'boolean'].includes(typeof data);
+  // abstract-level's test suite demands arrays of numbers.
+  if (Array.isArray(data)) return data.every((element) => typeof element === 'number');
+  if (data === null || types.isDate(data) || typeof data.toString !== 'function') return false;
+  return !String(data).startsWith('[object ');
+}
+
+/** Node.js drops the characters that it cannot parse. */
+function parsed(name: 'hex' | 'base64', isWhole: (bytes: Buffer, text: string) => boolean) {
+  const parse = (text: string): Buffer => {
+    const bytes = Buffer.from(text, name);
+    if (isWhole(bytes, text)) return bytes;
+    throw invalid(`The keyEncoding or valueEncoding is ${name}, which ${shown(text)} is not.`);
+  };
+  return raw(name, (bytes) => bytes.toString(name), parse);
+}
+
+function isWholeBase64(bytes: Buffer, text: string): boolean {
+  const digits = text.replace(/[\s=]/g, '').replaceAll('+', '-').replaceAll('/', '_');
+  return bytes.toString('base64url') === digits;
+}
+
+function encodeJson(data: unknown): Buffer {
+  if (isEncoded(data)) return data;
+  const text: string | undefined = JSON.stringify(data);
+  const isLost = text === undefined || (text === 'null' && typeof data === 'number');
+  // The search is needed only where the text shows an empty object.
+  const lost = isLost ? data : text.includes('{}') ? emptiedIn(data) : null;
+  if (!isLost && lost === null) return Buffer.from(text);
+  const advice = types.isPromise(lost)
+    ? 'Await it first.'
+    : 'Convert it, or give a keyEncoding or valueEncoding of your own.';
+  throw invalid(`The encoding json would destroy ${shown(lost)}. ${advice}`);
+}
+
+/** The first object whose content JSON would replace by `{}`; null for none. */
+function emptiedIn(data: unknown): object | null {
+  if (typeof data !== 'object' || data === null || 'toJSON' in data) return null;
+  if (types.isMap(data) || types.isSet(data)) return data.size > 0 ? data : null;
+  if (types.isPromise(data) || types.isAnyArrayBuffer(data) || types.isRegExp(data)) return data;
+  for (const member of Object.values(data)) {
+    const lost = emptiedIn(member);
+    if (lost !== null) return lost;
+  }
+  return null;
+}
+
+function jsonStringsFrom(prefix: unknown): EncodedSpan {
+  // Without the closing quote.
+  if (typeof prefix === 'string') return spanFrom(encodeJson(prefix).subarray(0, -1));
+  throw invalid("With json keys a prefix is a string; for arrays set keyEncoding to 'tuple'.");
+}
+
+const same = (bytes: Buffer): Buffer => bytes;
+
+const builtIn: ReadonlyMap<unknown, BuiltInEncoding> = new Map(
+  Object.entries<BuiltInEncoding>({
+    utf8: raw('utf8+buffer', (bytes) => bytes.toString()),
+    buffer: raw('buffer', same),
+    view: raw('view+buffer', same),
+    hex: parsed('hex', (bytes, text) => 2 * bytes.length === text.length),
+    base64: parsed('base64', isWholeBase64),
+    json: {
+      name: 'json+buffer',
+      format: 'buffer',
+      encode: encodeJson,
+      decode: (bytes) => JSON.parse(bytes.toString()),
+      spanOf: jsonStringsFrom,
+    },
+    tuple: {
+      name: 'tuple',
+      format: 'buffer',
+      encode: (data) => (isEncoded(data) ? data : encodeTuple(data)),
+      decode: decodeTuple,
+      spanOf: tuplesFrom,
+    },
+  }),
+);
+
+const aliases: ReadonlyMap<unknown, string> = new Map([
+  ['utf-8', 'utf8'],
+  ['binary', 'buffer'],
+]);
+
+interface LevelEncodings {
+  readonly keyEncoding?: unknown;
+  readonly valueEncoding?: unknown;
+}
+
+/** abstract-level finds a level's own encodings by name, so a custom encoding keeps its name. */
+function customNames({ keyEncoding, valueEncoding }: LevelEncodings): unknown[] {
+  return [keyEncoding, valueEncoding].map((encoding) => {
+    const { name, type } = typeof encoding === 'object' ? Object(encoding) : Object();
+    return String(name || type).split('+')[0];
+  });
+}
+
+/** The options for the constructor of abstract-level. Call `addEncodings` after that constructor. */
+export function withEncodings<T extends LevelEncodings>(options: T): T {
+  const custom = customNames(options ?? {});
+  const resolved = (given: unknown): unknown => {
+    const name = aliases.get(given) ?? (given || 'utf8');
+    return (custom.includes(name) ? undefined : builtIn.get(name)) ?? given;
+  };
+  const [keyEncoding, valueEncoding] = [options?.keyEncoding, options?.valueEncoding].map(resolved);
+  return { ...options, keyEncoding, valueEncoding };
+}
+
+const origin = Symbol('builtInEncoding');
+
+/** Makes the names of encodings in the calls of a level stand for the encodings of this file. */
+export function addEncodings(level: object, options: LevelEncodings): void {
+  const custom = customNames(options ?? {});
+  // abstract-level registers an encoding under its name when it first gets the object.
+  const register = (encoding: unknown) => (level as AnyLevel).keyEncoding(encoding as 'utf8');
+  for (const [name, encoding] of builtIn) {
+    if (!custom.includes(name)) Reflect.set(register(encoding), origin, encoding);
+  }
+  for (const [alias, name] of aliases) {
+    if (custom.includes(alias)) continue;
+    const createBufferTranscoder = () => register(name);
+    register({ name: alias, format: 'utf8', encode: same, decode: same, createBufferTranscoder });
+  }
+}
+
+/** Undefined for an encoding of the application. */
+export function builtInOf(encoding: object): BuiltInEncoding | undefined {
+  return Reflect.get(encoding, origin);
+}

@@ -1,0 +1,173 @@
+/**
+ * The options of every method of a database, a sublevel and a transaction: those that it takes,
+ * and those that it refuses. `OptionsCheck.check` applies a row.
+ */
+import { type CallRow, OptionsCheck, type ValueRule } from './call-options.js';
+
+function wholeNumber(min: number, max = Number.MAX_SAFE_INTEGER): ValueRule {
+  return {
+    accepts: (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
+    wanted: `a whole number from ${min}${max < Number.MAX_SAFE_INTEGER ? ` to ${max}` : ''}`,
+  };
+}
+
+/** The string 'false' would count as true. */
+const flags: readonly unknown[] = [true, false, 1, 0, 'true', null];
+const flag: ValueRule = { accepts: (value) => flags.includes(value), wanted: 'true or false' };
+
+/** Longest delay of a Node.js timer, in milliseconds. */
+const timerMsMax = 2 ** 31 - 1;
+
+/**
+ * The code that reads these options checks their values, because gRPC and the command line share
+ * it: expiries, conditions, leases, encodings, signals, and the queries of reports.
+ */
+function named(...names: string[]): CallRow['takes'] {
+  return Object.fromEntries(names.map((name) => [name, null]));
+}
+
+function refusing(advice: string, ...names: string[]): Record<string, string> {
+  return Object.fromEntries(names.map((name) => [name, advice]));
+}
+
+const ofKeys = named('keyEncoding', 'valueEncoding', 'signal', 'sublevel');
+const lifetime = ['ttlMs', 'expiresMs'];
+const conditions = ['ifAbsent', 'ifVersion'];
+const bounds = named('prefix', 'gte', 'gt', 'lt', 'lte');
+
+const ofReads = {
+  ...ofKeys,
+  snapshot: null,
+  // `tx` routes its reads with this option.
+  transaction: {
+    accepts: (value) => typeof Reflect.get(Object(value), 'iterate') === 'function',
+    wanted: 'no such option, and call the method of tx',
+  },
+} satisfies CallRow['takes'];
+
+const ofWrites = { ...ofKeys, ...named(...lifetime, ...conditions, 'lease') };
+
+const ofRanges = {
+  ...ofReads,
+  ...bounds,
+  reverse: flag,
+  keys: flag,
+  values: flag,
+  largeValues: flag,
+  expiries: flag,
+  limit: {
+    accepts: (value) => {
+      const isCount = Number.isInteger(value) && Number(value) >= -1;
+      return isCount || value === null || value === Number.POSITIVE_INFINITY;
+    },
+    wanted: 'a whole number from 0',
+  },
+} satisfies CallRow['takes'];
+
+const ofTransactions = {
+  ...named('protocol', 'isolation', 'lease', 'signal'),
+  timeoutMs: wholeNumber(1, timerMsMax),
+  attemptsMax: wholeNumber(1, timerMsMax),
+};
+
+const noSnapshot = refusing('get, getStream and iterators of a database do', 'snapshot');
+const noConditions = refusing('put, del and batch do', ...conditions, 'lease');
+
+const read = { takes: ofReads, example: "{ valueEncoding: 'json' }", ignoresIndex: true };
+const scan = { takes: ofRanges, example: "{ prefix: 'user:', limit: 10 }" };
+
+const write = {
+  takes: ofWrites,
+  example: '{ ttlMs: 60_000 }',
+  // `sync` is classic-level's; the others are the fields of an operation.
+  passes: ['sync', 'type', 'key', 'value'],
+  foreign: {
+    ...refusing('call the method of tx', 'transaction', 'tx', 'txn', 'trx'),
+    ...refusing('update keeps the TTL of a value', 'keepttl'),
+  },
+} satisfies CallRow;
+
+const clear = {
+  takes: ofRanges,
+  example: "{ prefix: 'cache:' }",
+  passes: ['sync'],
+  refuses: noConditions,
+  foreign: write.foreign,
+  isStrict: true,
+} satisfies CallRow;
+
+function plain(...names: string[]): CallRow {
+  return { takes: named(...names, 'signal'), example: `{ ${names[0] ?? 'signal'}: … }` };
+}
+
+const rows = {
+  read,
+  /** Reads of the newest value: `getEntry`, `stat`, and the reads of a transaction. */
+  newest: { ...read, refuses: noSnapshot },
+  scan,
+  /** Scans of a transaction. */
+  newestScan: { ...scan, refuses: noSnapshot },
+  /** `approximateSize` and `compactRange`. */
+  space: {
+    takes: { ...ofKeys, ...bounds },
+    example: "{ prefix: 'user:' }",
+    refuses: { ...noSnapshot, ...refusing('give bounds or a prefix', 'limit') },
+  },
+  watch: {
+    takes: { since: null, ...ofKeys, ...bounds },
+    example: "{ prefix: 'user:' }",
+    refuses: { snapshot: 'give it as since', limit: 'leave the loop with break' },
+  },
+  getStream: {
+    takes: { ...ofKeys, snapshot: null, start: wholeNumber(0), end: wholeNumber(0) },
+    example: '{ start: 0, end: 1024 }',
+    isStrict: true,
+  },
+  write,
+  del: { ...write, example: '{ ifVersion: 7 }', ignoresIndex: true },
+  update: { ...write, takes: { ...ofWrites, ...ofTransactions }, refuses: noSnapshot },
+  putStream: { ...write, takes: { ...ofWrites, bytesMax: null }, refuses: noConditions },
+  clear,
+  /** `clear` of a transaction. */
+  newestClear: { ...clear, refuses: { ...noSnapshot, ...noConditions } },
+  transaction: {
+    takes: ofTransactions,
+    example: '{ timeoutMs: 30_000 }',
+    refuses: {
+      ...noSnapshot,
+      ...refusing('give it to the calls of tx', ...lifetime, ...conditions),
+      ...refusing('give it to the calls of tx', 'sublevel', 'keyEncoding', 'valueEncoding'),
+    },
+    isStrict: true,
+  },
+  sublevel: {
+    takes: named('keyEncoding', 'valueEncoding', 'separator', 'ttlMs'),
+    example: "{ valueEncoding: 'json' }",
+    ignoresIndex: true,
+  },
+  lease: { ...plain('ttlMs', 'waitMs', 'holder'), isStrict: true },
+  saga: {
+    ...plain('id'),
+    refuses: { lease: 'a saga may outlast it, so give it to the transactions of steps' },
+  },
+  backup: plain('onProgress', 'onLost', 'bytesPerSecond'),
+  repair: { takes: { ...ofKeys, ...named('key', 'onProgress') }, example: "{ key: 'video' }" },
+  scrub: plain('onProgress'),
+  addDevice: {
+    takes: {
+      signal: null,
+      spare: { accepts: (value) => typeof value === 'boolean', wanted: 'true or false' },
+    },
+    example: '{ spare: true }',
+  },
+  events: plain('limit', 'sinceMs', 'level'),
+  slo: plain('windowSeconds'),
+  usage: plain('seconds'),
+  capacity: plain('readsPerSecond', 'writesPerSecond', 'dataBytes'),
+  /** Methods that take only a signal. */
+  other: { ...plain(), ignoresIndex: true },
+} satisfies Record<string, CallRow>;
+
+export const callOptions = Object.fromEntries(
+  Object.entries(rows).map(([call, row]) => [call, new OptionsCheck(row)]),
+) as Readonly<Record<keyof typeof rows, OptionsCheck>>;

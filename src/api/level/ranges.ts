@@ -1,0 +1,142 @@
+/** The bounds of a caller's range: `prefix`, absent bounds, and the keys that they select. */
+import { type KeyRange, ownRange } from '../../storage/state/index.js';
+import { asEncoded, builtInOf, spanFrom } from './built-in-encodings.js';
+import { invalid } from './call-options.js';
+import { callOptions } from './call-table.js';
+import { type AnyLevel, bytesOf, prefixed } from './levels.js';
+
+export interface PrefixOption<K> {
+  /** Only keys that begin with this. Bounds narrow the range further. */
+  readonly prefix?: K;
+}
+
+declare module 'abstract-level' {
+  interface AbstractIteratorOptions<K, V> extends PrefixOption<K> {}
+  interface AbstractKeyIteratorOptions<K> extends PrefixOption<K> {}
+  interface AbstractValueIteratorOptions<K, V> extends PrefixOption<K> {}
+  interface AbstractClearOptions<K> extends PrefixOption<K> {}
+}
+
+/** A range of keys. An absent bound is no bound. */
+export interface KeyBounds<K> extends PrefixOption<K> {
+  readonly gt?: K | undefined;
+  readonly gte?: K | undefined;
+  readonly lt?: K | undefined;
+  readonly lte?: K | undefined;
+}
+
+const bounds = ['gte', 'gt', 'lte', 'lt'] as const;
+
+type GivenRange = { -readonly [Name in keyof KeyBounds<unknown>]?: unknown } & {
+  readonly keyEncoding?: unknown;
+  readonly limit?: unknown;
+  readonly reverse?: unknown;
+};
+
+interface KeyEncoding {
+  encode(key: unknown): unknown;
+  decode(bytes: never): unknown;
+}
+
+function encodingIn(level: AnyLevel, { keyEncoding }: GivenRange): KeyEncoding {
+  return level.keyEncoding(keyEncoding as 'utf8');
+}
+
+/**
+ * The range in the terms of abstract-level, which knows no prefix and would encode an absent
+ * bound as a key. Copies the options only if they change. Throws THEMIS_CONFIG_INVALID.
+ */
+export function levelRange<T extends GivenRange>(level: AnyLevel, options: T): T {
+  let range = options;
+  for (const name of bounds) {
+    if (!(name in options)) continue;
+    checkOwn(options, name);
+    if (Number.isNaN(options[name])) throw invalid(`${name} is NaN; give a key.`);
+    if (!isAbsent(level, options, name)) continue;
+    const { [name]: _, ...others } = range;
+    range = others as T;
+  }
+  if (!('prefix' in options)) return range;
+  checkOwn(options, 'prefix');
+  return narrowed(encodingIn(level, options), range) as T;
+}
+
+/** `levelRange` for a clear, which must not delete more because a part of its range is missing. */
+export function clearedRange<T extends GivenRange>(level: AnyLevel, options: T): T {
+  const given = bounds.filter((name) => name in options);
+  const absent = given.filter((name) => isAbsent(level, options, name));
+  // `{ gt: undefined, gte: 'a' }` has its lower bound.
+  const missing = absent.find((name) => !given.some((one) => isTwin(one, name, absent)));
+  if (missing !== undefined) {
+    throw invalid(`${missing} is ${options[missing]}; give a key, or leave the option out.`);
+  }
+  const range = levelRange(level, options);
+  const hasBound = bounds.some((name) => name in range);
+  if ('prefix' in options && Reflect.get(Object(options.prefix), 'length') === 0) {
+    throw invalid('prefix is empty; to delete all keys, call clear().');
+  }
+  const unknown = hasBound ? undefined : callOptions.clear.unknownIn(options);
+  if (unknown === undefined || level.listenerCount('clear') > 0) return range;
+  throw invalid(`There is no option ${unknown}; give prefix, gt, gte, lt or lte.`);
+}
+
+function isTwin(one: string, name: string, absent: readonly string[]): boolean {
+  return one[0] === name[0] && !absent.includes(one);
+}
+
+/** The range with the encoded keys of the store. Takes the result of `levelRange`. */
+export function storedRange(level: AnyLevel, range: GivenRange): KeyRange {
+  const encoding = encodingIn(level, range);
+  const [gte, gt, lte, lt] = bounds.map((name) => {
+    return name in range ? prefixed(level, bytesOf(encoding.encode(range[name]))) : undefined;
+  });
+  const [first, end] = spanFrom(Buffer.from(prefixed(level, Buffer.alloc(0))));
+  const high = lt ?? end;
+  return ownRange({
+    ...(gte === undefined && gt !== undefined ? { gt } : { gte: gte ?? first }),
+    ...(lte !== undefined ? { lte } : high !== null && { lt: high }),
+    reverse: Boolean(range.reverse),
+  });
+}
+
+/** abstract-level ignores inherited bounds. */
+function checkOwn(options: object, name: string): void {
+  if (Object.prototype.propertyIsEnumerable.call(options, name)) return;
+  throw invalid(`${name} is no own property of the options; give a plain object.`);
+}
+
+/** Encodings such as charwise give `undefined` and `null` a place in their order. */
+function isAbsent(level: AnyLevel, options: GivenRange, name: (typeof bounds)[number]): boolean {
+  const bound = options[name];
+  if (bound !== undefined && bound !== null) return false;
+  const encoding = encodingIn(level, options);
+  if (builtInOf(encoding) !== undefined) return true;
+  try {
+    return encoding.decode(encoding.encode(bound) as never) !== bound;
+  } catch {
+    return true;
+  }
+}
+
+/** Replaces the prefix by bounds, and keeps the caller's bounds where they are narrower. */
+function narrowed(encoding: KeyEncoding, { prefix, ...range }: GivenRange): GivenRange {
+  if (prefix === undefined || prefix === null || Number.isNaN(prefix)) {
+    throw invalid(`prefix is ${prefix}; give the beginning of the keys, or leave the option out.`);
+  }
+  const builtIn = builtInOf(encoding);
+  if (builtIn === undefined) {
+    throw invalid('prefix needs a built-in keyEncoding; give the bounds gte and lt.');
+  }
+  const [low, high] = builtIn.spanOf(prefix);
+  const { gte, gt, lte, lt, ...others } = range;
+  const order = (bound: unknown, to: Buffer) => builtIn.encode(bound).compare(to);
+  const lower = gte === undefined ? { gt } : { gte };
+  const upper = lte === undefined ? { lt } : { lte };
+  const keepsLower = (gte ?? gt) !== undefined && order(gte ?? gt, low) >= 0;
+  const keepsUpper = (lte ?? lt) !== undefined && (high === null || order(lte ?? lt, high) < 0);
+  return {
+    ...others,
+    ...(keepsLower ? lower : { gte: asEncoded(low) }),
+    ...(keepsUpper ? upper : high !== null && { lt: asEncoded(high) }),
+  };
+}

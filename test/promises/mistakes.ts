@@ -1,0 +1,293 @@
+/** "Options of calls" and "Encodings" of docs/REFERENCE.md: an ordinary mistake loses nothing. */
+import { inspect } from 'node:util';
+import * as assert from 'uvu/assert';
+import type { Themis, Transaction } from '../../src/index.js';
+import {
+  chunks,
+  fill,
+  marked,
+  once,
+  outcome,
+  put,
+  refused,
+  type Topic,
+  until,
+  wrong,
+} from './trial.js';
+
+/** A database, a sublevel or a transaction, as a program without types sees it. */
+type Untyped = Record<string, (...args: unknown[]) => unknown>;
+type Row = readonly [method: string, args: readonly unknown[], advice: RegExp];
+
+async function failureOf(work: () => unknown): Promise<string> {
+  try {
+    await work();
+    return 'ok';
+  } catch (error) {
+    const { code, message } = error as { code: string; message: string };
+    if (/UNAVAILABLE|UNKNOWN/.test(code)) throw error;
+    return `${code} ${message}`;
+  }
+}
+
+async function refusesAll(
+  rows: readonly Row[],
+  run: (call: (level: Untyped) => unknown) => unknown,
+) {
+  for (const [method, args, advice] of rows) {
+    const failure = await failureOf(() => run((level) => level[method]?.(...args)));
+    assert.match(failure, /^THEMIS_CONFIG_INVALID /, `${method} ${inspect(args)}: ${failure}`);
+    assert.match(failure, advice, `${method} ${inspect(args)}: ${failure}`);
+  }
+}
+
+const anObject = /give an object/;
+const clears: readonly Row[] = [
+  ...['cache:', '', 0, null, ['a'], Buffer.from('a'), new Date(), /a/, new URLSearchParams()].map(
+    (argument): Row => ['clear', [argument], /prefix/],
+  ),
+  ['clear', [{ lt: undefined }], /lt is undefined/],
+  ['clear', [{ gte: 'a', lte: null }], /lte is null/],
+  ['clear', [{ lt: Number.NaN }], /lt is NaN/],
+  ['clear', [{ lt: new Date() }], /toISOString/],
+  ['clear', [{ prefix: undefined }], /prefix is undefined/],
+  ['clear', [{ prefix: '' }], /prefix is empty/],
+  ['clear', [{ keys: ['a'] }], /keys is/],
+  ['clear', [{ tenant: 7 }], /no option tenant/],
+  ['clear', [{ start: undefined }], /mean gte/],
+  ['clear', [{ MATCH: 'a*' }], /mean prefix/],
+  ['clear', [Object.create({ gte: 'b' })], /own property/],
+];
+
+const scans = ['iterator', 'keys', 'values', 'count'].flatMap((method): Row[] => [
+  [method, ['user:*'], anObject],
+  [method, [{ limit: '10' }], /limit is the string '10'/],
+  [method, [{ limit: Number.NaN }], /limit is NaN/],
+  [method, [{ limit: -2 }], /limit is -2/],
+  [method, [{ reverse: 'false' }], /true or false/],
+  [method, [{ prefix: undefined }], /prefix is undefined/],
+  [method, [{ start: 'a' }], /mean gte/],
+  [method, [{ end: 'a' }], /mean lt/],
+  [method, [{ cursor: 'a' }], /mean gt/],
+  [method, [{ offset: 10 }], /mean gt/],
+  [method, [{ COUNT: 10 }], /mean limit/],
+  [method, [{ gt: {} }], /keyEncoding/],
+]);
+
+const ofKeys: readonly Row[] = [
+  ['put', ['a', 'v', 'EX', 60], /ttlMs/],
+  ['put', ['a', 'v', 60], /ttlMs/],
+  ['put', ['a', 'v', () => 1], /no callback/],
+  ['put', ['a', 'v', AbortSignal.abort()], anObject],
+  ...['ttl', 'EX', 'expireIn'].map((name): Row => ['put', ['a', 'v', { [name]: 1 }], /mean ttlMs/]),
+  ['put', ['a', 'v', { NX: true }], /mean ifAbsent/],
+  ['put', ['a', 'v', { transaction: {} }], /method of tx/],
+  ['batch', [[{ ...put('a'), ifabsent: true }]], /mean ifAbsent/],
+  ['batch', [[put('a')], { expires: 1 }], /mean expiresMs/],
+  ['update', ['a', () => 'v', { ttl: 1 }], /mean ttlMs/],
+  ['update', ['a', () => 'v', 60], /ttlMs/],
+  ['del', ['a', 'b'], anObject],
+  ['del', [['a', 'b']], /keyEncoding/],
+  ['get', ['a', 'json'], anObject],
+  ['get', ['a', { encoding: 'json' }], /mean valueEncoding/],
+  ['get', [{ id: 1 }], /keyEncoding/],
+  ['getEntry', ['a', 'json'], anObject],
+  ['has', ['a', 'b'], anObject],
+  ['hasMany', [['a'], 'b'], anObject],
+];
+
+const ofLevels: readonly Row[] = [
+  ['watch', ['a'], anObject],
+  ['watch', [{ revision: 1 }], /mean since/],
+  ['watch', [{ limit: 1 }], /no limit/],
+  ['transaction', [() => 1, { timeout: 1 }], /mean timeoutMs/],
+  ['putStream', ['a', chunks('v'), 60], /ttlMs/],
+  ['stat', ['a', 'b'], anObject],
+  ['sublevel', [7], /name of a sublevel/],
+  ['sublevel', [[]], /name of a sublevel/],
+  ['sublevel', ['s', 'json'], anObject],
+  ['sublevel', ['s', { ttl: 1 }], /mean ttlMs/],
+];
+
+const ofDatabases: readonly Row[] = [
+  ['repair', ['a'], anObject],
+  ['lease', ['a', { ttl: 1000 }], /mean ttlMs/],
+  ['events', [10], anObject],
+  ['slo', [{ window: 60 }], /mean windowSeconds/],
+];
+
+const destroyed: readonly (readonly [encoding: string, values: readonly unknown[]])[] = [
+  [
+    'utf8',
+    [{ name: 'Ada' }, ['a', 'b'], [{}], new Map(), new Date(), () => 1, Object.create(null)],
+  ],
+  ['utf-8', [{}]],
+  ['buffer', [{}, new ArrayBuffer(1), Promise.resolve('v')]],
+  ['binary', [{}]],
+  ['view', [{}]],
+  ['hex', ['xyz', 'abc', {}]],
+  ['base64', ['no base64!', 'hello']],
+  ['json', [new Map([[1, 2]]), { tags: [new Set([1])] }, Promise.resolve(1), Number.NaN, () => 1]],
+  ['tuple', ['a', [undefined], [Number.NaN], [{}], ['\ud800']]],
+];
+
+/** Credits 10 through `write`, in each run of a callback that has read the balance. */
+function creditsOnce(write: (db: Themis, key: string, value: string) => Promise<unknown>) {
+  return marked({ hasOneMove: true }, async ({ db, keys: [a, b] }) => {
+    await db.put(a, '0');
+    const credit = async (tx: Transaction) => {
+      const balance = Number(await tx.get(a));
+      await new Promise(setImmediate);
+      await write(db, a, `${balance + 10}`);
+      await tx.put(b, 'used');
+    };
+    const failure = await failureOf(() => db.transaction(credit));
+    assert.match(failure, /^THEMIS_TRANSACTION_NESTED .*conflicts with itself/);
+    assert.ok(Number((await db.get(a)) ?? 0) <= 10);
+    assert.is(await db.get(b), undefined);
+  });
+}
+
+/** Each warning comes once in a process. */
+const warnings: string[] = [];
+process.on('warning', ({ message }) => warnings.push(message));
+
+export const mistakes: Topic = {
+  'a database refuses them, with the right spelling': async ({ db, keys, range }) => {
+    await fill(db, keys);
+    const rows = [...clears, ...scans, ...ofKeys, ...ofLevels, ...ofDatabases];
+    await refusesAll(rows, (call) => call(wrong(db)));
+    assert.equal(await db.keys(range).all(), keys);
+  },
+
+  'a sublevel refuses them': async ({ db, prefix }) => {
+    // The hook that applies the TTL reads no option of the application.
+    const sublevel = db.sublevel(prefix, { ttlMs: 3_600_000 });
+    await sublevel.put('a', 'old');
+    await refusesAll([...clears, ...scans, ...ofKeys, ...ofLevels], (call) =>
+      call(wrong(sublevel)),
+    );
+    await refusesAll([['clear', [sublevel], anObject]], (call) => call(wrong(sublevel)));
+    assert.equal(await sublevel.iterator().all(), [['a', 'old']]);
+  },
+
+  'a transaction refuses them': async ({ db, prefix }) => {
+    const sublevel = db.sublevel(prefix);
+    await sublevel.put('a', 'old');
+    const rows = [...clears, ...scans, ...ofKeys];
+    await refusesAll(rows, (call) => sublevel.transaction((tx) => call(wrong(tx))));
+    assert.equal(await sublevel.iterator().all(), [['a', 'old']]);
+  },
+
+  'a chained batch refuses them': async ({ db, keys: [a], own }) => {
+    const rows: Row[] = [
+      ['put', [a, 'v', { ttl: 1 }], /mean ttlMs/],
+      ['put', [a, {}], /valueEncoding/],
+      ['del', [a, { ifMatch: 1 }], /mean ifVersion/],
+      ['write', [{ ttl: 1 }], /mean ttlMs/],
+    ];
+    await refusesAll(rows, (call) => call(wrong(own(db.batch().put(a, 'v')))));
+    assert.is(await db.get(a), undefined);
+  },
+
+  'arguments that mean no harm pass': async ({ db, prefix }) => {
+    const sublevel = db.sublevel(prefix);
+    const options = { author: 'ada', version: 2, sync: true, ttl: undefined };
+    await sublevel.put('a', 'v', wrong<object>(options));
+    await sublevel.put('b', 'v', wrong<object>({ ttl: 3600, ttlMs: 3_600_000 }));
+    await sublevel.put('c', 'v', wrong(false));
+    const mapped = (method: unknown) =>
+      Promise.all(['a'].map(wrong<() => unknown>(method), sublevel));
+    assert.equal(await mapped(sublevel.get), ['v']);
+    assert.equal(await mapped(sublevel.getEntry), [await sublevel.getEntry('a')]);
+    await mapped(sublevel.del);
+    await sublevel.clear(wrong<object>({ gt: undefined, gte: 'c', limit: undefined, reason: 1 }));
+    assert.equal(await sublevel.keys(wrong<object>({ reverse: 1, limit: null })).all(), ['b']);
+  },
+
+  'a hook gets a near miss, with a warning': async ({ db, prefix }) => {
+    const [sublevel, seen] = [db.sublevel(prefix), [] as unknown[]];
+    sublevel.hooks.prewrite.add((operation) => void seen.push(Reflect.get(operation, 'maxAge')));
+    const options = wrong<object>({ maxAge: 1 });
+    await sublevel.put('a', 'v', options);
+    await sublevel.update('a', () => 'v', options);
+    await sublevel.batch().put('a', 'v', options).write();
+    assert.equal(seen.slice(0, 3), [1, 1, 1]);
+    const warning = 'Themis ignores the option maxAge; did you mean ttlMs?';
+    await until('it warns', () => warnings.includes(warning));
+    assert.is(warnings.filter((one) => one === warning).length, 1);
+  },
+
+  'an encoding refuses what it would destroy, as key and as value': async ({ db, prefix }) => {
+    for (const [encoding, values] of destroyed) {
+      const ofValues = wrong<Themis>(db.sublevel(prefix, { valueEncoding: encoding }));
+      const ofKeys = wrong<Themis>(db.sublevel(prefix, { keyEncoding: encoding }));
+      for (const data of wrong<string[]>(values)) {
+        const codes = await Promise.all([
+          outcome(ofValues.put('a', data)),
+          outcome(ofValues.transaction((tx) => tx.put('a', data))),
+          outcome(db.put(`!${prefix}!a`, data, { valueEncoding: encoding })),
+          outcome(ofKeys.put(data, 'v')),
+        ]);
+        assert.equal(
+          [...new Set(codes)],
+          ['THEMIS_CONFIG_INVALID'],
+          `${encoding} ${inspect(data)}`,
+        );
+      }
+    }
+    const users = db.sublevel(prefix, { valueEncoding: 'json' }).sublevel('users');
+    assert.match(await failureOf(() => users.put('ada', wrong({}))), /valueEncoding.*inherit/);
+    users.hooks.prewrite.add((_, batch) => void batch.add(put('index', wrong({}))));
+    await refused('LEVEL_HOOK_ERROR', users.put('ada', 'v'));
+    assert.is(await db.sublevel(prefix).count(), 0);
+  },
+
+  'an encoding keeps all else as abstract-level does': async ({ db, keys: [a] }) => {
+    const kept: [encoding: string, value: unknown, stored: string][] = [
+      ['utf8', 7n, '7'],
+      ['utf8', new URL('http://a/'), 'http://a/'],
+      ['hex', '4A', 'J'],
+      ['base64', 'Pj4-\nPg', '>>>>'],
+      [
+        'json',
+        { at: new Date(0), none: {}, empty: new Set() },
+        '{"at":"1970-01-01T00:00:00.000Z","none":{},"empty":{}}',
+      ],
+    ];
+    for (const [valueEncoding, value, stored] of kept) {
+      await db.put(a, value, { valueEncoding });
+      assert.is(await db.get(a), stored);
+    }
+  },
+
+  'a custom encoding keeps the name of a built-in one': async ({ db, prefix }) => {
+    const encode = (text: string) => `<${text}`;
+    const own = { name: 'tuple', format: 'utf8', encode, decode: String } as const;
+    const sublevel = db.sublevel<string, string>(prefix, { valueEncoding: own });
+    await sublevel.put('a', 'v');
+    assert.is(await sublevel.get('a'), '<v');
+  },
+
+  'db.put in place of tx.put takes effect once': creditsOnce((db, key, value) =>
+    db.put(key, value),
+  ),
+  'so does db.batch': creditsOnce((db, key, value) => db.batch([put(key, value)])),
+  'so does db.putStream': creditsOnce((db, key, value) => db.putStream(key, chunks(value))),
+  'so does db.clear': creditsOnce((db, key) =>
+    db.clear({ prefix: key }).then(() => db.put(key, '1')),
+  ),
+  'so does a write whose refusal is caught': creditsOnce((db, key, value) =>
+    outcome(db.put(key, value)),
+  ),
+
+  'a repeated callback may write other keys through the database': async ({ db, keys: [a, b] }) => {
+    const interfere = once(() => db.put(a, 'between'));
+    await db.transaction(async (tx) => {
+      await tx.put(a, `${await tx.get(a)}, seen`);
+      await interfere();
+      await db.put(b, 'logged');
+    });
+    assert.equal(await db.getMany([a, b]), ['between, seen', 'logged']);
+  },
+};

@@ -1,0 +1,228 @@
+/** Ordinary patterns cost what they should. The checks count runs, entries and held objects. */
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import fc from 'fast-check';
+import * as assert from 'uvu/assert';
+import type { Themis, Transaction } from '../../src/index.js';
+import { withClock } from './expiry.js';
+import { steady } from './forms.js';
+import { ownWritesPassed } from './internals.js';
+import {
+  all,
+  fill,
+  hourMs,
+  KiB,
+  marked,
+  numbered,
+  put,
+  refused,
+  type Topic,
+  take,
+  times,
+  until,
+} from './trial.js';
+
+setFlagsFromString('--expose-gc');
+const collectGarbage: () => void = runInNewContext('gc');
+
+function whenFreed(what: string, references: readonly WeakRef<object>[]): Promise<void> {
+  return until(`${what} are freed`, async () => {
+    await setImmediate();
+    collectGarbage();
+    return references.every((reference) => reference.deref() === undefined);
+  });
+}
+
+async function takeFirst(tx: Transaction, range: object): Promise<string | undefined> {
+  const [key] = await tx.keys({ ...range, limit: 1 }).all();
+  if (key !== undefined) await tx.del(key);
+  return key;
+}
+
+export const patterns: Topic = {
+  'a sublevel for each request is freed': async ({ db, prefix }) => {
+    const serve = async () => {
+      const tenant = db.sublevel(prefix);
+      await tenant.sublevel('users').keys().all();
+      return new WeakRef(tenant);
+    };
+    const references = await all(times(3, serve));
+    // V8 may keep the last object that a function has used.
+    await serve();
+    await whenFreed('the sublevels', references);
+  },
+
+  'sublevels close with their database': async ({ db, site, prefix }) => {
+    const [idle, heard] = [db.sublevel(prefix), db.sublevel(prefix).sublevel('below')];
+    await all([idle.open(), heard.open()]);
+    const [events, batch] = [[] as string[], db.sublevel(prefix)];
+    heard.once('closed', () => events.push('closed'));
+    await batch.open();
+    const chained = batch.batch();
+    await site.reopen();
+    assert.equal([idle.status, heard.status, events], ['closed', 'closed', ['closed']]);
+    await refused('LEVEL_DATABASE_NOT_OPEN', idle.get('a'));
+    await refused('LEVEL_DATABASE_NOT_OPEN', idle.open());
+    await refused('LEVEL_BATCH_NOT_OPEN', () => chained.put('a', 'v'));
+  },
+
+  'the iterators of a transaction end with it': async ({ db, prefix, keys, range }) => {
+    await fill(db, keys);
+    const sublevel = db.sublevel(prefix);
+    const peek = async (tx: Transaction) => {
+      const iterators = [tx.keys(range), tx.iterator(range), tx.in(sublevel).values()];
+      for (const iterator of iterators) await iterator.next();
+      return iterators;
+    };
+    const references = (await db.transaction(peek)).map((iterator) => new WeakRef(iterator));
+    for (const iterator of await db.transaction(peek)) {
+      await refused('THEMIS_TRANSACTION_ENDED', iterator.next());
+    }
+    await whenFreed('the iterators', references);
+  },
+
+  'taking first keys in one transaction is linear': marked(
+    { forms: steady },
+    async ({ db, prefix }) => {
+      const range = { prefix: `{${prefix}}` };
+      const jobs = numbered(range.prefix, 60);
+      await fill(db, jobs);
+      const read = await ownWritesPassed(() =>
+        db.transaction(
+          async (tx) => {
+            for (const job of jobs.slice(0, 30)) assert.is(await takeFirst(tx, range), job);
+            for (const job of jobs.slice(30).reverse()) {
+              assert.is(await takeFirst(tx, { ...range, reverse: true }), job);
+            }
+          },
+          { timeoutMs: 120_000 },
+        ),
+      );
+      assert.ok(read <= 4 * jobs.length, `${read} steps`);
+    },
+  ),
+
+  'scans after deletes and puts give what a sorted set gives': marked(
+    { forms: ['plain', 'replicas'] },
+    async ({ db, prefix }) => {
+      const keys = numbered(prefix, 8);
+      const key = fc.constantFrom(...keys);
+      const step = fc.record({
+        kind: fc.constantFrom('take', 'take', 'put', 'seek'),
+        key,
+        reverse: fc.boolean(),
+        lower: fc.constantFrom({ gte: keys[0] }, { gt: keys[0] }, { gte: keys[2] }),
+        upper: fc.constantFrom({ lte: keys[7] }, { lt: keys[7] }, { lt: keys[4] }),
+      });
+      await fill(db, keys);
+      const undo = new Error('undo');
+      const holds = fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) =>
+        db
+          .transaction(async (tx) => {
+            const model = new Set(keys);
+            for (const { kind, key, reverse, lower, upper } of steps) {
+              const bounds: Record<string, string | undefined> = { ...lower, ...upper };
+              const { gt = '', gte = '', lt = '~', lte = '~' } = bounds;
+              const isInside = (one: string) => one > gt && one >= gte && one < lt && one <= lte;
+              const left = [...model].filter(isInside).sort();
+              if (reverse) left.reverse();
+              const range = { ...bounds, reverse };
+              if (kind === 'put') await tx.put(key, 'v').then(() => model.add(key));
+              else if (kind === 'take') {
+                assert.is(await takeFirst(tx, range), left[0]);
+                model.delete(left[0] ?? '');
+              } else if (isInside(key)) {
+                const iterator = tx.keys(range);
+                iterator.seek(key);
+                assert.equal(
+                  await iterator.all(),
+                  left.filter((one) => (reverse ? one <= key : one >= key)),
+                );
+              }
+            }
+            throw undo;
+          })
+          .catch((error) => {
+            if (error !== undo) throw error;
+          }),
+      );
+      await fc.assert(holds, { numRuns: 25 });
+    },
+  ),
+
+  "workers of one queue do not repeat each other's work": marked(
+    { forms: steady },
+    async ({ db, another, prefix }) => {
+      const jobs = numbered(prefix, 30);
+      await fill(db, jobs);
+      const taken: string[] = [];
+      let runs = 0;
+      const work = async (worker: Themis) => {
+        for (;;) {
+          const job = await worker.transaction((tx) => {
+            runs++;
+            return takeFirst(tx, { prefix });
+          });
+          if (job === undefined) return;
+          taken.push(job);
+        }
+      };
+      await all((await all(times(8, another))).map(work));
+      assert.equal(taken.sort(), jobs);
+      assert.ok(runs <= 4 * jobs.length, `${runs} runs`);
+    },
+  ),
+
+  'a watch gives a document of 100 kB, and never that of another commit': async ({
+    db,
+    keys: [a, b],
+    range,
+    own,
+  }) => {
+    const [watch, document] = [own(db.watch(range)), 'x'.repeat(100 * KiB)];
+    await db.put(a, document);
+    assert.ok((await take(watch, 1))[0]?.changes[0]?.value === document);
+    await db.put(b, `first${document}`);
+    await db.put(b, `second${document}`);
+    const [first, second] = (await take(watch, 2)).map(({ changes }) =>
+      changes[0]?.value?.slice(0, 5),
+    );
+    assert.equal([first ?? 'first', second], ['first', 'secon']);
+  },
+};
+
+export const shortLived: Topic = {
+  'a transaction commits although a value that it reads expires in each run': marked(
+    { forms: steady },
+    async ({ db, prefix, keys: [a] }) => {
+      const window = numbered(`${prefix}window`, 20);
+      const startMs = Date.now() + hourMs;
+      await db.batch(window.map((key, at) => ({ ...put(key), expiresMs: startMs + at * hourMs })));
+      const clock = { offsetMs: hourMs / 2 };
+      const count = async (tx: Transaction) => {
+        const hits = await tx.count({ prefix: `${prefix}window` });
+        clock.offsetMs += hourMs;
+        await tx.put(a, `${hits} ${await tx.get(a)}`);
+      };
+      await withClock(clock, () => db.transaction(count, { attemptsMax: 10 }));
+      // The fourth run commits, unless a change of leader has cost an attempt.
+      assert.match((await db.get(a)) ?? '', /^1[1-7] undefined$/);
+    },
+  ),
+
+  'it never renews a value that has expired': marked({ forms: steady }, async ({ db, prefix }) => {
+    const window = numbered(`${prefix}{window}`, 20);
+    const startMs = Date.now() + hourMs;
+    await db.batch(window.map((key, at) => ({ ...put(key), expiresMs: startMs + at * hourMs })));
+    const clock = { offsetMs: hourMs / 2 };
+    const renew = async (tx: Transaction) => {
+      await tx.batch((await tx.keys({ prefix }).all()).map((key) => put(key)));
+      clock.offsetMs += hourMs;
+    };
+    await refused(
+      'THEMIS_TRANSACTION_CONFLICT',
+      withClock(clock, () => db.transaction(renew, { attemptsMax: 6 })),
+    );
+  }),
+};

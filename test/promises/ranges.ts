@@ -1,0 +1,143 @@
+/** "Ranges" of docs/REFERENCE.md: prefixes, absent bounds, counts and tuples. */
+import fc from 'fast-check';
+import * as assert from 'uvu/assert';
+import type { Themis, Tuple } from '../../src/index.js';
+import { fill, large, marked, numbered, put, refused, type Topic, take, wrong } from './trial.js';
+
+const names = ['a', 'b', 'b:', 'b:1', 'b:2', 'b:😀', 'b;', 'c'];
+const ofPrefix = ['b:', 'b:1', 'b:2', 'b:😀'];
+
+export const ranges: Topic = {
+  'prefix works wherever a range does': async ({ db, prefix: outer, own }) => {
+    const sublevel = wrong<Themis>(db.sublevel(outer));
+    for (const [level, start] of [[db, outer] as const, [sublevel, ''] as const]) {
+      const [prefix, meant] = [`${start}b:`, ofPrefix.map((name) => start + name)];
+      const watch = own(level.watch({ prefix }));
+      await level.batch(names.map((name) => put(start + name, start + name)));
+      const changes = (await take(watch, meant.length)).flatMap(({ changes }) => changes);
+      assert.equal(changes.map(({ key }) => key).sort(), meant);
+      assert.equal(await level.keys({ prefix }).all(), meant);
+      assert.equal(await level.values({ prefix, reverse: true }).all(), meant.toReversed());
+      assert.equal(await level.transaction((tx) => tx.keys({ prefix }).all()), meant);
+      assert.is(await level.count({ prefix }), meant.length);
+      await level.compactRange({ prefix });
+      assert.type(await level.approximateSize({ prefix }), 'number');
+      await level.clear({ prefix });
+      assert.equal(
+        await level.keys({ prefix: start }).all(),
+        ['a', 'b', 'b;', 'c'].map((name) => start + name),
+      );
+    }
+  },
+
+  'bounds narrow a prefix, and never widen it': async ({ db, prefix }) => {
+    for (const keyEncoding of ['utf8', 'json']) {
+      const level = wrong<Themis>(db.sublevel(prefix + keyEncoding, { keyEncoding }));
+      await fill(level, names);
+      const within = (bounds: object) => level.keys({ prefix: 'b:', ...bounds }).all();
+      assert.equal(await within({ gt: 'a', lte: 'c' }), ofPrefix);
+      assert.equal(await within({ gt: 'b:', lt: 'b:2' }), ['b:1']);
+      assert.equal(await within({ gte: 'b:2', lte: 'b;' }), ['b:2', 'b:😀']);
+      assert.equal(await within({ gt: 'c' }), []);
+    }
+  },
+
+  'a prefix of bytes may end with FF': async ({ db, prefix }) => {
+    const level = wrong<Themis>(db.sublevel(prefix, { keyEncoding: 'hex' }));
+    await fill(level, ['01fe', '01ff', '01ffff', '02', 'ff', 'ff00']);
+    assert.equal(await level.keys({ prefix: '01ff' }).all(), ['01ff', '01ffff']);
+    assert.equal(await level.keys({ prefix: 'ff' }).all(), ['ff', 'ff00']);
+  },
+
+  'an absent bound is no bound': async ({ db, prefix, own }) => {
+    const level = db.sublevel(prefix);
+    const watch = own(level.watch(wrong<object>({ gt: null, lt: undefined })));
+    await fill(wrong(level), ['a', 'z']);
+    await take(watch, 2);
+    for (const absent of [undefined, null]) {
+      const range = wrong<object>({ gt: absent, lte: absent });
+      assert.equal(await level.keys(range).all(), ['a', 'z']);
+      assert.equal(await level.transaction((tx) => tx.keys(range).all()), ['a', 'z']);
+    }
+  },
+
+  'an encoding that orders undefined and null keeps their place': async ({ db, prefix }) => {
+    const order: unknown[] = [null, 'low', undefined, 'high'];
+    const encode = (key: unknown) => `${order.indexOf(key)}`;
+    const decode = (text: string) => order[Number(text)];
+    const keyEncoding = { name: 'ordered', format: 'utf8', encode, decode } as const;
+    const level = db.sublevel<unknown, string>(prefix, { keyEncoding });
+    await fill(wrong(level), ['low', 'high']);
+    assert.equal(await level.keys({ gt: undefined }).all(), ['high']);
+    await refused('THEMIS_CONFIG_INVALID', () => level.keys({ prefix: 'l' }));
+    await level.clear({ gt: null, lt: undefined });
+    assert.equal(await level.keys().all(), ['high']);
+  },
+
+  'count is exact, also at a snapshot and in a transaction': async (trial) => {
+    const { db, prefix, range } = trial;
+    await fill(db, numbered(`${prefix}{tag}`, 5000));
+    const snapshot = await trial.takeSnapshot();
+    await db.put(`${prefix}large`, large);
+    const counts = [
+      await db.count(range),
+      await db.count({ prefix, snapshot }),
+      await db.count({ prefix, limit: 7 }),
+      await db.transaction((tx) =>
+        tx.del(`${prefix}large`).then(() => tx.count({ prefix: `${prefix}l` })),
+      ),
+    ];
+    assert.equal(counts, [5001, 5000, 7, 0]);
+  },
+
+  'tuples sort by their elements, and have prefixes': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix, { keyEncoding: 'tuple' });
+    const numbers = [-Infinity, -10, -0.5, 0, 2, 10, 2 ** 53];
+    const users: Tuple[] = [
+      ['u'],
+      ['u', Buffer.of(0, 255)],
+      ['u', '10'],
+      ...numbers.map((n) => ['u', n]),
+      ['u', true],
+    ];
+    const sorted = [['t', 99], ...users, ['u\0'], ['user']];
+    await level.batch(sorted.toReversed().map((key) => ({ type: 'put', key, value: 'v' })));
+    assert.equal(await level.keys().all(), sorted);
+    assert.equal(await level.keys({ prefix: ['u'] }).all(), users);
+    assert.equal(await level.keys({ prefix: ['u'], gt: ['u', -0], limit: 1 }).all(), [['u', 2]]);
+  },
+
+  "tuples have the bytes of FoundationDB's format": marked({ forms: ['plain'] }, async ({ db }) => {
+    const { encode, decode } = db.sublevel('s', { keyEncoding: 'tuple' }).keyEncoding();
+    const bytes = Buffer.from(encode([Buffer.from('f\0'), 'é', -42, false])).toString('hex');
+    assert.is(bytes, '016600ff00' + '02c3a900' + '213fbaffffffffffff' + '26');
+    const element = fc.oneof(
+      fc.string({ unit: 'binary' }),
+      fc.double({ noNaN: true }).map((number) => number + 0),
+      fc.uint8Array().map((array) => Buffer.from(array)),
+    );
+    fc.assert(
+      fc.property(fc.array(element), (tuple) => assert.equal(decode(encode(tuple)), tuple)),
+    );
+  }),
+
+  'tx.clear and tx.hasMany keep the order of calls': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix);
+    await fill(wrong(level), names);
+    const cleared: unknown[] = [];
+    level.on('clear', (options) => cleared.push(options));
+    const found = await level.transaction((tx) => {
+      void tx.put('b:3', 'before');
+      void tx.clear({ prefix: 'b:' });
+      void tx.put('b:1', 'after');
+      void tx.clear({ limit: 1, reverse: true });
+      return tx.hasMany(['b', 'b:1', 'b:2', 'b:3', 'c']);
+    });
+    assert.equal([found, cleared.length], [[true, true, false, false, false], 2]);
+    await refused(
+      'MINE',
+      level.transaction((tx) => tx.clear().then(() => Promise.reject({ code: 'MINE' }))),
+    );
+    assert.equal(await level.keys().all(), ['a', 'b', 'b:1', 'b;']);
+  },
+};
