@@ -2,6 +2,7 @@
 import { inspect } from 'node:util';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';
+import { steady } from './forms.js';
 import {
   chunks,
   fill,
@@ -134,17 +135,19 @@ const destroyed: readonly (readonly [encoding: string, values: readonly unknown[
 /** Credits 10 through `write`, in each run of a callback that has read the balance. */
 function creditsOnce(write: (db: Themis, key: string, value: string) => Promise<unknown>) {
   return marked({ hasOneMove: true }, async ({ db, keys: [a, b] }) => {
-    await db.put(a, '0');
-    const credit = async (tx: Transaction) => {
-      const balance = Number(await tx.get(a));
-      await new Promise(setImmediate);
-      await write(db, a, `${balance + 10}`);
-      await tx.put(b, 'used');
-    };
-    const failure = await failureOf(() => db.transaction(credit));
-    assert.match(failure, /^THEMIS_TRANSACTION_NESTED .*conflicts with itself/);
-    assert.ok(Number((await db.get(a)) ?? 0) <= 10);
-    assert.is(await db.get(b), undefined);
+    for (const mayAwait of [false, true]) {
+      await db.put(a, '0');
+      const credit = async (tx: Transaction) => {
+        const balance = Number(await tx.get(a));
+        if (mayAwait) await new Promise(setImmediate);
+        await write(db, a, `${balance + 10}`);
+        await tx.put(b, 'used');
+      };
+      const failure = await failureOf(() => db.transaction(credit));
+      assert.match(failure, /^THEMIS_TRANSACTION_NESTED .*conflicts with itself/);
+      assert.ok(Number((await db.get(a)) ?? 0) <= (mayAwait ? 20 : 10));
+      assert.is(await db.get(b), undefined);
+    }
   });
 }
 
@@ -279,6 +282,19 @@ export const mistakes: Topic = {
   ),
   'so does a write whose refusal is caught': creditsOnce((db, key, value) =>
     outcome(db.put(key, value)),
+  ),
+
+  'a job of another caller that a repeated callback starts is not refused': marked(
+    { forms: steady },
+    async ({ db, keys: [a] }) => {
+      let runs = 0;
+      await db.transaction(async (tx) => {
+        await tx.put(a, `${await tx.get(a)}, seen`);
+        await new Promise(setImmediate);
+        if (++runs <= 2) await db.put(a, `job ${runs}`);
+      });
+      assert.is(await db.get(a), 'job 2, seen');
+    },
   ),
 
   'a repeated callback may write other keys through the database': async ({ db, keys: [a, b] }) => {

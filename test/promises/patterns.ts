@@ -10,6 +10,8 @@ import { steady } from './forms.js';
 import { ownWritesPassed } from './internals.js';
 import {
   all,
+  asAnother,
+  chunks,
   fill,
   hourMs,
   KiB,
@@ -190,9 +192,61 @@ export const patterns: Topic = {
     );
     assert.equal([first ?? 'first', second], ['first', 'secon']);
   },
+
+  'a streamed value that fits no encoding does not end a watch': marked(
+    { forms: ['plain'] },
+    async ({ db, keys: [a], range, own }) => {
+      const watch = own(db.watch({ ...range, valueEncoding: 'json' }));
+      await db.putStream(a, chunks(Buffer.alloc(100 * KiB, 0xff)));
+      assert.equal((await take(watch, 1))[0]?.changes, [{ type: 'put', key: a, value: undefined }]);
+    },
+  ),
 };
 
 export const shortLived: Topic = {
+  'renewals of a value do not let a transaction outlast it': marked(
+    { forms: steady },
+    async ({ db, keys: [a, b] }) => {
+      const reads = [
+        (tx: Transaction) => tx.has(a),
+        async (tx: Transaction) => (await tx.count({ gte: a, lte: a })) > 0,
+      ];
+      for (const read of reads) {
+        const renew = (beat: number) =>
+          db.put(a, 'v', { expiresMs: Date.now() + hourMs + 1000 * beat });
+        const clock = { offsetMs: 0 };
+        let runs = 0;
+        const work = async (tx: Transaction) => {
+          const isThere = await read(tx);
+          await tx.put(b, 'v');
+          if (++runs <= 4) await asAnother(() => renew(runs));
+          else clock.offsetMs = 2 * hourMs;
+          return isThere;
+        };
+        await renew(0);
+        assert.is(await withClock(clock, () => db.transaction(work)), false);
+      }
+    },
+  ),
+
+  'a transaction that outlasts the values of a range does not outlast a key': marked(
+    { forms: steady },
+    async ({ db, prefix, keys: [a, b] }) => {
+      const window = numbered(`${prefix}window`, 20);
+      const startMs = Date.now() + hourMs;
+      await db.batch(window.map((key, at) => ({ ...put(key), expiresMs: startMs + at * hourMs })));
+      await db.put(a, 'session', { expiresMs: startMs + 3 * hourMs });
+      const clock = { offsetMs: hourMs / 2 };
+      const work = async (tx: Transaction) => {
+        const isThere = await tx.has(a);
+        await tx.put(b, `${await tx.count({ prefix: `${prefix}window` })}`);
+        clock.offsetMs += hourMs;
+        return isThere;
+      };
+      assert.is(await withClock(clock, () => db.transaction(work)), false);
+    },
+  ),
+
   'a transaction commits although a value that it reads expires in each run': marked(
     { forms: steady },
     async ({ db, prefix, keys: [a] }) => {

@@ -2,6 +2,7 @@
 import type { Attempt, Transactions } from '../../protocols/transaction/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { plainWrites, RepeatedRun, type RepeatedRunDeps } from '../level/index.js';
+import type { CallbackScope } from './callback-scopes.js';
 import type { CallbackWrites } from './callback-writes.js';
 import { OpenIterators } from './open-iterators.js';
 
@@ -12,6 +13,7 @@ export class CallbackRuns {
   readonly #deps: Pick<RepeatedRunDeps, 'transactions' | 'isSerializable'>;
   readonly #plainWrites = plainWrites();
   #attempt: Attempt | null = null;
+  #suspects: RepeatedRunDeps['suspects'] | null = null;
   #guard: RepeatedRun | null = null;
 
   constructor(transactions: Transactions, isSerializable: boolean) {
@@ -19,7 +21,8 @@ export class CallbackRuns {
   }
 
   /** Ends the run before. */
-  begin(attempt: Attempt, writes: CallbackWrites): void {
+  begin(scope: CallbackScope, writes: CallbackWrites): void {
+    const { attempt } = scope;
     const before = this.#attempt;
     this.end();
     this.count++;
@@ -29,8 +32,15 @@ export class CallbackRuns {
     const isSuspect =
       plainWrites() !== this.#plainWrites || this.count > limits.optimisticAttemptsMax;
     if (before === null || !isSuspect) return;
-    const refused = (error: unknown) => writes.refuse(error);
-    this.#guard = new RepeatedRun({ ...this.#deps, attempt, before, refused });
+    this.#suspects ??= new Map();
+    this.#guard = new RepeatedRun({
+      ...this.#deps,
+      attempt,
+      before,
+      suspects: this.#suspects,
+      isCertain: () => scope.isCurrent,
+      refused: (error) => writes.refuse(error),
+    });
   }
 
   run<T>(callback: () => T): T {

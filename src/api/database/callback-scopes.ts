@@ -69,6 +69,10 @@ export class CallbackScope {
     this.outer = outer;
   }
 
+  get isCurrent(): boolean {
+    return current === this;
+  }
+
   run<T>(callback: () => T): T {
     const before = current;
     current = this;

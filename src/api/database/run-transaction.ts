@@ -20,6 +20,7 @@ import {
   abortable,
   callingRun,
   callOptions,
+  checkSignal,
   isHooked,
   keptKey,
   ownOptions,
@@ -78,9 +79,11 @@ async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<
   const caller = callingRun(transactions);
   const run = (attempt: Attempt): Promise<T> => {
     try {
+      // After an abort the caller has left, and nobody would end this run.
+      checkSignal(signal);
       const scope = new CallbackScope(transactions, attempt, outer);
       writes = new CallbackWrites(attempt, clock, arbitration);
-      runs.begin(attempt, writes);
+      runs.begin(scope, writes);
       records?.begin(scope);
       const transaction = new Transaction(db, { scope, writes, iterators: runs.iterators });
       const { finish } = writes;

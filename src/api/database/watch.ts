@@ -136,7 +136,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
       this.#undelivered.push(before);
       const { version, position } = commit;
       const changes = commit.changes.some(lacksValue)
-        ? await withLargeValues(this.#source.values, commit)
+        ? await withLargeValues(this.#source.values, commit, this.#source.decodeValue)
         : commit.changes;
       // A close may have interrupted the reads of the values; `position` stays before the commit.
       if (this.#isClosed && changes !== commit.changes) return undefined;

@@ -19,6 +19,7 @@ export function lacksValue(change: RawChange): boolean {
 export async function withLargeValues(
   db: ValueReader,
   { version, changes }: { readonly version: number; readonly changes: readonly RawChange[] },
+  decode: (value: Buffer) => unknown,
 ): Promise<RawChange[]> {
   const filled = [...changes];
   const later = new Set<string>();
@@ -32,9 +33,19 @@ export async function withLargeValues(
     if (!isWanted) continue;
     const value = await valueAt(db, key, version, Math.min(left, limits.watchValueBytesMax));
     left -= value?.length ?? 0;
-    filled[at] = { type: 'put', key, value };
+    if (value !== undefined && decodes(value, decode)) filled[at] = { type: 'put', key, value };
   }
   return filled;
+}
+
+/** A stream stores any bytes, whatever the encoding of its level; they must not end a watch. */
+function decodes(value: Buffer, decode: (value: Buffer) => unknown): boolean {
+  try {
+    decode(Buffer.from(value));
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 async function valueAt(db: ValueReader, key: Uint8Array, version: number, bytesMax: number) {

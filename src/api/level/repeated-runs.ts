@@ -1,10 +1,12 @@
 /**
  * Refuses a write that a transaction's callback makes through the database instead of `tx`, if the
  * callback is running again and uses that key. The write would conflict with each run, and take
- * effect in each. The first run is not guarded, so the write takes effect once.
+ * effect in each. The first run is not guarded.
  *
- * An async context tells the writes of the callback from those of other callers. Before Node.js 24
- * it slows every promise of the process, so it is enabled only while a guarded run lasts.
+ * After an `await` of anything but `tx`, only an async context shows the callback's writes. A
+ * shared queue may run another caller's job in that context, so such a write is refused only if an
+ * earlier run made it, too. Before Node.js 24 the context slows every promise of the process, so it
+ * is enabled only while a guarded run lasts.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import {
@@ -18,6 +20,7 @@ import {
   type Transactions,
 } from '../../protocols/transaction/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
 
 const context = new AsyncLocalStorage<RepeatedRun>();
@@ -47,6 +50,10 @@ export interface RepeatedRunDeps {
   readonly before: Attempt;
   /** False under snapshot isolation, where a key may change after it was only read. */
   readonly isSerializable: boolean;
+  /** Whether the running code certainly belongs to the callback. */
+  readonly isCertain: () => boolean;
+  /** Shared by all runs: the attempt in whose context each conflicting write was first called. */
+  readonly suspects: Map<string, Attempt>;
   /** Fails the transaction, also if the callback catches the error. */
   readonly refused: (error: ThemisError) => void;
 }
@@ -82,7 +89,7 @@ export class RepeatedRun {
     );
     const conflicts = (name: string) =>
       isUsedNow(name) ? isSerializable || written.has(name) : wasUsed(name);
-    const used = operations.find(({ key }) => conflicts(nameOf(key)));
+    const used = operations.find(({ key }) => conflicts(nameOf(key)) && this.#isOwn(nameOf(key)));
     if (used === undefined) return;
     this.#refuse(`the key ${JSON.stringify(Buffer.from(used.key.subarray(0, 64)).toString())}`);
   }
@@ -93,14 +100,22 @@ export class RepeatedRun {
     const { keys, spans } = touchedBy(this.deps.attempt, this.deps.before);
     const disjoint = joined(spans);
     const overlaps = joined([...disjoint, spanOf(range)]).length <= disjoint.length;
-    if (overlaps || [...keys].some((name) => isInRange(name, range))) this.#refuse('a range');
+    const conflicts = overlaps || [...keys].some((name) => isInRange(name, range));
+    if (conflicts && this.#isOwn(JSON.stringify(spanOf(range)))) this.#refuse('a range');
+  }
+
+  #isOwn(name: string): boolean {
+    const { attempt, suspects, isCertain } = this.deps;
+    const first = suspects.get(name) ?? attempt;
+    if (suspects.size < limits.batchOperationsMax) suspects.set(name, first);
+    return first !== attempt || isCertain();
   }
 
   #refuse(what: string): never {
     const message =
       `The callback of a transaction writes ${what} through the database, and so conflicts with ` +
       'itself; write through tx. This write was refused, and the writes of tx were discarded. ' +
-      'A write through the database in an earlier run of the callback has taken effect.';
+      'Writes through the database in earlier runs of the callback have taken effect.';
     const error = new ThemisError('THEMIS_TRANSACTION_NESTED', message);
     this.deps.refused(error);
     throw error;

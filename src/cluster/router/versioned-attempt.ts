@@ -98,6 +98,10 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     this.#isSerializable = deps.protocol.isolation === 'serializable';
   }
 
+  get readAtMs(): number {
+    return this.#wallMs;
+  }
+
   touched(): Map<number, Reads> {
     return this.withWritten(this.#ledgers.values(), this.#shards);
   }
@@ -176,7 +180,9 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       if (!isEmpty && !written.has(number)) shards.push(number);
     }
     const timed = this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)];
-    const expiresMs = this.commitBeforeMs(this.#deps.outlastsExpiries ? [this.replaced] : timed);
+    const expiresMs = this.commitBeforeMs(
+      this.#deps.outlastsExpiries ? this.withoutScans(timed) : timed,
+    );
     const parts = shards.map((shard) => {
       const own = written.get(shard) ?? [];
       const guarded = this.#isSerializable ? undefined : writtenKeys(own);
@@ -287,7 +293,10 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     try {
       await Promise.all(reads);
       // A value that has expired by then must not be seen beside the writes or expiries after it.
-      if (this.#wallMs >= this.firstExpiryMs && !this.#deps.outlastsExpiries) throw writeConflict();
+      const firstMs = this.#deps.outlastsExpiries
+        ? this.#expiresMsBy.get(null)
+        : this.firstExpiryMs;
+      if (firstMs !== undefined && this.#wallMs >= firstMs) throw writeConflict();
     } catch (error) {
       if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflicted(error);
       throw error;
@@ -336,7 +345,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
    * of many short-lived values from ever ending.
    */
   #expiryBeside(cursor: StoreCursor): number | undefined {
-    if (this.#deps.outlastsExpiries) return undefined;
+    if (this.#deps.outlastsExpiries) return this.#expiresMsBy.get(null);
     let first: number | undefined;
     for (const [by, ms] of this.#expiresMsBy) if (by !== cursor) first = Math.min(first ?? ms, ms);
     return first;

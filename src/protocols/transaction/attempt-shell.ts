@@ -174,10 +174,10 @@ export abstract class AttemptShell implements Attempt {
     return Number.isFinite(first) ? first : undefined;
   }
 
-  /** The keys whose expiry still refuses a commit that outlasts expiries: it must revive none. */
-  protected get replaced(): Reads {
-    const puts = this.committed.filter(({ type }) => type === 'put');
-    return { keys: puts.map(({ key }) => nameOf(key)), spans: [] };
+  /** Of `guarded`, the keys that were read singly; and those that the commit would revive. */
+  protected withoutScans(guarded: Iterable<Reads>): Reads[] {
+    const puts = this.committed.filter(({ type }) => type === 'put').map(({ key }) => nameOf(key));
+    return [...guarded, { keys: puts }].map(({ keys }) => ({ keys, spans: [] }));
   }
 
   /** Adds the written keys to the reads of each shard. */

@@ -17,7 +17,7 @@ export interface AttemptDeps {
   readonly tickets: ReadonlyMap<number, number>;
   /** True if the attempt has a turn, which makes other transactions on its keys wait. */
   readonly hasTurn: boolean;
-  /** True if only the values that the attempt replaces must not expire before its commit. */
+  /** True if values that the attempt has only scanned may expire before its commit. */
   readonly outlastsExpiries?: boolean;
   /** Called when the commit is proposed, from when other transactions can read its writes. */
   readonly proposed: () => void;
@@ -35,6 +35,8 @@ export interface RunningAttempt extends Attempt {
   contested(): KeySpan[];
   /** The earliest expiry among the values that it has read; infinite for none. */
   readonly firstExpiryMs: number;
+  /** The store's wall time at its reads; 0 without any. */
+  readonly readAtMs: number;
   /** Rejects all further reads and writes. */
   end(error?: () => ThemisError): void;
   /** Refuses calls made after the callback has returned, because the commit would miss them. */

@@ -61,6 +61,10 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     return this.#unlocked;
   }
 
+  get readAtMs(): number {
+    return this.#wallMs;
+  }
+
   touched(): Map<number, Reads> {
     return this.withWritten(this.#begun, this.#shards);
   }
@@ -140,7 +144,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     if (Number.isFinite(this.firstExpiryMs) && operations.length > 0) {
       const guarded = this.#isSerializable ? this.#begun : [writtenKeys(operations)];
       this.#commitBeforeMs = this.commitBeforeMs(
-        this.#deps.outlastsExpiries ? [this.replaced] : guarded,
+        this.#deps.outlastsExpiries ? this.withoutScans(guarded) : guarded,
       );
     }
     return this.#shards.several === undefined && operations.length > 0

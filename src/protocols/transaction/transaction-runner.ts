@@ -12,7 +12,7 @@
  * the whole range at its leaders, from attempt 2.
  *
  * No turn holds up an expiry, and in a range of short-lived values one expires during each run.
- * After `expiryConflictsMax` such runs, a value counts as of the start of the run that reads it.
+ * After `expiryConflictsMax` such runs, the values of a range count as of the time of their read.
  */
 import { assert, Deferred, KeyOrder, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -49,7 +49,7 @@ interface RetryState {
    * write that the turn blocks, so later attempts take none.
    */
   timedOut: number | null;
-  /** The first expiry that the last attempt read, and the attempts in a row in which it rose. */
+  /** The first expiry that the last attempt read, and the attempts in a row that outlived one. */
   firstExpiryMs: number;
   lapses: number;
 }
@@ -83,7 +83,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     if (!this.#enter()) await this.#wait();
     const { attempts, groups } = this.#deps;
     const { timeoutMs } = budget;
-    const retry = { timedOut: null, firstExpiryMs: 0, lapses: 0 };
+    const retry = { timedOut: null, firstExpiryMs: Number.POSITIVE_INFINITY, lapses: 0 };
     const protocol = commitProtocols[work.protocol ?? defaultProtocol];
     let before: A | null = null;
     try {
@@ -211,11 +211,10 @@ function takesLeaderTurn(number: number, { timedOut }: RetryState, isContested: 
   return isContested && number > timedOut + limits.optimisticAttemptsMax;
 }
 
-/** A later first expiry than in the attempt before shows that the earlier value has gone. */
-function countLapse(retry: RetryState, { firstExpiryMs }: RunningAttempt): void {
-  const hasRisen = Number.isFinite(firstExpiryMs) && firstExpiryMs > retry.firstExpiryMs;
-  retry.lapses = hasRisen ? retry.lapses + 1 : 0;
-  retry.firstExpiryMs = Number.isFinite(firstExpiryMs) ? firstExpiryMs : 0;
+/** Counts the attempt before this one if the store's clock has passed a value that it read. */
+function countLapse(retry: RetryState, { firstExpiryMs, readAtMs }: RunningAttempt): void {
+  retry.lapses = retry.firstExpiryMs <= readAtMs ? retry.lapses + 1 : 0;
+  retry.firstExpiryMs = firstExpiryMs;
 }
 
 function keysOf(touched: ReadonlyMap<number, Reads>): string[] {
