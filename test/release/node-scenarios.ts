@@ -125,9 +125,11 @@ async function upgradeFolders({ release, current }: Builds, root: string): Promi
   await verifyCopy(restorer, join(root, 'restored'), backupLedger);
   if (has(release, 'sagas in backups')) await restorer.run('finishSagas');
 
+  // One node is away at a time, since a node of 0.1.0b waits for a peer before it opens its files.
   for (const node of cluster.nodes) {
     await node.kill();
     await assert.rejects(node.restart(release), /THEMIS_FORMAT_NEWER/);
+    await node.restart(current);
   }
 }
 
