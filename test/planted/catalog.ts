@@ -7,6 +7,7 @@ import { leaseBugs } from './lease-bugs.js';
 import { momentBugs } from './moment-bugs.js';
 import { nodeBugs } from './node-bugs.js';
 import { orderBugs } from './order-bugs.js';
+import { outcomeBugs } from './outcome-bugs.js';
 import { percolatorBugs } from './percolator-bugs.js';
 import { sagaBugs } from './saga-bugs.js';
 import { valueBugs } from './value-bugs.js';
@@ -19,6 +20,7 @@ export const testedBugs = [
   ...leaseBugs,
   ...momentBugs,
   ...orderBugs,
+  ...outcomeBugs,
   ...votingBugs,
   ...fiveBugs,
 ];

@@ -60,8 +60,8 @@ export class AnnouncedNode implements RunningNode {
     return this.#node.slo(options);
   }
 
-  drain(): Promise<void> {
-    return this.#node.drain();
+  drain(...options: Parameters<RunningNode['drain']>): Promise<void> {
+    return this.#node.drain(...options);
   }
 
   async stop(): Promise<void> {

@@ -133,9 +133,10 @@ export interface RunningNode {
   slo(options?: SloOptions): Promise<SloReport>;
   /**
    * Transfers this node's leaderships; new calls are redirected to other nodes. Does nothing
-   * before the node is ready.
+   * before the node is ready. Then it waits up to `readersMs` (default 0) for the snapshots and
+   * iterators that clients have open at this node, since they end when it stops.
    */
-  drain(): Promise<void>;
+  drain(options?: { readonly readersMs?: number | undefined }): Promise<void>;
   /** Stops at once, which is as safe as a crash. */
   stop(): Promise<void>;
 }

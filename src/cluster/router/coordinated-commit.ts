@@ -39,7 +39,8 @@ export function coordinate(
   const home = routeTo(first.shard).leader.services.find(({ isRemote }) => !isRemote);
   if (home === undefined) throw notLeader(null);
   // Throws unless this replica leads.
-  home.transactionShard();
+  const { ballot } = home.transactionShard();
+  if (ballot !== (transaction.ballot ?? ballot)) return Promise.resolve(notLeader(null));
   const inOneRound = second === undefined ? null : commitAtOneLeader(transaction, deps);
   return (inOneRound ?? commitAtHome(transaction, home, routeTo)).then(
     () => null,
@@ -93,7 +94,11 @@ async function commitAtHome(
   let isWritten = false;
   const own: CommittingShard = {
     ...routed,
-    lock: (id) => home.commits.prepare(id, { ...first, home: null }),
+    lock: async (id) => {
+      await home.commits.prepare(id, { ...first, home: null });
+      // It may have waited for other locks, and a commit is valid under one ballot only.
+      if (home.transactionShard().ballot !== ballot) throw notLeader(null);
+    },
     decide: async (id, others) => {
       // Longer writes go into the record first, whose size limit is the same at every shard.
       const writes = commandBytesOf(first.operations) <= limits.decisionWritesBytesMax;

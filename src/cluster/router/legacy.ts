@@ -37,6 +37,14 @@ export function commitFromClient(
   return commitProtocols['two-phase'].commit(commit).catch(adviseOnSize);
 }
 
+/** A node before 0.2.0 cannot bind a commit without reads to a ballot, and gets it unbound. */
+export function orWithoutBallot<T>(bound: Promise<T>, unbound: () => Promise<T>): Promise<T> {
+  return bound.catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
+    return unbound();
+  });
+}
+
 function cannotRestore(): ThemisError {
   const message =
     'A node runs an earlier Themis, which cannot restore this large value. Upgrade it.';

@@ -17,7 +17,11 @@ import {
 } from '../../protocols/transaction/index.js';
 import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { ShardService, TransactionCommit } from '../../store/contract/index.js';
+import {
+  notLeader,
+  type ShardService,
+  type TransactionCommit,
+} from '../../store/contract/index.js';
 import type { Route } from './shard-route.js';
 
 export interface NodeCommitDeps {
@@ -64,8 +68,13 @@ function areReadsCovered({ reads }: NumberedPart, { writes, reads: shared }: Loc
 /** Waits for other transactions before it locks anything, so there is no deadlock. */
 async function commitWhenFree(name: string, parts: readonly LedPart[]): Promise<void> {
   const waits = parts.flatMap((part) => part.whenFree() ?? []);
-  if (waits.length > 0) await Promise.all(waits);
   const home = must(parts[0], 'a commit has a part');
+  if (waits.length > 0) {
+    const { ballot } = home;
+    await Promise.all(waits);
+    // A commit is valid under one ballot of its home shard: see commit-outcome.ts.
+    if (home.ballot !== ballot) throw notLeader(null);
+  }
   await commitInOneRound({ name, home, others: parts.slice(1) });
 }
 
@@ -84,6 +93,11 @@ class LedPart implements StagingShard {
     this.#keys = keys;
     this.#leader = leader;
     this.#route = route;
+  }
+
+  /** Throws THEMIS_NOT_LEADER. */
+  get ballot(): number {
+    return this.#leader.transactionShard().ballot;
   }
 
   whenFree(): Promise<void> | null {

@@ -1,13 +1,17 @@
 /** Attempts at leaders behind connections: see versioned-attempt.ts. */
 
-import type { Attempts } from '../../protocols/transaction/index.js';
+import type { Attempts, TrackedPoint } from '../../protocols/transaction/index.js';
 import { isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import type { NodeCoordinator, TransactionCommit } from '../../store/contract/index.js';
+import type {
+  NodeCoordinator,
+  ShardService,
+  TransactionCommit,
+} from '../../store/contract/index.js';
+import { askedOutcome, isUnknown, RecentPoints, withReceipt } from './commit-outcome.js';
 import { unlessDone } from './coordinated-commit.js';
 import { HeldVersion } from './held-shard.js';
-import { commitFromClient } from './legacy.js';
+import { commitFromClient, orWithoutBallot } from './legacy.js';
 import type { Route } from './shard-route.js';
 import { type RemoteShards, VersionedAttempt } from './versioned-attempt.js';
 
@@ -18,12 +22,15 @@ export interface RemoteAttemptsDeps extends Pick<RemoteShards, 'shardOf' | 'shar
   readonly own: NodeCoordinator | null;
 }
 
-/** How long a client asks for the outcome of a commit: long enough to try a relay, too. */
-const askMs = 2 * limits.relayAfterMs;
-const askPauseMs = 50;
+interface CommitDeps extends RemoteAttemptsDeps {
+  readonly points: RecentPoints;
+}
+
+type CommitAnswer = Promise<ThemisError | null>;
 
 export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAttempt> {
   const { routeTo, shardOf, shardsOf } = deps;
+  const commitDeps = { ...deps, points: new RecentPoints(deps.clock) };
   const shards: RemoteShards = {
     shardOf,
     shardsOf,
@@ -34,7 +41,7 @@ export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAtte
         (late) => late.release(),
       );
     },
-    commit: (transaction, sent) => commit(deps, transaction, sent),
+    commit: (transaction, sent) => commit(commitDeps, transaction, sent),
   };
   return {
     begin: (attempt) => new VersionedAttempt(shards, attempt),
@@ -55,59 +62,88 @@ export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAtte
 }
 
 async function commit(
-  { routeTo, own, clock }: RemoteAttemptsDeps,
+  deps: CommitDeps,
   unnamed: Omit<TransactionCommit, 'name'>,
   sent: () => void,
+  // The commit of a restore has exactly one operation.
+  hasReceipt = unnamed.parts[0]?.operations[0]?.type !== 'blob',
 ): Promise<void> {
+  const { routeTo } = deps;
   const home = routeTo(must(unnamed.parts[0], 'a commit has a part').shard);
   const isOverShards = unnamed.parts.length > 1;
   // Names need no ballot, because a session's number is never reused.
   const named = home.commits.newName(0);
   const name = typeof named === 'string' ? named : await named;
   const transaction = { ...unnamed, name };
+  const sending = { transaction, home, hasReceipt, sent: isOverShards ? null : sent };
   let failure: ThemisError | null;
   try {
-    failure = await home.leader.callToEnd((service) => {
-      const coordinator = must(service.coordinator ?? own, 'a node coordinates');
-      const sentMs = clock.monotonicMs();
-      const answered = coordinator.commit(transaction);
-      if (!isOverShards) sent();
-      return answered.catch((error: unknown) => {
-        if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) throw error;
-        return askedOutcome({ coordinator, name, sentMs, error }, home, clock);
-      });
-    });
+    failure = await home.leader.callToEnd((service) => send(deps, service, sending));
   } catch (error) {
     const committed = commitFromClient(error, transaction, routeTo);
     if (committed !== null) return committed;
-    if (!isOverShards || !isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) throw error;
-    return unlessDone(error, () => home.calls.areCommitted([name]));
+    throw error;
   }
-  if (failure !== null) throw failure;
+  if (failure === null) return;
+  // The receipt must not take a commit over a limit.
+  const isTooLarge = isThemisError(failure, 'THEMIS_BATCH_TOO_LARGE');
+  if (isTooLarge && hasReceipt) return commit(deps, unnamed, () => undefined, false);
+  throw failure;
 }
 
-interface LostAnswer {
-  readonly coordinator: NodeCoordinator;
-  readonly name: string;
-  readonly sentMs: number;
-  readonly error: ThemisError;
+interface OutgoingCommit {
+  readonly transaction: TransactionCommit;
+  readonly home: Route;
+  readonly hasReceipt: boolean;
+  readonly sent: (() => void) | null;
 }
 
-/**
- * Asks the coordinator for the outcome. Rethrows the error if the node is gone or has restarted.
- */
-async function askedOutcome(
-  { coordinator, name, sentMs, error }: LostAnswer,
-  { leader }: Route,
-  clock: Clock,
-): Promise<ThemisError | null> {
-  for (const endMs = clock.monotonicMs() + askMs; clock.monotonicMs() < endMs; ) {
-    if (leader.isClosed) break;
-    // The caller gets the first error.
-    const outcome = await coordinator.outcomeOf(name).catch(() => null);
-    if (outcome === null) await leader.pause(askPauseMs);
-    else if (outcome.knownMs !== null && outcome.knownMs <= clock.monotonicMs() - sentMs) break;
-    else return outcome.failure;
+/** Sends a commit to one node, under one ballot of its home shard: see commit-outcome.ts. */
+async function send(
+  deps: CommitDeps,
+  service: ShardService,
+  sending: OutgoingCommit,
+): CommitAnswer {
+  const { transaction, home, hasReceipt } = sending;
+  const { points } = deps;
+  const { tracked } = must(transaction.parts[0], 'a commit has a part').reads;
+  // Tracked reads are valid under their ballot only.
+  if (!hasReceipt || tracked !== null)
+    return sendAt(deps, service, sending, hasReceipt ? tracked : null);
+  const point = await home.leader.unlessDeposed(service, points.at(service));
+  if (point === null) return sendAt(deps, service, sending, null);
+  const bound = { ...sending, transaction: { ...transaction, ballot: point.ballot }, sent: null };
+  const failure = await orWithoutBallot(sendAt(deps, service, bound, point), () => {
+    return sendAt(deps, service, sending, null);
+  });
+  if (failure !== null) points.drop(service.group);
+  return failure;
+}
+
+async function sendAt(
+  { own, clock }: CommitDeps,
+  service: ShardService,
+  { transaction, home, sent }: OutgoingCommit,
+  point: TrackedPoint | null,
+): CommitAnswer {
+  const { name, parts } = transaction;
+  const coordinator = must(service.coordinator ?? own, 'a node coordinates');
+  const sentMs = clock.monotonicMs();
+  const answered = coordinator.commit(point === null ? transaction : withReceipt(transaction));
+  sent?.();
+  let failure: ThemisError | null;
+  let hasEnded = false;
+  try {
+    failure = await answered;
+    hasEnded = true;
+  } catch (error) {
+    if (!isUnknown(error)) throw error;
+    failure = error;
   }
-  throw error;
+  if (!isUnknown(failure)) return failure;
+  const lost = { coordinator, name, sentMs, point, hasEnded, error: failure };
+  failure = await askedOutcome(lost, home, clock);
+  if (point !== null || parts.length === 1 || !isUnknown(failure)) return failure;
+  await unlessDone(failure, () => home.calls.areCommitted([name]));
+  return null;
 }

@@ -113,7 +113,7 @@ export class TransactionWrites {
   }
 }
 
-function notWritten(cause: unknown): ThemisError {
+export function notWritten(cause: unknown): ThemisError {
   const message = 'The leader was lost before the transaction was committed; nothing was written.';
   return new ThemisError('THEMIS_NOT_LEADER', message, cause);
 }

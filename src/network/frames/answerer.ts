@@ -3,7 +3,7 @@
  * unsent: a slow caller delays only itself, and takes bounded memory.
  */
 import { ThemisError } from '../../runtime/base/index.js';
-import type { BodyReader } from '../../runtime/codec/index.js';
+import { type BodyReader, bodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort } from '../../runtime/io/index.js';
 import { Connection, type ConnectionDeps } from './connection.js';
@@ -15,6 +15,14 @@ export type PendingAnswer = Promise<Uint8Array | undefined> | Promise<void>;
 
 /** Begins a call. `body` is valid until it returns; a thrown error becomes the answer. */
 export type Serve = (method: number, body: BodyReader) => PendingAnswer;
+
+type CallEnd = () => void;
+
+interface HeldCall {
+  readonly number: number;
+  readonly body: BodyReader;
+  readonly end: CallEnd | null;
+}
 
 /** A failed call, as the answering node reports it to operators. */
 export interface CallFailure {
@@ -32,21 +40,29 @@ export interface CallFailure {
 
 export interface AnswererDeps extends ConnectionDeps {
   readonly serve: Serve;
+  /**
+   * Announces a call that may stall the event loop, and returns a function to call at its end; null
+   * for other calls. It then begins `announcementTurns` later, and so do the calls behind it.
+   */
+  readonly announce?: (body: BodyReader) => CallEnd | null;
   /** Called when the caller is gone, to close its open resources. */
   readonly ended: () => void;
 }
 
+/** A heartbeat leaves its corked socket in the next turn, after the tasks that are deferred now. */
+const announcementTurns = 2;
+
 /** Invariants: each call gets one answer or failure, and none after the end. `ended` runs once. */
 export class Answerer {
   readonly #connection: Connection;
-  readonly #serve: Serve;
-  readonly #timers: AnswererDeps['timers'];
+  readonly #deps: AnswererDeps;
+  /** An announced call and those behind it; null while none waits. */
+  #held: HeldCall[] | null = null;
   #open = 0;
   #isEnded = false;
 
   constructor(port: FramePort, deps: AnswererDeps) {
-    this.#serve = deps.serve;
-    this.#timers = deps.timers;
+    this.#deps = deps;
     const isBusy = (): boolean => this.#connection.out.waitingBytes > limits.answersWaitingBytesMax;
     this.#connection = new Connection(
       port,
@@ -68,7 +84,7 @@ export class Answerer {
 
   /** Calls without an answer. */
   get openCalls(): number {
-    return this.#isEnded ? 0 : this.#open;
+    return this.#isEnded ? 0 : this.#open + (this.#held?.length ?? 0);
   }
 
   /**
@@ -78,7 +94,7 @@ export class Answerer {
   whenSent(answer: Uint8Array): Promise<void> | null {
     if (!isLong(answer)) return null;
     // The answer is queued by the next turn.
-    const queued = new Promise<void>((resolve) => this.#timers.defer(resolve));
+    const queued = new Promise<void>((resolve) => this.#deps.timers.defer(resolve));
     return queued.then(() => this.#connection.out.whenLongSent());
   }
 
@@ -92,13 +108,38 @@ export class Answerer {
       const message = `A message of kind ${kind} came, and only calls are answered.`;
       throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
     }
+    const end = this.#deps.announce?.(body) ?? null;
+    if (end !== null && this.#held === null) {
+      this.#held = [];
+      this.#beginHeld(announcementTurns);
+    }
+    const { bytes, at, left } = body;
+    if (this.#held === null) this.#begin(number, body);
+    else this.#held.push({ number, end, body: bodyReader().reset(bytes, at, at + left) });
+  }
+
+  #beginHeld(turns: number): void {
+    if (turns > 0) {
+      this.#deps.timers.defer(() => this.#beginHeld(turns - 1));
+      return;
+    }
+    const held = this.#held ?? [];
+    this.#held = null;
+    for (const { number, body, end } of held) {
+      const answer = this.#isEnded ? null : this.#begin(number, body);
+      if (end !== null) void Promise.allSettled([answer]).then(end);
+    }
+  }
+
+  /** Null if the call has failed at once. */
+  #begin(number: number, body: BodyReader): PendingAnswer | null {
     const { out } = this.#connection;
     let answer: PendingAnswer;
     try {
-      answer = this.#serve(body.u8(), body);
+      answer = this.#deps.serve(body.u8(), body);
     } catch (error) {
       this.#fail(number, error);
-      return;
+      return null;
     }
     this.#open++;
     answer.then(
@@ -113,6 +154,7 @@ export class Answerer {
         this.#fail(number, error);
       },
     );
+    return answer;
   }
 
   #fail(number: number, error: unknown): void {

@@ -11,7 +11,10 @@ import { noSyncReads } from './remote-reads.js';
 export function remoteCoordinator(connect: () => Caller, answered: Answered): NodeCoordinator {
   return {
     cut: (range) => remoteCut(connect(), answered, range),
-    commit: (transaction) => answered((caller) => caller.call(methods.commit, transaction)),
+    commit: (transaction) => {
+      const method = transaction.ballot === undefined ? methods.commit : methods.commitUnderBallot;
+      return answered((caller) => caller.call(method, transaction));
+    },
     outcomeOf: (name) => answered((caller) => caller.call(methods.commitOutcome, name)),
     arbiterOf: (shard) => remoteArbiter(answered, shard),
   };

@@ -12,6 +12,7 @@ export function coordinatorHandlers(
   const cutAt = (number: number) => calls.resources.get(number, ServedCut);
   return handlersOf({
     commit: (transaction) => coordinator().commit(transaction),
+    commitUnderBallot: (transaction) => coordinator().commit(transaction),
     commitOutcome: (name) => coordinator().outcomeOf(name),
     openCut: (number, range) => {
       const cut = coordinator().cut(range);

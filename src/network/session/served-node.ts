@@ -2,7 +2,7 @@
 
 import { groupOf } from '../../protocols/metadata/index.js';
 import { addSagaCounts, type SagaMeter } from '../../protocols/saga/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import type { BodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { checkEventQuery, type EventLog, selectEvents } from '../../runtime/events/index.js';
@@ -36,7 +36,7 @@ import {
   unknownCall,
 } from '../frames/index.js';
 import { type CallPolicy, LoadShare, SharedLoad } from '../resilience/index.js';
-import { handlersOf, methodOf } from './calls/table.js';
+import { handlersOf, methodOf, methods } from './calls/table.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
 import { ServedCalls } from './served-calls.js';
 import { coordinatorHandlers } from './served-coordinator.js';
@@ -56,6 +56,8 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly engine: () => ServedEngine;
   /** Throws like `engine`. */
   readonly coordinator: () => NodeCoordinator;
+  /** Called shortly before a write that may stall the event loop; its result, after that write. */
+  readonly expectStalls?: () => (() => void) | undefined;
   readonly report: () => NodeReport;
   readonly events?: EventLog;
   /** Learns the client of each call. Undefined while the node is not serving. */
@@ -136,6 +138,7 @@ export class ServedNode {
           if (meter !== undefined) meter.client = null;
         }
       },
+      announce: (body) => (isLongWrite(body, check) && this.#deps.expectStalls?.()) || null,
       ended: () => {
         this.#open.delete(answerer);
         calls.close();
@@ -216,6 +219,28 @@ export class ServedNode {
     const replica = servedReplica(service, this.#deps);
     this.#shards.set(group, replica);
     return replica;
+  }
+}
+
+/** Only the size of a commit is known before it is decoded. `body` begins with the method. */
+function isLongWrite(body: BodyReader, check: CallCheck): boolean {
+  // No operation takes less than two bytes.
+  if (body.left < 2 * limits.longWriteOperations) return false;
+  const { bytes, at, left } = body;
+  try {
+    const method = body.u8();
+    if ((methodOf(method)?.changes ?? null) === null) return false;
+    check.check(method, body);
+    if (method !== methods.writeInSession.number) return left >= limits.longWriteBytes;
+    // Shard, session and two sequence numbers precede the count.
+    for (let field = 0; field < 4; field++) body.varint();
+    return body.varint() >= limits.longWriteOperations;
+  } catch (error) {
+    // The call itself gets this refusal.
+    if (isThemisError(error)) return false;
+    throw error;
+  } finally {
+    body.reset(bytes, at, at + left);
   }
 }
 

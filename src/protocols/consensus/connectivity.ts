@@ -59,6 +59,7 @@ interface PeerState {
   sequence: number;
   fit: boolean;
   pace: Heartbeat['pace'];
+  isBusy: boolean;
   heard: ReadonlySet<number>;
 }
 
@@ -89,6 +90,7 @@ export class Connectivity implements ClusterView {
   #isWorking = false;
   #wasWorking = false;
   #lastMs = Number.NEGATIVE_INFINITY;
+  #busyUntilMs = Number.NEGATIVE_INFINITY;
   leaderless = 0;
   graceMs = 0;
 
@@ -146,6 +148,14 @@ export class Connectivity implements ClusterView {
     this.#change(this.#self);
   }
 
+  /** Announces that this node may stall until then; the first heartbeat goes at once. */
+  setBusy(nowMs: number, untilMs: number): void {
+    if (nowMs >= this.#busyUntilMs) {
+      this.#nextBeatMs = Number.NEGATIVE_INFINITY;
+    }
+    this.#busyUntilMs = untilMs;
+  }
+
   /** Call it for each step of a group. */
   worked(): void {
     this.#isWorking = true;
@@ -171,6 +181,7 @@ export class Connectivity implements ClusterView {
         sequence: 0,
         fit: false,
         pace: undefined,
+        isBusy: false,
         heard: noPeers,
       });
       this.#nextBeatMs = Number.NEGATIVE_INFINITY;
@@ -185,7 +196,7 @@ export class Connectivity implements ClusterView {
     const heard = this.#heardOf(from, heartbeat);
     const before = this.heardBy(from);
     if (boot !== peer.boot || fit !== peer.fit) this.#change(from);
-    if (boot === peer.boot) {
+    if (boot === peer.boot && !peer.isBusy) {
       const restMs = this.#timingOf(peer).heartbeatMs - this.#timing.heartbeatMs;
       peer.timeout.observe(nowMs - peer.arrivedAtMs - restMs, nowMs);
     }
@@ -195,6 +206,7 @@ export class Connectivity implements ClusterView {
     peer.sequence = sequence;
     peer.fit = fit;
     peer.pace = heartbeat.pace;
+    peer.isBusy = heartbeat.isBusy === true;
     peer.heard = heard;
     if (!peer.fresh) {
       peer.fresh = true;
@@ -238,7 +250,9 @@ export class Connectivity implements ClusterView {
       const heartbeat = { type, boot, sequence, echo: peer.sequence, heard, fit } as const;
       if (this.#timing.resting === undefined) return [peer.node, heartbeat];
       // A silent peer may return as a node of 0.1.0b.
-      return [peer.node, { ...heartbeat, pace: resting && peer.fresh ? 'resting' : 'usual' }];
+      const pace = resting && peer.fresh ? 'resting' : 'usual';
+      const isBusy = nowMs < this.#busyUntilMs && peer.fresh && peer.pace !== undefined;
+      return [peer.node, isBusy ? { ...heartbeat, pace, isBusy } : { ...heartbeat, pace }];
     });
   }
 
@@ -277,6 +291,8 @@ export class Connectivity implements ClusterView {
   }
 
   #expiryOf(peer: PeerState): number {
+    const { adaptive } = this.#timing;
+    if (peer.isBusy && adaptive !== undefined) return peer.heardAtMs + adaptive.maxMs;
     return peer.heardAtMs + this.#timingOf(peer).heartbeatTimeoutMs + this.#graceOf(peer);
   }
 

@@ -215,11 +215,13 @@ function takeSmall(
  */
 const paces = [undefined, 'usual', 'resting'] as const;
 const paceUnit = 2 ** 48;
+/** Added to the echo, where 0.1.0c ignores it. 0.1.0b is never sent it, and echoes a lower pace. */
+const busyEcho = 4 * paceUnit;
 
 function putHeartbeat(writer: FieldWriter, message: Heartbeat): void {
   writer.u64(message.boot);
   writer.u64(message.sequence + paces.indexOf(message.pace) * paceUnit);
-  writer.u64(message.echo);
+  writer.u64(message.echo + (message.isBusy ? busyEcho : 0));
   writer.flag(message.fit);
   writer.u8(message.heard.length);
   for (const node of message.heard) writer.u8(node);
@@ -230,7 +232,8 @@ function takeHeartbeat(reader: ByteReader): Heartbeat {
   const paced = reader.u64();
   reader.check(paced < paces.length * paceUnit, 'its pace is unknown');
   const [sequence, pace] = [paced % paceUnit, paces[Math.floor(paced / paceUnit)]];
-  const echo = reader.u64() % paceUnit;
+  const marked = reader.u64();
+  const [echo, isBusy] = [marked % paceUnit, marked >= busyEcho];
   const fit = reader.flag();
   const heard: number[] = [];
   let before = 0;
@@ -240,7 +243,16 @@ function takeHeartbeat(reader: ByteReader): Heartbeat {
     heard.push(node);
     before = node;
   }
-  return { type: 'heartbeat', boot, sequence, echo, fit, heard, ...(pace && { pace }) };
+  return {
+    type: 'heartbeat',
+    boot,
+    sequence,
+    echo,
+    fit,
+    heard,
+    ...(pace && { pace }),
+    ...(isBusy && { isBusy }),
+  };
 }
 
 function putPromise(writer: FieldWriter, message: Promised): void {

@@ -43,6 +43,8 @@ export interface Heartbeat {
   readonly fit: boolean;
   /** `resting` announces a longer interval. Absent in releases that have only one interval. */
   readonly pace?: 'usual' | 'resting';
+  /** The sender has long work ahead, so its next heartbeat gets the longest timeout. */
+  readonly isBusy?: true;
 }
 
 /** Broadcasts the hash of the sender's state once `index` was applied. */

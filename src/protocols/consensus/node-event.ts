@@ -8,6 +8,8 @@ export type NodeEvent =
   | { readonly type: 'receive'; readonly envelope: Envelope }
   /** A node has closed its connections to this one. */
   | { readonly type: 'disconnected'; readonly node: number }
+  /** This node has work ahead that may stall it, until this time. */
+  | { readonly type: 'busy'; readonly untilMs: number }
   /** The time of `wakeAtMs` has come. */
   | { readonly type: 'tick' }
   | { readonly type: 'group'; readonly group: number; readonly event: GroupEvent }

@@ -127,6 +127,9 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
       case 'disconnected':
         this.#connectivity.disconnected(event.node);
         break;
+      case 'busy':
+        this.#connectivity.setBusy(nowMs, event.untilMs);
+        break;
       case 'tick':
         this.#connectivity.tick(nowMs);
         this.#expireGuests();

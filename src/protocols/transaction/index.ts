@@ -67,7 +67,7 @@ export {
   type TransactionMeter,
 } from './common/metrics.js';
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
-export { recordKeys } from './common/record.js';
+export { receiptKey, recordKeys } from './common/record.js';
 export {
   listingOf,
   type PartsWanted,

@@ -1,5 +1,5 @@
 /** Bounds of clusters: messages, membership, journals and elections. */
-import { assert, MiB } from '../base/index.js';
+import { assert, KiB, MiB } from '../base/index.js';
 import { batchBytesMax, commandBytesMax, snapshotChunkBytes } from './store-limits.js';
 
 /** Longest message between nodes, in bytes. */
@@ -106,6 +106,9 @@ export const timeoutGrowthMax = 4;
 /** It halves after this long without such a delay; the longer time follows a needless expiry. */
 export const timeoutHoldMs = 30_000;
 export const timeoutBackoffHoldMs = 5 * 60_000;
+/** A write of this many bytes, or a batch of this many operations, may stall the event loop. */
+export const longWriteBytes = 128 * KiB;
+export const longWriteOperations = 2_048;
 /** Leaderships that a node loses within this time count as one loss. */
 export const sameLossMs = 1_000;
 /** This many unplanned losses within this time are a finding, until `lossFindingMs` after the last. */

@@ -40,6 +40,8 @@ export interface TransactionCommit {
   /** Unique among all transactions. */
   readonly name: string;
   readonly protocol: ProtocolName;
+  /** The commit is refused under any other ballot of its home shard. */
+  readonly ballot?: number;
   /** The first part is at the home shard, which logs the decision. */
   readonly parts: readonly (ShardPart & { readonly shard: number })[];
 }

@@ -177,6 +177,10 @@ const commitSteps: Steps = {
     const parts = [{ ...part, shard: 1, operations: [large] }];
     return coordinator.commit({ name: 'b', protocol: 'percolator', parts });
   },
+  'commit under a ballot': () => {
+    const parts = [{ ...part, shard: 1 }];
+    return coordinator.commit({ name: 'c', protocol: 'two-phase', parts, ballot: 300 });
+  },
   outcome: () => Promise.all([coordinator.outcomeOf('a'), coordinator.outcomeOf('b')]),
   cut: async () => {
     const [cut, ofRange] = [coordinator.cut(null), coordinator.cut(range)];

@@ -252,6 +252,20 @@ test('the timeout follows the delays of a peer, and a closed connection counts a
   assert.equal([isHeardAfter(600), isHeardAfter(600), first.graceMs > 0], [false, true, true]);
 });
 
+test('a busy node says so at once, and is then given the longest timeout', () => {
+  const { first, second, state, run } = pair();
+  second.setBusy(state.nowMs, state.nowMs + 100);
+  run(1);
+  state.isSecondUp = false;
+  run(limits.adaptiveTimeoutMsMax - 1);
+  assert.ok(first.hears(2));
+  state.isSecondUp = true;
+  run(100);
+  state.isSecondUp = false;
+  run(limits.restingTimeoutMs + 1);
+  assert.not.ok(first.hears(2), 'the stall has not raised the usual timeout');
+});
+
 test('a resting node reports at once that it is unfit', () => {
   const { first, second, run } = pair();
   first.setFit(false);

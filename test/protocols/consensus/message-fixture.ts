@@ -95,7 +95,8 @@ function randomMessage(random: RandomStream, type: Message['type']): Message {
       const heard = Array.from({ length: 255 }, (_, i) => i + 1).filter(() => random.chance(0.03));
       const [boot, sequence, echo] = [next(), next() % 2 ** 48, next() % 2 ** 48];
       const pace = ([undefined, 'usual', 'resting'] as const)[sequence % 3];
-      return { type, boot, sequence, echo, heard, fit: random.chance(0.5), ...(pace && { pace }) };
+      const marks = { ...(pace && { pace }), ...(echo % 2 === 0 && ({ isBusy: true } as const)) };
+      return { type, boot, sequence, echo, heard, fit: random.chance(0.5), ...marks };
     }
     case 'prepare':
       return { ...common, type, lastBallot: next(), lastIndex: next(), commitIndex: next() };

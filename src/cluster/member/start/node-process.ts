@@ -25,7 +25,7 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventFile } from '../../../runtime/events/index.js';
-import type { Network } from '../../../runtime/io/index.js';
+import { type Network, pause } from '../../../runtime/io/index.js';
 import { type SloOptions, type SloReport, sloOf } from '../../../runtime/slo/index.js';
 import { MetricsArena } from '../../../runtime/telemetry/index.js';
 import type { Health } from '../../../store/contract/index.js';
@@ -161,6 +161,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       engine: () => this.#requireEngine(),
       meter: () => this.#engine?.monitor.calls,
       coordinator: () => this.store().coordinator,
+      expectStalls: () => this.#engine?.node.replicaNode?.expectStalls(),
       report: () => this.observer.report(),
       openPeer: (node) => this.#peers.openRelayed(node),
     });
@@ -206,13 +207,28 @@ export class NodeProcess implements RunningNode, NodeContext {
     return sloOf(this.#requireEngine().monitor, options);
   }
 
-  async drain(): Promise<void> {
+  async drain({ readersMs = 0 }: Parameters<RunningNode['drain']>[0] = {}): Promise<void> {
+    if (!Number.isSafeInteger(readersMs) || readersMs < 0) {
+      throw new ThemisError('THEMIS_CONFIG_INVALID', 'readersMs must be a whole number from 0.');
+    }
     if (this.#phase !== 'ready' && this.#phase !== 'draining') return;
     this.#setPhase('draining');
     await this.environment.archiver?.flush();
     await Promise.all([this.#engine?.resign(), this.#failover.announce()]);
     await this.#served.answered();
     await this.#engine?.node.shortenLog();
+    await this.#whenRead(readersMs);
+  }
+
+  /** Readers that begin later are not awaited: callers without a router may keep coming. */
+  async #whenRead(limitMs: number): Promise<void> {
+    const { clock, timers } = this.environment;
+    const sinceMs = clock.monotonicMs();
+    while (this.#closing === null) {
+      const waitedMs = Math.floor(clock.monotonicMs() - sinceMs);
+      if (waitedMs >= limitMs || (this.#engine?.pins.oldest?.ageMs ?? -1) < waitedMs) return;
+      await pause(timers, limits.answersPollMs);
+    }
   }
 
   stop(): Promise<void> {

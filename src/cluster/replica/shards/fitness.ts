@@ -42,6 +42,8 @@ export function fitnessBoundsFor(timeoutMs: number): FitnessBounds {
 export class Fitness {
   /** Set when the node is about to stop and other nodes can lead. */
   hasResigned = false;
+  /** A stall that begins before this time comes from a long write, and may last `stallMsMax`. */
+  busyUntilMs = Number.NEGATIVE_INFINITY;
   readonly #bounds: FitnessBounds;
   readonly #isDiskFull: () => boolean;
   readonly #logStall: AdaptiveTimeout;
@@ -100,7 +102,8 @@ export class Fitness {
   /** A timer fired `byMs` milliseconds late. */
   late(byMs: number, nowMs: number): void {
     if (this.#waitingSinceMs !== null && byMs > 0) this.#lateMs += byMs;
-    if (byMs > this.#loopStall.ms) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
+    if (byMs > this.#boundOf(this.#loopStall, nowMs - byMs))
+      this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
     if (byMs > noticedStallMs) this.#stalledUntilMs = nowMs + this.#bounds.recoveryMs;
     this.#loopStall.observe(byMs, nowMs);
     this.#logStall.observe(this.#longestWaitMs, nowMs);
@@ -143,7 +146,8 @@ export class Fitness {
   /** The next time at which `isFit` may change without an event. */
   get checkAtMs(): number {
     const waitingSinceMs = this.#hungAtMs === null ? this.#waitingSinceMs : null;
-    const stallAtMs = (waitingSinceMs ?? Number.POSITIVE_INFINITY) + this.#logStall.ms;
+    const sinceMs = waitingSinceMs ?? Number.POSITIVE_INFINITY;
+    const stallAtMs = sinceMs + this.#boundOf(this.#logStall, sinceMs);
     return this.#unfitUntilMs === Number.NEGATIVE_INFINITY
       ? stallAtMs
       : Math.min(stallAtMs, this.#unfitUntilMs);
@@ -164,7 +168,11 @@ export class Fitness {
   #stalls(nowMs: number): boolean {
     if (this.#waitingSinceMs === null) return false;
     // The same sum as in checkAtMs: a subtraction could round the other way.
-    return nowMs >= this.#waitingSinceMs + this.#logStall.ms;
+    return nowMs >= this.#waitingSinceMs + this.#boundOf(this.#logStall, this.#waitingSinceMs);
+  }
+
+  #boundOf({ ms }: AdaptiveTimeout, sinceMs: number): number {
+    return sinceMs < this.busyUntilMs ? (this.#bounds.stallMsMax ?? ms) : ms;
   }
 }
 

@@ -125,6 +125,8 @@ export class ReplicaNode {
   #retry: TimerHandle | null = null;
   #state: 'running' | 'stopped' = 'running';
   #readIds = 0;
+  /** Announced writes that have no answer yet. */
+  #longWrites = 0;
   /** Rises whenever records become durable. */
   syncs = 0;
 
@@ -277,6 +279,24 @@ export class ReplicaNode {
       hosted.requests.reads.set(id, { resolve, reject });
       this.#stepGroup(group, { type: 'read', id });
     });
+  }
+
+  /**
+   * A long write follows. Neither this node nor its peers take its stalls for a failure, until a
+   * little after the returned function is called: a prepared part is written after its answer.
+   */
+  expectStalls(): () => void {
+    this.#longWrites++;
+    this.#setBusy(limits.adaptiveTimeoutMsMax);
+    return () => {
+      if (--this.#longWrites === 0) this.#setBusy(limits.heartbeatTimeoutMs);
+    };
+  }
+
+  #setBusy(forMs: number): void {
+    const untilMs = this.#options.clock.monotonicMs() + forMs;
+    this.fitness.busyUntilMs = untilMs;
+    this.#step({ type: 'busy', untilMs });
   }
 
   /** Transfers leadership; resolves with whether that succeeded. */

@@ -14,6 +14,7 @@ import {
   type ValueRead,
   type VersionedReads,
 } from '../../../protocols/transaction/index.js';
+import { must } from '../../../runtime/base/index.js';
 import {
   type BodyReader,
   type BodyWriter,
@@ -132,22 +133,27 @@ export const shardList = listOf(varint);
  * The shards come first, so that CallCheck reads no more than them. The last flag marks the commit
  * of a restore, whose only operation has the manifest of a staged value.
  */
-export const transactionCommit: Codec<TransactionCommit> = {
+const commitCodec = (hasBallot: boolean): Codec<TransactionCommit> => ({
   write: (body, commit) => {
     const shards = commit.parts.map(({ shard }) => shard);
     shardList.write(body, shards);
     for (const one of commit.parts) part.write(body, one);
     transactionName.write(body, commit.name);
     protocol.write(body, commit.protocol);
+    if (hasBallot) body.varint(must(commit.ballot, 'the commit has a ballot'));
     trailingFlag.write(body, commit.parts[0]?.operations[0]?.type === 'blob');
   },
   read: (body) => {
     const parts = shardList.read(body).map((shard) => ({ shard, ...part.read(body) }));
     const commit = { name: transactionName.read(body), protocol: protocol.read(body), parts };
+    const bound = hasBallot ? { ...commit, ballot: body.varint() } : commit;
     if (trailingFlag.read(body)) parts[0] = withManifest(parts[0]);
-    return commit;
+    return bound;
   },
-};
+});
+
+export const transactionCommit = commitCodec(false);
+export const commitUnderBallot = commitCodec(true);
 
 function withManifest<Part extends ShardPart>(one: Part | undefined): Part {
   const [only, ...others] = one?.operations ?? [];

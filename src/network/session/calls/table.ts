@@ -220,6 +220,11 @@ export const methods = {
     ...since1,
     changes: 'shards',
   }),
+  commitUnderBallot: row(139, both, [t.commitUnderBallot], t.commitFailure, {
+    ...isWrite,
+    since: 2,
+    changes: 'shards',
+  }),
   commitOutcome: row(130, both, [t.transactionName], t.commitOutcome, since1),
   trackReads: row(120, read, [shard, t.trackRequest], t.trackedRead, readsSince1),
   checkTracked: row(121, read, [shard, t.reads], done, since1),

@@ -97,6 +97,11 @@ export function recordKey(transaction: string): Uint8Array {
   return Buffer.from(keyStart + transaction, 'latin1');
 }
 
+/** A key that never exists. A remote commit deletes it, so that home's log shows the outcome. */
+export function receiptKey(transaction: string): Uint8Array {
+  return recordKey(`${transaction}/receipt`);
+}
+
 export function voteKey(transaction: string): Uint8Array {
   return recordKey(transaction + voteSuffix);
 }

@@ -214,8 +214,12 @@ async function drain(
     { event: 'draining', limitMs },
     'Draining: other nodes take over. A second signal stops at once.',
   );
-  const drained = node.drain().then(() => true);
+  const drained = node.drain({ readersMs: Math.ceil(limitMs) }).then(() => true);
   const isDone = await within(timers, limitMs, drained, () => false);
   if (isDone) report({ event: 'drained' }, 'Drained.');
-  else report({ event: 'drain ended', level: 'warn' }, 'Not everything was handed over in time.');
+  else
+    report(
+      { event: 'drain ended', level: 'warn' },
+      'Not everything was handed over, or read by clients, in time.',
+    );
 }

@@ -1,0 +1,23 @@
+/** Bugs in the search for a commit's outcome: a transaction that runs twice, or not at all. */
+import type { PlantedBug } from './run-planted.js';
+
+const test = 'test/simulation/nodes/planned-restart.test.js';
+
+export const outcomeBugs: readonly PlantedBug[] = [
+  {
+    name: 'a receipt in the log is overlooked',
+    file: 'src/cluster/router/commit-outcome.js',
+    find: 'page.commands.length > 0',
+    replace: 'false',
+    test,
+    expects: 'each commit takes effect once',
+  },
+  {
+    name: 'a commit without reads is valid under any ballot',
+    file: 'src/cluster/router/coordinated-commit.js',
+    find: 'transaction.ballot ?? ballot',
+    replace: 'ballot',
+    test,
+    expects: 'a commit that arrives under a later ballot',
+  },
+];
