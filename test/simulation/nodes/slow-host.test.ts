@@ -111,8 +111,11 @@ test('a lost leader has its cause, and frequent losses are a finding for a minut
     const slow = cluster.leaderOf(1);
     const ofSlow = nextCause(slow);
     slow.slowDown(10_000);
-    cluster.wait(Promise.all(keys.map((key) => cluster.db.put(key, 'value'))));
-    cluster.pass(3_000);
+    // Syncs take random times, so one alone may be short enough.
+    for (let round = 0; round < 6; round++) {
+      cluster.wait(Promise.all(keys.map((key) => cluster.db.put(key, 'value'))));
+      cluster.pass(1_000);
+    }
     assert.equal(ofSlow(), 'disk');
     slow.heal();
     cluster.pass(25_000);
