@@ -2,9 +2,8 @@
  * Gets of string keys without options, for the encodings `utf8` and `json`. They bypass
  * abstract-level, whose Buffers and promises would take longer than a read from the cache.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { ScratchBytes, ThemisError } from '../../runtime/base/index.js';
 import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
-import { ScratchBytes } from '../../storage/state/index.js';
 import type { EncodedValue, PublicStore } from '../../store/contract/index.js';
 import type { Decoder } from './entry-form.js';
 

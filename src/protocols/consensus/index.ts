@@ -24,6 +24,9 @@ export {
   type EntryName,
   entryKinds,
   logStart,
+  markIn,
+  splitAt,
+  stateMark,
 } from './entry-block.js';
 export type { GroupEffect, GroupRole } from './group-effect.js';
 export type { GroupEvent, MembershipChange, RecoveredGroup } from './group-event.js';
@@ -57,4 +60,3 @@ export { PaxosNode } from './paxos-node.js';
 export type { ReplicatedLog, ReplicatedLogListener, WriteNumber } from './replicated-log.js';
 export { WriteSessionTable } from './session-table.js';
 export { SingleVoter } from './single-voter.js';
-export { markIn, splitAt, stateMark } from './state-marks.js';

@@ -108,3 +108,26 @@ export function alignUp(value: number, step: number): number {
   const rest = value % step;
   return rest === 0 ? value : value + (step - rest);
 }
+
+const scratchBytesMax = 2_048;
+
+/**
+ * Scratch bytes for an argument, reusable as soon as the call returns.
+ *
+ * Short views over one shared buffer are cached by length, so that applying a million records does
+ * not allocate a million views.
+ */
+export class ScratchBytes {
+  readonly #memory = new Uint8Array(scratchBytesMax);
+  readonly #views: (Uint8Array | undefined)[] = new Array(scratchBytesMax + 1).fill(undefined);
+
+  /** A view of `length` bytes with arbitrary contents; it may alias earlier views. */
+  take(length: number): Uint8Array {
+    if (length > scratchBytesMax) return new Uint8Array(length);
+    const kept = this.#views[length];
+    if (kept !== undefined) return kept;
+    const view = this.#memory.subarray(0, length);
+    this.#views[length] = view;
+    return view;
+  }
+}

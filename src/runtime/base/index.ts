@@ -16,6 +16,7 @@ export {
   KiB,
   MiB,
   readU64,
+  ScratchBytes,
   smallBytes,
   utf8Bytes,
   viewOf,

@@ -12,7 +12,9 @@ export {
   CallMeter,
   type CallMeterDeps,
   type CallTimer,
+  checkedGivenUp,
   endsCall,
+  GivenUpCalls,
   isGivenUp,
   unmeasured,
   untimed,
@@ -27,7 +29,6 @@ export type {
 } from './capacity.js';
 export { DiskGauge } from './disk-gauge.js';
 export { diskFamilies, monitorFamilies } from './families.js';
-export { checkedGivenUp, GivenUpCalls } from './given-up-calls.js';
 export { historyName } from './history-file.js';
 export {
   type MonitoredStore,

@@ -15,7 +15,13 @@
  * gathered was seen (live-snapshots.ts says why that suffices). Old values are read only then, and
  * where a key may hold a blob that would become unreferenced (blob-registry.ts).
  */
-import { assert, bufferOf, copyBytes, ThemisError } from '../../runtime/base/index.js';
+import {
+  assert,
+  bufferOf,
+  copyBytes,
+  ScratchBytes,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { readRecordHeader, recordHeaderBytes, recordKinds } from '../wal/index.js';
@@ -38,7 +44,6 @@ import { resolveExpiries } from './expiry-list.js';
 import type { KeyValueBatch, KeyValueStore } from './key-value-store.js';
 import type { LiveSnapshots } from './live-snapshots.js';
 import { OperationGroup } from './operation-group.js';
-import { ScratchBytes } from './scratch-bytes.js';
 import { expiryKey, metaKey, toStoredKey } from './state-key.js';
 import {
   currentHeaderBytes,

@@ -97,7 +97,6 @@ export {
   userTargets,
   versionFloorKey,
 } from './reserved-keys.js';
-export { ScratchBytes } from './scratch-bytes.js';
 export { hashState, type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
 export { gatedStores } from './space-gate.js';
 export { type CheckedState, checkState } from './state-check.js';

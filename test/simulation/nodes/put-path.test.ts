@@ -10,7 +10,7 @@ import { withoutMachine } from '../determinism-guard.js';
 import { atTask } from '../simulation.js';
 import { ScaleSimulation } from './scale-simulation.js';
 
-const filesMax = 133;
+const filesMax = 129;
 const puts = 5;
 
 const session = new Session();
