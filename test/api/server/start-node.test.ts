@@ -121,7 +121,7 @@ onNodes('an older copy of a folder is not used', 3, async (world) => {
   assert.is(second.status().incarnation, 2);
 });
 
-onNodes('a node that is stopped while it opens a state closes it', 1, async (world) => {
+onNodes('a node that is stopped while it opens states closes them', 1, async (world) => {
   const { machine } = world;
   const states = { opened: 0, closed: 0 };
   let stopping: Promise<void> | null = null;
@@ -155,7 +155,9 @@ onNodes('a node that is stopped while it opens a state closes it', 1, async (wor
   await world.until(() => stopping !== null);
   await stopping;
   await turns(1_000);
-  assert.equal(states, { opened: 1, closed: 1 });
+  // States open side by side.
+  assert.ok(states.opened > 0);
+  assert.is(states.closed, states.opened);
 });
 
 onNodes('of two processes with one identity the first goes on', 3, async (world) => {

@@ -65,6 +65,7 @@ const questions: [line: string, answer: RegExp][] = [
 const changes: [line: string, answer: RegExp][] = [
   ['cluster stay 1', /^Node 1 stays/],
   ['cluster leave 9', /CONFIG_INVALID: The cluster has no node 9/],
+  ['cluster replicas 3', /^Each shard gets 3 replicas/],
   ['shard move 1 1 9', /CONFIG_INVALID: Node 9 takes no replicas/],
   ['shard split 9', /CONFIG_INVALID: .*shard 9/],
   ['node fence 1 --dry-run', /^Node 1 can be fenced|FENCE_REFUSED/],
