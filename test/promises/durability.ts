@@ -7,6 +7,7 @@ import { spreadKeys } from './keys.js';
 import { runChild } from './run-child.js';
 import {
   all,
+  asAnother,
   chunks,
   del,
   fill,
@@ -189,7 +190,7 @@ export const durability: Topic = {
     for (const keyOf of [() => prefix, () => `${prefix}${clears.length}`]) {
       const write = (tx: Transaction): Promise<void> => {
         const key = keyOf();
-        clears.push(db.clear({ gte: key, lte: key }));
+        clears.push(asAnother(() => db.clear({ gte: key, lte: key })));
         return tx.put(key, 'v');
       };
       await db.transaction(write, { attemptsMax: 10 });

@@ -7,7 +7,7 @@ import {
   spanOf,
   type TransactionShard,
 } from '../../../protocols/transaction/index.js';
-import { compareBytes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { compareBytes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   type CallMeter,
@@ -467,8 +467,12 @@ export class ReplicaService implements ShardService {
     });
   }
 
+  /** A cut that has failed releases its versions, while its reads may still be on their way. */
   #holderOf(version: number): ShardReplica {
-    return must(this.#held.get(version)?.at(-1), 'the version is held');
+    const holder = this.#held.get(version)?.at(-1);
+    if (holder !== undefined) return holder;
+    const message = `Shard ${this.group} no longer holds version ${version}; read again.`;
+    throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 
   async #ofHolder<T>(holder: ShardReplica, work: () => Promise<T>): Promise<T> {
