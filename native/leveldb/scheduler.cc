@@ -4,6 +4,10 @@
 #ifdef THEMIS_LEVELDB
 #include <pthread.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#endif
 
 #include <mutex>
 
@@ -35,7 +39,8 @@ struct Ticket {
 // So that `top -H` and /proc tell LevelDB's background work from that of Node.js.
 void name_thread() {
 #ifdef __linux__
-  pthread_setname_np(pthread_self(), "themis-tables");
+  // Not pthread_setname_np, which older C libraries keep in another file.
+  syscall(SYS_prctl, PR_SET_NAME, "themis-tables");
 #endif
 }
 
