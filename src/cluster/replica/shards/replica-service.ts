@@ -7,7 +7,7 @@ import {
   spanOf,
   type TransactionShard,
 } from '../../../protocols/transaction/index.js';
-import { compareBytes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { compareBytes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   type CallMeter,
