@@ -72,14 +72,17 @@ export function handOversOf(
 ): HandOver[] {
   const led = ledShards(self, nodes);
   const own = bundlesOf(led.get(self) ?? [], apart);
-  const gathering = [...own].flatMap(([name, { groups, voters }]) => {
+  const split = [...own].flatMap(([name, { groups, voters }]) => {
     const partOf = (node: number): number => {
       return bundlesOf(led.get(node) ?? [], apart).get(name)?.groups.length ?? 0;
     };
-    const [to = self] = voters.toSorted((a, b) => partOf(b) - partOf(a) || a - b);
-    return to === self || partOf(to) === 0 ? [] : [{ groups, to }];
+    const leaders = voters.filter((node) => partOf(node) > 0);
+    const [to = self] = leaders.toSorted((a, b) => partOf(b) - partOf(a) || a - b);
+    return leaders.length > 1 ? [{ groups, to }] : [];
   });
-  return gathering.length > 0 ? gathering : balancing(self, [...own.values()], led);
+  // A node that awaits a part does not balance: the parts would pass each other for ever.
+  if (split.length > 0) return split.filter(({ to }) => to !== self);
+  return balancing(self, [...own.values()], led);
 }
 
 function balancing(

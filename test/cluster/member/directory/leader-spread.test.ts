@@ -95,7 +95,7 @@ test('any leaders come to rest, with one leader for each bundle', () => {
       }
     }
   });
-  fc.assert(property, { numRuns: 50 });
+  fc.assert(property, { numRuns: 500 });
 });
 
 test('a node does not hand back a bundle that its former leader still claims', () => {
