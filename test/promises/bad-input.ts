@@ -167,15 +167,19 @@ export const badInput: Topic = {
     assert.equal([code === 'ok', await db.has(a)], [false, false]);
   },
 
-  'closed iterators of transactions do not count as open': async ({ db, prefix }) => {
-    const range = { gte: `{${prefix}}`, lt: `{${prefix}}~` };
-    const scans = (tx: Transaction) =>
-      Promise.all(Array.from({ length: 100 }, () => tx.keys(range).all()));
-    const work = async (tx: Transaction) => {
-      for (let round = 0; round < 42; round++) await scans(tx);
-    };
-    await db.transaction(work, { timeoutMs: 120_000 });
-  },
+  // The callback takes longer than the pause between two moves.
+  'closed iterators of transactions do not count as open': marked(
+    { hasOneMove: true },
+    async ({ db, prefix }) => {
+      const range = { gte: `{${prefix}}`, lt: `{${prefix}}~` };
+      const scans = (tx: Transaction) =>
+        Promise.all(Array.from({ length: 100 }, () => tx.keys(range).all()));
+      const work = async (tx: Transaction) => {
+        for (let round = 0; round < 42; round++) await scans(tx);
+      };
+      await db.transaction(work, { timeoutMs: 120_000 });
+    },
+  ),
 
   // Each snapshot of a client pauses all shards, so 4,096 of them would take too long.
   'more than 4,096 open snapshots are refused, until one is closed': marked(
