@@ -3,7 +3,7 @@
  * load one message carries many pieces; when idle, none waits.
  */
 
-import { must } from '../../runtime/base/index.js';
+import { assert } from '../../runtime/base/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 
 export interface BatcherOptions<A, R> {
@@ -68,9 +68,8 @@ export class TaskBatcher<A, R> {
   async #run(batch: readonly QueuedPiece<A, R>[]): Promise<void> {
     try {
       const results = await this.#options.run(batch.map(({ piece }) => piece));
-      for (const [i, { resolve }] of batch.entries()) {
-        resolve(must(results[i], 'a result for each piece'));
-      }
+      assert(results.length === batch.length, 'a result for each piece');
+      for (const [i, result] of results.entries()) batch[i]?.resolve(result);
     } catch (error) {
       for (const { reject } of batch) reject(error);
     } finally {
