@@ -297,7 +297,11 @@ async function callOf<Tx>(
   { run, compensate }: AnyStep<Tx>,
   context: CallContext<Tx>,
 ): Promise<unknown> {
-  return kind === 'running' ? run(context) : must(compensate, 'a compensation')(context);
+  if (kind === 'running') return run(context);
+  if (compensate !== undefined) return compensate(context);
+  // An earlier version of the application began to compensate this step.
+  const message = 'the step is registered without `compensate`; register one, and resume the saga';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 /** Whether the stored record still has the fencing token and the runner of `own`. */

@@ -1,6 +1,9 @@
 /** Limits a rate of bytes, without bursts. */
 import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
 
+/** A timer cannot be much longer. What remains of a wait is added to the next. */
+const waitMsMax = 24 * 86_400_000;
+
 export class ByteRate {
   readonly #clock: Clock;
   readonly #timers: Timers;
@@ -20,7 +23,7 @@ export class ByteRate {
     // Timers are too coarse for less than a millisecond.
     if (delayMs < 1) return;
     await new Promise<void>((resolve) => {
-      const timer = this.#timers.after(delayMs, resolve);
+      const timer = this.#timers.after(Math.min(delayMs, waitMsMax), resolve);
       this.#waiting = { timer, go: resolve };
     });
     this.#waiting = null;

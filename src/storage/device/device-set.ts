@@ -170,7 +170,9 @@ export class DeviceSet {
 
   /** All places of a fragment: more than one after a repair whose old copy came back. */
   places(name: FragmentName): FragmentLocation[] {
-    return this.#index.places(name).map(placeOf);
+    // A device that is being removed stays in the index until it has closed.
+    const isInSet = ({ device }: FragmentLocation) => this.#register.get(device) !== undefined;
+    return this.#index.places(name).map(placeOf).filter(isInSet);
   }
 
   /** The location as a reading thread needs it. */
@@ -273,6 +275,8 @@ export class DeviceSet {
     const old = must(this.#register.get(device), 'the device that is recreated');
     const probe = await old.call.run('probe', {});
     if (probe.kind === 'fault' || probe.value.found.kind !== 'missing') return null;
+    // The operator may have removed or replaced it during the probe.
+    if (this.#register.get(device) !== old) return null;
     return this.replaceDevice(device, old.path);
   }
 

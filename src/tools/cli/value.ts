@@ -1,10 +1,10 @@
 /** themis put, get and delete: one value. */
 
 import type { Themis } from '../../api/database/index.js';
-import { must, ThemisError } from '../../runtime/base/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import type { Answer, CommandContext } from './common/command.js';
 import { decodeText, encodeBytes, isTextEncoding } from './common/encoding.js';
-import { namedKey, statOf } from './common/key-argument.js';
+import { keyNotFound, namedKey, statOf } from './common/key-argument.js';
 import { countedChunks } from './common/transfer.js';
 import { fileSource, stdinSource, type ValueInput } from './common/value-source.js';
 import { asBytes, readStore, throwIfAborted, withStore } from './common/with-store.js';
@@ -83,8 +83,9 @@ async function textOf(
     const message = `the value has ${bytesText(bytes)}, too much for one text; use themis object get`;
     throw new ThemisError('THEMIS_USAGE', message);
   }
-  const found = await store.get<Uint8Array, Uint8Array>(key, asBytes);
-  const value = must(found, 'the value that was there a moment ago');
+  const value = await store.get<Uint8Array, Uint8Array>(key, asBytes);
+  // It may have been deleted, or have expired, since its size was read.
+  if (value === undefined) throw keyNotFound(word);
   const encoding = settings.text('encoding') ?? 'raw';
   if (isJson) {
     const shown = encodeBytes(value, isTextEncoding(encoding) ? encoding : 'utf8');

@@ -81,6 +81,20 @@ test('what fails for good is parked, told, and goes on when it is resumed', asyn
   assert.match(await until(failureOf(sagas.run('order', 1, 's'))), /COMPENSATED.*declined/);
 });
 
+test('a compensation that the next version of the application lacks parks the saga', async () => {
+  const world = new SagaWorld();
+  const fail = (): never => {
+    throw new RangeError('declined');
+  };
+  const first = await world.begin();
+  first.sagas.register('order', one({ run: fail, compensate: fail }));
+  assert.match(await first.until(failureOf(first.sagas.run('order', 1, 's'))), /PARKED/);
+  const { sagas, until } = await world.begin();
+  sagas.register('order', one({ run: fail }));
+  await until(sagas.resume('s'));
+  assert.match(await until(failureOf(sagas.run('order', 1, 's'))), /PARKED.*without `compensate`/);
+});
+
 test('a pivot whose transaction cannot be undone does not turn back', async () => {
   const { sagas, until } = await new SagaWorld().begin();
   const run: Step['run'] = async ({ transaction }) => {

@@ -82,7 +82,10 @@ export class Survivors {
     checkReplicas(known, (group) => (groups[group]?.lastIndex ?? 0) > 0 || this.#lacks(group));
     if (this.#lacks(known.shards.length - 1)) await this.#joinNewShard(folders, known);
     const readSlots = async () => {
-      return must((await (await this.directory()).read()).slots, 'a cluster that ran has slots');
+      const { slots } = await (await this.directory()).read();
+      if (slots !== null) return slots;
+      const message = 'This cluster stopped while it was founded, and has no data. Found it anew.';
+      throw new ThemisError('THEMIS_FOLDER_INVALID', message);
     };
     const source = {
       slots: await readSlots(),

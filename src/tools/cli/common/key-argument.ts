@@ -27,6 +27,10 @@ export async function statOf(
   { word, key }: ReturnType<typeof namedKey>,
 ): Promise<ValueStat> {
   const stat = await store.stat(key);
-  if (stat !== undefined) return stat;
-  throw new ThemisError('THEMIS_KEY_NOT_FOUND', `there is no key ${JSON.stringify(word)}`);
+  if (stat === undefined) throw keyNotFound(word);
+  return stat;
+}
+
+export function keyNotFound(word: string): ThemisError {
+  return new ThemisError('THEMIS_KEY_NOT_FOUND', `there is no key ${JSON.stringify(word)}`);
 }
