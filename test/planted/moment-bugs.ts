@@ -60,4 +60,12 @@ export const momentBugs: readonly PlantedBug[] = [
     test,
     expects: 'no read lacks a proposed write that a read of several shards has seen',
   },
+  {
+    name: 'a write overtakes a committed transaction in a sublevel in braces',
+    file: 'src/protocols/transaction/common/key-locks.js',
+    find: '!this.#writers.has(orderKey) && ',
+    replace: '',
+    test,
+    expects: 'no write overtakes a committed transaction',
+  },
 ];

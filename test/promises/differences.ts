@@ -86,6 +86,11 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     if (first !== 'works') return first;
     return (await parities({})).join() === '0,1,2' ? 'remembered' : 'for one open';
   },
+  'An ordered watch outside a sublevel in braces': async ({ db, prefix, own }) => {
+    const levels = [db, db.sublevel(prefix), db.sublevel(`x{${prefix}}`)];
+    const watched = levels.map((level) => worksOr(() => own(level.watch({ ordered: true }))));
+    return [...new Set(await Promise.all(watched))].join();
+  },
   'A transaction writes the key of a running putStream': async ({ db, keys: [a] }) => {
     const [begun, rest] = [gate(), gate()];
     async function* slow() {

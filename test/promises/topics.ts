@@ -18,6 +18,7 @@ import { reads } from './reads.js';
 import { sagas } from './sagas.js';
 import { signals } from './signals.js';
 import { streams } from './streams.js';
+import { together } from './together.js';
 import { transactions } from './transactions.js';
 import type { Check } from './trial.js';
 import { watch } from './watch.js';
@@ -32,6 +33,7 @@ const topics = {
   arguments: ownArguments,
   sagas,
   watch,
+  together,
   differences,
   transactions,
   leases,

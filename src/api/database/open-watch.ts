@@ -31,6 +31,11 @@ interface WatchRange<K> extends KeyBounds<K>, SignalOptions {
    * snapshot. Default: with the next commit.
    */
   readonly since?: string | number | AbstractSnapshot;
+  /**
+   * Demands one order of all commits, and whole transactions. With several shards only a sublevel
+   * whose name is in braces has that; other ranges are refused with THEMIS_ACROSS_SHARDS.
+   */
+  readonly ordered?: boolean;
 }
 
 export interface WatchOptions<K = string> extends WatchRange<K> {
@@ -52,7 +57,7 @@ export interface WatchedDatabase {
   readonly open: () => Promise<WatchedStore | null>;
 }
 
-/** Throws THEMIS_CONFIG_INVALID and THEMIS_ABORTED. */
+/** Throws THEMIS_CONFIG_INVALID, THEMIS_ABORTED and THEMIS_ACROSS_SHARDS. */
 export function openWatch<K, V>(
   level: WatchedLevel<K, V>,
   { opened, open, values: reader }: WatchedDatabase,
@@ -63,7 +68,7 @@ export function openWatch<K, V>(
   const range = storedRange(level as AnyLevel, levelRange(level as AnyLevel, options));
   const keys = level.keyEncoding(options.keyEncoding as 'utf8');
   const values = level.valueEncoding(options.valueEncoding as 'utf8');
-  const since = sinceOf(options.since, opened);
+  const since = { ...sinceOf(options.since, opened), isOrdered: Boolean(options.ordered) };
   const deferred = async () => (await open())?.watches.open(range, since) ?? null;
   return new Watch<K, V>({
     stream: opened?.watches.open(range, since) ?? deferred(),

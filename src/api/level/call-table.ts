@@ -114,7 +114,7 @@ const rows = {
     refuses: { ...noSnapshot, ...refusing('give bounds or a prefix', 'limit') },
   },
   watch: {
-    takes: { since: null, ...ofKeys, ...bounds },
+    takes: { since: null, ordered: flag, ...ofKeys, ...bounds },
     example: "{ prefix: 'user:' }",
     refuses: { snapshot: 'give it as since', limit: 'leave the loop with break' },
   },

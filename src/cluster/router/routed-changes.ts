@@ -151,8 +151,8 @@ export class RoutedChanges implements WatchedLogs {
     if (first !== undefined && others.length === 0) return this.feedOf(first);
     throw new ThemisError(
       'THEMIS_ACROSS_SHARDS',
-      'Another process has the store open, and its changes come from several shards: begin both ' +
-        'bounds with the same part in braces, such as {user7}:, or watch in that process.',
+      'Another process has the store open, and its changes come from several shards. Watch a ' +
+        "sublevel whose name is in braces, such as db.sublevel('{outbox}'), or in that process.",
     );
   }
 

@@ -2,7 +2,11 @@
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import { silentSagaMeter } from '../../protocols/saga/index.js';
-import type { Transactions, UnfinishedTransactions } from '../../protocols/transaction/index.js';
+import {
+  isInOrderedSublevel,
+  type Transactions,
+  type UnfinishedTransactions,
+} from '../../protocols/transaction/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import { holdProcess, nodeClock, nodeTimers } from '../../runtime/io/index.js';
@@ -286,7 +290,9 @@ export class RemoteStore implements PublicStore {
 
   /** Watches share no feed, because the other end chooses the shard by the range of a call. */
   #watch(range: KeyRange, since?: WatchSince): ChangeStream {
-    const feed = () => this.changes(range);
+    // Only a store with one shard has a feed of all keys.
+    const needsOneShard = since?.isOrdered === true && !isInOrderedSublevel(range);
+    const feed = () => this.changes(needsOneShard ? {} : range);
     const versionAt = async (snapshot?: number): Promise<number> => {
       const held = snapshot === undefined ? undefined : this.#snapshots.get(snapshot);
       return held?.version ?? (await feed()).version;

@@ -66,6 +66,7 @@ export {
   defineTransactionMetrics,
   type TransactionMeter,
 } from './common/metrics.js';
+export { isInOrderedSublevel } from './common/ordered-keys.js';
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
 export { receiptKey, recordKeys } from './common/record.js';
 export {

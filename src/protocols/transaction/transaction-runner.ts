@@ -19,6 +19,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
 import { commitProtocols, defaultProtocol } from './commit-protocol.js';
+import { withOrderKeys } from './common/ordered-keys.js';
 import type { Reads } from './common/recent-writes.js';
 import type { ResultGroups } from './result-groups.js';
 import { RunningCallbacks } from './running-callbacks.js';
@@ -106,7 +107,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
           if (this.#closed !== null) throw this.#closed;
           const result = await this.#callbacks.run(attempt, work.run, timeoutMs);
           const mayWait = !hasTurn && work.isReadOnly !== true && !this.#turns.isEmpty;
-          if (mayWait) await this.#turns.before(keysOf(attempt.touched()));
+          if (mayWait) await this.#turns.before(keysOf(turnKeysOf(attempt)));
           await work.commit(attempt);
           return groups === undefined || work.isReadOnly === true ? result : groups.pass(result);
         } catch (error) {
@@ -167,7 +168,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
   /** Waits for the turn of a transaction that met a conflict. */
   async #takeTurn(before: A, number: number, retry: RetryState): Promise<Turn> {
     await before.unlocked;
-    const touched = before.touched();
+    const touched = turnKeysOf(before);
     // Ascending order prevents deadlock.
     const ascending = [...touched].sort(([a], [b]) => a - b);
     const shardsBefore = ascending.map(([shard]) => shard);
@@ -215,6 +216,16 @@ function takesLeaderTurn(number: number, { timedOut }: RetryState, isContested: 
 function countLapse(retry: RetryState, { firstExpiryMs, readAtMs }: RunningAttempt): void {
   retry.lapses = retry.firstExpiryMs <= readAtMs ? retry.lapses + 1 : 0;
   retry.firstExpiryMs = firstExpiryMs;
+}
+
+/** A commit over several shards also locks order keys: see common/ordered-keys.ts. */
+function turnKeysOf(attempt: RunningAttempt): Map<number, Reads> {
+  const touched = attempt.touched();
+  if (touched.size === 1) return touched;
+  for (const [shard, { keys, spans }] of touched) {
+    touched.set(shard, { keys: withOrderKeys([...keys]), spans });
+  }
+  return touched;
 }
 
 function keysOf(touched: ReadonlyMap<number, Reads>): string[] {

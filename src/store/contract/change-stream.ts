@@ -8,7 +8,7 @@
  */
 
 import { generationOf, groupOf, shownVersion } from '../../protocols/metadata/index.js';
-import { isInRange, nameOf } from '../../protocols/transaction/index.js';
+import { isInOrderedSublevel, isInRange, nameOf } from '../../protocols/transaction/index.js';
 import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { throughOutages } from '../../runtime/io/index.js';
 import type { KeyRange } from '../../storage/state/index.js';
@@ -47,6 +47,8 @@ export interface ChangeStreamDeps {
   readonly scratchEra: number | null;
   readonly isOpen: () => boolean;
   readonly range: KeyRange;
+  /** The stream is refused, or ends, unless the commits of the range have one order. */
+  readonly isOrdered: boolean;
 }
 
 export type StreamStart =
@@ -102,8 +104,10 @@ export class ChangeStream {
   /** Woken when the start is known, has failed, or is no longer wanted. */
   readonly #onStarted = new Waiters();
 
+  /** Throws THEMIS_ACROSS_SHARDS. */
   constructor(deps: ChangeStreamDeps, start: StreamStart) {
     this.#deps = deps;
+    checkOrder(deps);
     this.#era = deps.era ?? 0;
     if (start.kind === 'position') {
       this.#given = start.given;
@@ -273,6 +277,7 @@ export class ChangeStream {
   /** Looks for a shard of the range that has no leg yet. */
   #plan(): void {
     const { logs, range } = this.#deps;
+    checkOrder(this.#deps);
     const owners = logs.shardsOf(range);
     const missing = owners.find((shard) => this.#legOf(shard) === undefined);
     if (missing !== undefined) {
@@ -351,6 +356,16 @@ export class ChangeStream {
 }
 
 const replan: StreamState = { kind: 'reading', mapVersion: null };
+
+/** A store with one shard passes until it is split. */
+function checkOrder({ isOrdered, range, logs }: ChangeStreamDeps): void {
+  if (!isOrdered || isInOrderedSublevel(range) || logs.shardsOf({}).length === 1) return;
+  const message =
+    'The store has several shards, so the commits of this range have no single order. Keep its ' +
+    "keys in a sublevel whose name is in braces, such as db.sublevel('{outbox}'), or watch " +
+    'without the option ordered.';
+  throw new ThemisError('THEMIS_ACROSS_SHARDS', message);
+}
 
 function notReached(since: number, newest: number): ThemisError {
   const message =

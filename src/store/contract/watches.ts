@@ -12,11 +12,13 @@ import {
 } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
 
-/** Without either, a watch begins at its call. */
+/** Without a position or a snapshot, a watch begins at its call. */
 export interface WatchSince {
   readonly position?: string | undefined;
   /** A number from `acquireSnapshot`. */
   readonly snapshot?: number | undefined;
+  /** See ChangeStreamDeps. */
+  readonly isOrdered?: boolean;
 }
 
 export interface StoreWatches {
@@ -24,7 +26,7 @@ export interface StoreWatches {
   readonly storeId: string | null;
   /** For the archive, which reads whole commands; absent in another process than the store's. */
   readonly logs?: WatchedLogs;
-  /** Throws THEMIS_CONFIG_INVALID and THEMIS_REVISION_COMPACTED. */
+  /** Throws THEMIS_CONFIG_INVALID, THEMIS_REVISION_COMPACTED and THEMIS_ACROSS_SHARDS. */
   open(range: KeyRange, since?: WatchSince): ChangeStream;
 }
 
@@ -60,13 +62,13 @@ export class Watches implements StoreWatches {
     this.#era = await this.#eraOf(first).catch(() => null);
   }
 
-  open(range: KeyRange, { position, snapshot }: WatchSince = {}): ChangeStream {
+  open(range: KeyRange, { position, snapshot, isOrdered = false }: WatchSince = {}): ChangeStream {
     const start: StreamStart =
       position === undefined
         ? { kind: 'store', snapshot }
         : { kind: 'position', given: this.#given(position, range) };
     const hubOf = (shard: number) => this.#hubOf(shard);
-    const deps = { logs: this.logs, range, hubOf, isOpen: this.#isOpen };
+    const deps = { logs: this.logs, range, isOrdered, hubOf, isOpen: this.#isOpen };
     const versions = {
       era: this.#era,
       scratchEra: this.#scratchEra,

@@ -300,6 +300,49 @@ test('what is committed is in a scan although a shard has not written it', () =>
     await client.close();
   }));
 
+test('no write overtakes a committed transaction in a sublevel in braces', () =>
+  inCluster(2, async ({ store, connect }) => {
+    const [home, other] = await apart(store);
+    const [client, writer] = [await connect(), await connect()];
+    const [homeCommits, otherCommits] = [home, other].map(({ shard }) => {
+      const leader = client.leaders.find(({ group }) => group === shard);
+      return routedCommits(must(leader, 'a shard has a route'));
+    }) as [ShardCommits, ShardCommits];
+    const part = (key: Buffer) => {
+      const reads = { keys: [], ranges: [], tracked: null };
+      return { reads, operations: [put(key, 'v')], ticket: null };
+    };
+    const commit = async (name: string, isLeaderMoved: boolean): Promise<void> => {
+      const keyOf = (end: string) => bytes(`!${other.key}!${name}${end}`);
+      const watch = client.watches.open({ gt: keyOf(''), lt: keyOf('~') }, { isOrdered: true });
+      await watch.whenStarted();
+      await homeCommits.prepare(name, { home: null, ...part(home.key) });
+      await otherCommits.prepare(name, { home: home.shard, ...part(keyOf('first')) });
+      await homeCommits.decide(name, [other.shard]);
+      const next = ((leaderOf(store, other.shard) ?? 1) % 3) + 1;
+      if (isLeaderMoved) await transferLeader(store.cluster, other.shard, next);
+      // The second put is of the same shard, and follows the first unless that is locked.
+      const later = writer.put(keyOf('later'), bytes('v'));
+      await writer.put(other.key, bytes('v'));
+      const end = [{ transaction: name, isCommitted: true }];
+      await Promise.all([homeCommits.finishAll(end), otherCommits.finishAll(end), later]);
+      const commits = [await watch.next(), await watch.next()];
+      watch.close();
+      const keys = commits.map((one) => String(one?.changes[0]?.key));
+      assert.equal(keys, [keyOf('first'), keyOf('later')].map(String));
+    };
+    for (const isLeaderMoved of [false, true]) {
+      // On a machine that stands still, a leader may change, or give up what nobody ends.
+      for (let attempt = 1; ; attempt++) {
+        const name = `t${attempt}-${isLeaderMoved}`;
+        const failure = await commit(name, isLeaderMoved).catch((error: unknown) => error);
+        if (failure === undefined) break;
+        if (!isThemisError(failure) || attempt === 5) throw failure;
+      }
+    }
+    await Promise.all([client.close(), writer.close()]);
+  }));
+
 test('a bank adds up in every scan and snapshot, however long frames take', () =>
   inCluster(4, async ({ connect }) => {
     const random = seededRandom(7).stream('links');

@@ -265,6 +265,41 @@ function hinderSplit(put: (name: string, ttlMs: number) => Promise<unknown>) {
   return { ended: ended.promise, undo: () => Object.assign(prototype, { end, owns }) };
 }
 
+test('a split ends an ordered watch, unless it has a sublevel in braces', async () => {
+  const world = new NodeWorld(1);
+  try {
+    await world.startAll([1], { shards: 1 });
+    const [client, reader] = [await clientOf(world), await clientOf(world)];
+    // The split moves the slots of some of these sublevels, and leaves others.
+    const names = ['a', 'b', 'c', 'd'].map((name) => `!{${name}}`);
+    const ordered = (range: object) => reader.watches.open(range, { isOrdered: true });
+    const watches = names.map((name) => ordered({ gt: bytes(`${name}!`), lt: bytes(`${name}"`) }));
+    const whole = ordered({ gt: bytes('~'), lt: bytes('~~') });
+    await Promise.all([whole, ...watches].map((watch) => watch.whenStarted()));
+    const ending = whole.next().catch(codeOf);
+    const write = (ends: string) => {
+      const keys = names.flatMap((name) => [...ends].map((end) => bytes(`${name}!${end}`)));
+      return client.write(keys.map((key) => ({ type: 'put', key, value: key })));
+    };
+    await write('xy');
+    await split(world, 1);
+    // A write makes the client learn of the next slot map.
+    const logs = must(client.watches.logs, 'a client reads logs');
+    while (logs.shardsOf({}).length === 1) await client.put(bytes('other'), bytes('v'));
+    for (const name of names) await client.put(bytes(`~${name}`), bytes('v'));
+    await write('ab');
+    assert.is(await ending, 'THEMIS_ACROSS_SHARDS');
+    for (const watch of watches) {
+      const commits = [await watch.next(), await watch.next()];
+      const ends = commits.map((one) => one?.changes.map(({ key }) => String(key).at(-1)).join(''));
+      assert.equal(ends, ['xy', 'ab']);
+    }
+    await Promise.all([client.close(), reader.close()]);
+  } finally {
+    await world.close();
+  }
+});
+
 test('an idle client counts and scrubs the shards that were split meanwhile', async () => {
   const world = new NodeWorld(1);
   try {

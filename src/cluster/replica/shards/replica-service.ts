@@ -299,7 +299,10 @@ export class ReplicaService implements ShardService {
     const { feed } = replica.store;
     const owned = async <T>(work: () => Promise<T>): Promise<T> => {
       if (this.#owning() !== replica) throw notLeader(this.#host.leader);
-      return this.#atLeader(work);
+      const result = await this.#atLeader(work);
+      // A page from after a split must not pass for one of the whole shard.
+      this.#check(replica.territory.generation);
+      return result;
     };
     return {
       version: feed.version,

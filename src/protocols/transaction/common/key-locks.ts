@@ -6,11 +6,14 @@
  * the keys. Readers of the committed state wait until that write is committed, because other shards
  * may already show the transaction's writes.
  *
+ * A write lock in an ordered sublevel makes all writes of that sublevel wait: see ordered-keys.ts.
+ *
  * Writes and new locks also wait for earlier claims on their keys, so that no writer starves.
  */
 import { assert, must, ThemisError } from '../../../runtime/base/index.js';
 import type { KeyRange } from '../../../storage/state/index.js';
 import { isInRange, isInSpans, joined, type KeySpan } from './key-span.js';
+import { orderKeyOf, withOrderKeys } from './ordered-keys.js';
 import type { Reads } from './recent-writes.js';
 
 export interface LockedKeys {
@@ -91,7 +94,8 @@ export class KeyLocks {
   }
 
   /** Takes locks without a conflict check, as an earlier leader held them. */
-  restore({ writes, reads }: LockedKeys): Lock {
+  restore({ writes: written, reads }: LockedKeys): Lock {
+    const writes = withOrderKeys(written);
     const spans = reads.spans.length === 0 ? noSpans : joined(reads.spans);
     const [firstRead] = reads.keys;
     const readNames = firstRead === undefined ? noNames : new Set(reads.keys);
@@ -149,7 +153,10 @@ export class KeyLocks {
   isWritable(name: string, ticket = noTicket): boolean {
     if (this.#writers.has(name) || this.#readers.has(name)) return false;
     for (const { spans } of this.#ranges) if (isInSpans(name, spans)) return false;
-    return !this.#claims.isClaimed(name, ticket);
+    if (this.#claims.isClaimed(name, ticket)) return false;
+    const orderKey = orderKeyOf(name);
+    if (orderKey === null) return true;
+    return !this.#writers.has(orderKey) && !this.#claims.isClaimed(orderKey, ticket);
   }
 
   /** True while a transaction holds a write lock on the key. */
@@ -175,8 +182,9 @@ export class KeyLocks {
   }
 
   /** Resolves when the currently conflicting locks and claims are gone; null if there are none. */
-  whenFree({ writes, reads, ticket = noTicket }: LockedKeys): Promise<void> | null {
+  whenFree({ writes: written, reads, ticket = noTicket }: LockedKeys): Promise<void> | null {
     if (!this.areHeld) return null;
+    const writes = withOrderKeys(written);
     const all = { keys: [...writes, ...reads.keys], spans: reads.spans };
     const blockers = [...this.#conflicting(writes, reads), ...this.#claims.before(all, ticket)];
     return blockers.length === 0 ? null : this.#waitFor(blockers);

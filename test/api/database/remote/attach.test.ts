@@ -8,6 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { attach, open, type Themis } from '../../../../src/api/database/index.js';
 import { declareCommand } from '../../../../src/network/session/index.js';
+import { codeOf } from '../../../../src/runtime/base/index.js';
 import { acquireFolderLock } from '../../../../src/store/core/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
@@ -167,6 +168,27 @@ test('a caller watches the commits of the owner, from its call on', async () => 
     await watch.close();
     assert.is((await waiting).done, true);
   });
+});
+
+test('a caller gets an ordered watch only where the owner would', async () => {
+  for (const layout of [{}, { replicas: 1, shards: 2 }]) {
+    const folder = temporaryFolder();
+    const owner = await open(folder, { ...small, ...layout });
+    const caller = await attached(folder);
+    const started = async (prefix: string) => {
+      const watch = caller.watch({ prefix, ordered: true });
+      const code = await watch.started().then(() => 'ok', codeOf);
+      await watch.close();
+      return code;
+    };
+    try {
+      assert.is(await started('!{outbox}!'), 'ok');
+      assert.is(await started('{user}:'), 'shards' in layout ? 'THEMIS_ACROSS_SHARDS' : 'ok');
+    } finally {
+      await caller.close();
+      await owner.close();
+    }
+  }
 });
 
 test('getSync is refused with what to do', async () => {
