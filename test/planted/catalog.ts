@@ -2,6 +2,7 @@
 import { plantedBugs } from './bugs.js';
 import { consensusBugs } from './consensus-bugs.js';
 import { engineBugs } from './engine-bugs.js';
+import { expiryBugs } from './expiry-bugs.js';
 import { fiveBugs } from './five-bugs.js';
 import { leaseBugs } from './lease-bugs.js';
 import { momentBugs } from './moment-bugs.js';
@@ -23,6 +24,7 @@ export const testedBugs = [
   ...outcomeBugs,
   ...votingBugs,
   ...fiveBugs,
+  ...expiryBugs,
 ];
 
 export const simulatedBugs = [...consensusBugs, ...engineBugs, ...nodeBugs, ...valueBugs];

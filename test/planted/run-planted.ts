@@ -62,7 +62,7 @@ export class Plantation {
     for (const part of ['src', 'workers', 'test']) {
       fs.cpSync(path.join(outputFolder, part), path.join(this.#output, part), { recursive: true });
     }
-    for (const beside of ['node_modules', 'build', 'prebuilds', 'package.json']) {
+    for (const beside of ['node_modules', 'build', 'prebuilds', 'package.json', 'docs']) {
       const target = path.join(packageRoot, beside);
       if (fs.existsSync(target)) fs.symlinkSync(target, path.join(this.#root, beside));
     }

@@ -13,13 +13,18 @@ import {
   asAnother,
   chunks,
   fill,
+  gate,
   hourMs,
   KiB,
   marked,
   numbered,
+  once,
+  outcome,
+  protocols,
   put,
   refused,
   type Topic,
+  type Trial,
   take,
   times,
   until,
@@ -203,7 +208,151 @@ export const patterns: Topic = {
   ),
 };
 
+/** Values that expire an hour apart, and a clock half an hour before the first expiry. */
+async function slidingWindow(db: Themis, prefix: string) {
+  const keys = numbered(prefix, 40);
+  const startMs = Date.now() + hourMs;
+  await db.batch(keys.map((key, at) => ({ ...put(key), expiresMs: startMs + at * hourMs })));
+  const clock = { offsetMs: hourMs / 2 };
+  /** Returns the key that expires. */
+  const passHour = (): string => {
+    clock.offsetMs += hourMs;
+    return keys[Math.floor(clock.offsetMs / hourMs) - 1] ?? '';
+  };
+  return { range: { prefix }, clock, passHour };
+}
+
+/** Every way to find a value expired. */
+function readsOf({ db, site, takeSnapshot }: Trial) {
+  const reads: Record<string, (key: string) => Promise<unknown> | unknown> = {
+    get: (key) => db.get(key),
+    hasMany: (key) => db.hasMany([key, `${key}!`]),
+    getEntry: (key) => db.getEntry(key),
+    count: (key) => db.count({ gte: key, lte: key }),
+    'scan in a transaction': (key) => db.transaction((tx) => tx.count({ gte: key, lte: key })),
+    snapshot: async (key) => {
+      const snapshot = await takeSnapshot();
+      await db.get(key, { snapshot }).finally(() => snapshot.close());
+    },
+  };
+  const getSync = (key: string) => db.getSync(key);
+  return Object.entries(site.access.kind === 'connect' ? reads : { ...reads, getSync });
+}
+
 export const shortLived: Topic = {
+  'a transaction commits among short-lived values, however it reads them': marked(
+    { forms: steady },
+    async ({ db, prefix, keys }) => {
+      for (const [at, protocol] of protocols.entries()) {
+        const name = at === 0 ? `{${prefix}}` : `${prefix}${protocol}`;
+        const { range, clock, passHour } = await slidingWindow(db, `${name}window`);
+        const work = async (tx: Transaction) => {
+          const first = await tx.keys({ ...range, limit: 1 }).all();
+          passHour();
+          const found = [await tx.getMany(first), await tx.keys({ ...range, limit: 1 }).all()];
+          await tx.batch((at === 0 ? [name] : keys).map((key) => put(key)));
+          assert.equal(found, [['v'], first]);
+        };
+        await withClock(clock, () => db.transaction(work, { protocol }));
+      }
+    },
+  ),
+
+  'a transaction does not commit after another call has found its value expired': marked(
+    { forms: steady },
+    async (trial) => {
+      const { db, prefix, keys } = trial;
+      for (const [at, [kind, read]] of readsOf(trial).entries()) {
+        const name = at % 2 === 0 ? `{${prefix}}${at}` : `${prefix}${at}`;
+        const protocol = at === 1 ? 'three-phase' : 'two-phase';
+        const { range, clock, passHour } = await slidingWindow(db, `${name}window`);
+        const work = async (tx: Transaction) => {
+          const hits = `${await tx.count(range)}`;
+          await tx.batch((at % 2 === 0 ? [name] : keys).map((key) => put(key, hits)));
+          await setImmediate();
+          await asAnother(() => read(passHour()));
+        };
+        const ended = withClock(clock, () => db.transaction(work, { protocol, attemptsMax: 3 }));
+        assert.is(await outcome(ended), 'THEMIS_TRANSACTION_CONFLICT', kind);
+        // A change of leader would be the last conflict's cause.
+        if (trial.site.access.kind === 'plain')
+          assert.match(`${await ended.catch(String)}`, /expiresMs/);
+      }
+    },
+  ),
+
+  'a callback that has missed a commit does not see the expiries after it': marked(
+    { forms: steady },
+    async ({ db, another, prefix, keys }) => {
+      const other = await another();
+      for (const elsewhere of [[], keys]) {
+        const name = `{${prefix}}${elsewhere.length}`;
+        const { range, clock, passHour } = await slidingWindow(db, `${name}window`);
+        const committed = gate();
+        let [runs, reading] = [0, Promise.resolve(true)];
+        const work = async (tx: Transaction) => {
+          await tx.count(range);
+          await tx.batch([name, ...elsewhere].map((key) => put(key)));
+          const [expired, begun] = [passHour(), gate()];
+          if (++runs !== 3) return;
+          const read = async (reader: Transaction) => {
+            const isWritten = await reader.has(name);
+            begun.open();
+            await committed.opened;
+            return isWritten || reader.has(expired);
+          };
+          await setImmediate();
+          reading = asAnother(() => other.transaction(read));
+          await begun.opened;
+        };
+        await withClock(clock, async () => {
+          await db.transaction(work).finally(committed.open);
+          assert.ok(await reading);
+        });
+      }
+    },
+  ),
+
+  'an iterator of a callback gives all values of one time': async ({ db, prefix }) => {
+    const keys = numbered(prefix, 40);
+    await db.batch(
+      keys.map((key) => put(key, 'v'.repeat(8 * KiB))),
+      { ttlMs: hourMs },
+    );
+    const clock = { offsetMs: 0 };
+    const work = async (tx: Transaction) => {
+      const iterator = tx.values({ prefix });
+      const first = await iterator.nextv(1);
+      clock.offsetMs = 2 * hourMs;
+      return first.length + (await iterator.all()).length;
+    };
+    assert.is((await withClock(clock, () => db.transaction(work))) % keys.length, 0);
+  },
+
+  'a callback sees no value whose expiry came before a write that it sees': async ({
+    db,
+    prefix,
+  }) => {
+    const [hold, order] = [`{${prefix}}hold`, `{${prefix}}order`];
+    await db.put(hold, 'v', { ttlMs: hourMs });
+    await db.getMany([hold, order]);
+    const clock = { offsetMs: 0 };
+    let wasOrderLate = false;
+    const look = once(async () => {
+      clock.offsetMs = 2 * hourMs;
+      wasOrderLate = !(await db.has(hold)) && !(await db.has(order));
+    });
+    const read = async (tx: Transaction) => {
+      const isOrdered = await tx.has(order);
+      await look();
+      return (await tx.has(hold)) && isOrdered;
+    };
+    const [, wasOrderInTime] = await withClock(clock, () => {
+      return Promise.all([db.put(order, 'v'), db.transaction(read)]);
+    });
+    assert.not(wasOrderLate && wasOrderInTime);
+  },
+
   'renewals of a value do not let a transaction outlast it': marked(
     { forms: steady },
     async ({ db, keys: [a, b] }) => {
@@ -235,7 +384,7 @@ export const shortLived: Topic = {
       const window = numbered(`${prefix}window`, 20);
       const startMs = Date.now() + hourMs;
       await db.batch(window.map((key, at) => ({ ...put(key), expiresMs: startMs + at * hourMs })));
-      await db.put(a, 'session', { expiresMs: startMs + 3 * hourMs });
+      await db.put(a, 'session', { expiresMs: startMs + 2 * hourMs });
       const clock = { offsetMs: hourMs / 2 };
       const work = async (tx: Transaction) => {
         const isThere = await tx.has(a);
@@ -260,8 +409,8 @@ export const shortLived: Topic = {
         await tx.put(a, `${hits} ${await tx.get(a)}`);
       };
       await withClock(clock, () => db.transaction(count, { attemptsMax: 10 }));
-      // The fourth run commits, unless a change of leader has cost an attempt.
-      assert.match((await db.get(a)) ?? '', /^1[1-7] undefined$/);
+      // The third run commits, unless a change of leader has cost an attempt.
+      assert.match((await db.get(a)) ?? '', /^1[1-8] undefined$/);
     },
   ),
 

@@ -4,6 +4,7 @@
  */
 
 import {
+  allEnded,
   type CommittingShard,
   commandBytesOf,
   commitProtocols,
@@ -41,14 +42,28 @@ export function coordinate(
   // Throws unless this replica leads.
   const { ballot } = home.transactionShard();
   if (ballot !== (transaction.ballot ?? ballot)) return Promise.resolve(notLeader(null));
-  const inOneRound = second === undefined ? null : commitAtOneLeader(transaction, deps);
-  return (inOneRound ?? commitAtHome(transaction, home, routeTo)).then(
+  const isStaged = second !== undefined && transaction.deadlines === undefined;
+  const inOneRound = isStaged ? commitAtOneLeader(transaction, deps) : null;
+  return (inOneRound ?? commitAtHome(withDeadlines(transaction), home, routeTo)).then(
     () => null,
     (error: unknown) => {
       if (isThemisError(error)) return error;
       throw error;
     },
   );
+}
+
+/** Limits the `expiresMs` of the parts to the values whose expiries are not held up. */
+function withDeadlines(transaction: TransactionCommit): TransactionCommit {
+  const { deadlines, protocol } = transaction;
+  // Only serializable protocols call `outlast`.
+  if (deadlines === undefined || commitProtocols[protocol].isolation !== 'serializable') {
+    return transaction;
+  }
+  const parts = transaction.parts.map((part) => {
+    return { ...part, reads: { ...part.reads, expiresMs: deadlines.beforeMs } };
+  });
+  return { ...transaction, parts };
 }
 
 /** Times the commit. A refusal is a result, not a rejection, so it is inspected too. */
@@ -74,7 +89,7 @@ async function commitAtHome(
   home: ShardService,
   routeTo: RouteTo,
 ): Promise<void> {
-  const { name, protocol, parts } = transaction;
+  const { name, protocol, parts, deadlines } = transaction;
   const first = must(parts[0], 'a commit has a part');
   const shard = home.transactionShard();
   const { ballot, participant } = shard;
@@ -86,6 +101,7 @@ async function commitAtHome(
         check,
         ticket: first.ticket ?? undefined,
         expiresMs: first.reads.expiresMs,
+        held: deadlines?.held.get(first.shard),
       };
       return commits.write(ballot, options, (numbered) => shard.writeChecked(operations, numbered));
     });
@@ -113,7 +129,16 @@ async function commitAtHome(
     },
   };
   const others = parts.slice(1).map((part) => partAt(part, routeTo));
-  return commitProtocols[protocol].commit({ name, home: own, others });
+  const outlast = deadlines && (() => outlastAll(transaction, routeTo));
+  return commitProtocols[protocol].commit({ name, home: own, others, outlast });
+}
+
+function outlastAll({ parts, deadlines }: TransactionCommit, routeTo: RouteTo): Promise<unknown> {
+  const asked = parts.flatMap(({ shard }) => {
+    const held = deadlines?.held.get(shard);
+    return held === undefined ? [] : [routeTo(shard).calls.outlast(held)];
+  });
+  return allEnded(asked);
 }
 
 /** A part of a transaction at whichever node leads its shard. */

@@ -56,10 +56,10 @@ export class HeldVersion implements HeldShard {
     return this.#service.getMany(keys, pointAt(await this.#held), keysOnly);
   }
 
-  iterate(range: KeyRange): StoreCursor {
-    if (typeof this.#held === 'number') return this.#service.iterate(range, pointAt(this.#held));
-    const opened = this.#held.then((version) => this.#service.iterate(range, pointAt(version)));
-    return new WaitingCursor(opened);
+  /** `wallMs`: see ReadPoint. */
+  iterate(range: KeyRange, wallMs?: number): StoreCursor {
+    const at = (version: number) => this.#service.iterate(range, { kind: 'held', version, wallMs });
+    return typeof this.#held === 'number' ? at(this.#held) : new WaitingCursor(this.#held.then(at));
   }
 
   release(): void {

@@ -66,6 +66,12 @@ export function routedCommits(
       });
       if (failure !== null) throw notPrepared(failure.error);
     },
+    outlast: async (held) => {
+      const failure = await once((service) => {
+        return leader.unlessDeposed(service, service.commits.outlast(held));
+      });
+      if (failure !== null) throw notPrepared(failure.error);
+    },
     decide: async (transaction, others) => {
       const failure = await once(({ commits }) => commits.decide(transaction, others));
       if (failure !== null) throw failure.error;

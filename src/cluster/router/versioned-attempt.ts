@@ -5,12 +5,16 @@
  * The reads of one shard are of one moment. Under snapshot isolation so are those of all shards:
  * whenever another shard joins, all confirm that nothing read has changed. A serializable attempt
  * saves that round trip, and runs again if the commit finds a change, whether it returned or threw.
+ *
+ * All reads judge expiry by one time, which advances only when a shard joins. Nodes before 0.2.0
+ * use their clock instead, so the attempt also checks that their answers fit that time.
  */
 
 import { shownVersion } from '../../protocols/metadata/index.js';
 import {
   type AttemptDeps,
   AttemptShell,
+  type Deadlines,
   isRefused,
   type KeySpan,
   keyOf,
@@ -35,7 +39,7 @@ import {
 } from '../../runtime/base/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../../storage/state/index.js';
 import type { TransactionCommit } from '../../store/contract/index.js';
-import type { HeldShard } from './held-shard.js';
+import type { HeldVersion } from './held-shard.js';
 import { isLeaderLost } from './shard-leader.js';
 import { ShardLedger } from './shard-ledger.js';
 
@@ -46,7 +50,7 @@ export interface RemoteShards {
   shardsOf(range: KeyRange): readonly number[];
   commitsOf(shard: number): ShardCommits;
   /** The newest version at the shard's leader. */
-  hold(shard: number): Promise<HeldShard>;
+  hold(shard: number): Promise<HeldVersion>;
   /** Calls `sent` when later reads would see the commit; only for a commit within one shard. */
   commit(transaction: Omit<TransactionCommit, 'name'>, sent: () => void): Promise<void>;
 }
@@ -84,12 +88,14 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   /** By shard: the keys of a call that is not sent yet. */
   readonly #versionsWanted = new Map<number, { keys: Uint8Array[]; fetched: Promise<void> }>();
   /** Versions that open cursors read. */
-  readonly #held = new Set<HeldShard>();
+  readonly #held = new Set<HeldVersion>();
   #hasHeld = false;
   /** The earliest expiry that each cursor has read; under null, that of the reads of keys. */
   readonly #expiresMsBy = new Map<StoreCursor | null, number>();
-  /** The reads cannot be of an earlier time: then a shard joined, or a key was found absent. */
+  /** Values count as expired by this time; 0 until a leader has named one. */
   #wallMs = 0;
+  /** Resolves when the shards of the last attempt have joined; null unless they join early. */
+  #joined: Promise<void> | null = null;
 
   constructor(shards: RemoteShards, deps: AttemptDeps) {
     super();
@@ -156,7 +162,8 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       }
       const spans = unchecked;
       unchecked = [];
-      // The page omits expired entries, so no value that was read elsewhere may have expired.
+      // A shard that joined after the cursor was opened has advanced the time.
+      if (this.#wallMs >= this.firstExpiryMs) throw this.conflicted(writeConflict());
       const beforeMs = this.#expiryBeside(cursor);
       if (spans.length > 0) await this.#confirm(ledgers(), { keys: [], spans }, beforeMs);
       return entries;
@@ -180,9 +187,8 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       if (!isEmpty && !written.has(number)) shards.push(number);
     }
     const timed = this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)];
-    const expiresMs = this.commitBeforeMs(
-      this.#deps.outlastsExpiries ? this.withoutScans(timed) : timed,
-    );
+    const deadlines = this.deadlines(timed, this.#deps, this.#shards);
+    const expiresMs = firstOf(deadlines);
     const parts = shards.map((shard) => {
       const own = written.get(shard) ?? [];
       const guarded = this.#isSerializable ? undefined : writtenKeys(own);
@@ -190,8 +196,11 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       const reads = expiresMs === undefined ? unchanged : { ...unchanged, expiresMs };
       return { shard, reads, operations: own, ticket: tickets.get(shard) ?? null };
     });
+    const transaction = { protocol: protocol.name, parts };
     try {
-      await this.#shards.commit({ protocol: protocol.name, parts }, proposed);
+      if (deadlines.held.size === 0) await this.#shards.commit(transaction, proposed);
+      // The turn must last until the leaders have validated the commit.
+      else await this.#shards.commit({ ...transaction, deadlines }, () => undefined);
     } catch (error) {
       if (isRefused(error)) this.conflicted(error);
       throw error;
@@ -225,7 +234,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     });
     const held = await Promise.all(opened);
     this.checkOpen();
-    const cursors = held.map((shard) => shard.iterate(range));
+    const cursors = held.map((shard) => shard.iterate(range, this.#wallMs || undefined));
     const merged = new MergedCursor(cursors, range.reverse === true);
     return {
       nextv: (count) => merged.nextv(count),
@@ -234,7 +243,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     };
   }
 
-  #release(shards: Iterable<HeldShard>): void {
+  #release(shards: Iterable<HeldVersion>): void {
     for (const shard of shards) if (this.#held.delete(shard)) shard.release();
   }
 
@@ -256,11 +265,17 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   }
 
   #fetch(wanted: Wanted): Promise<void> {
-    if (this.#isSerializable) return this.#track(wanted);
+    const { heldRanges, shardsBefore } = this.#deps;
+    if (this.#isSerializable) {
+      if (heldRanges.size === 0) return this.#track(wanted);
+      // Among short-lived values, a shard that joins later would conflict every time.
+      this.#joined ??= this.#track({ keys: withoutKeys(shardsBefore) });
+      return this.#joined.then(() => this.#track(wanted));
+    }
     return this.#fetches.take(async () => {
       const count = this.#ledgers.size;
       // Begins at the shards of the last attempt: joining them later could conflict every time.
-      const early = withoutKeys(count === 0 ? this.#deps.shardsBefore : []);
+      const early = withoutKeys(count === 0 ? shardsBefore : []);
       await this.#track({ ...wanted, keys: new Map([...early, ...wanted.keys]) });
       const ledgers = [...this.#ledgers.values()];
       const isNew = ledgers.length > count || ledgers.some(({ isTracked }) => !isTracked);
@@ -273,11 +288,11 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     // The commit comes after the callback, and may wait for a turn.
     const keepMs = 2 * this.#deps.timeoutMs;
     const reads = Array.from(byShard, async ([shard, keys]) => {
-      const request = { keys, span: span ?? null, withVersions, keepMs, keysOnly };
+      const wallMs = (this.#ledgers.has(shard) && this.#wallMs) || undefined;
+      const request = { keys, span: span ?? null, withVersions, keepMs, keysOnly, wallMs };
       const read = await this.#shards.commitsOf(shard).track(request);
       // A shard that joins for the commit is not read.
-      const isFirstRead = this.isOpen && !this.#ledgers.has(shard);
-      if (isFirstRead || read.values.some(({ value }) => value === undefined)) {
+      if (this.isOpen && !this.#ledgers.has(shard)) {
         this.#wallMs = Math.max(this.#wallMs, read.wallMs);
       }
       const ledger = this.#ledgers.get(shard) ?? new ShardLedger(shard, read.point);
@@ -293,10 +308,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     try {
       await Promise.all(reads);
       // A value that has expired by then must not be seen beside the writes or expiries after it.
-      const firstMs = this.#deps.outlastsExpiries
-        ? this.#expiresMsBy.get(null)
-        : this.firstExpiryMs;
-      if (firstMs !== undefined && this.#wallMs >= firstMs) throw writeConflict();
+      if (this.#wallMs >= this.firstExpiryMs) throw writeConflict();
     } catch (error) {
       if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflicted(error);
       throw error;
@@ -341,11 +353,12 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   }
 
   /**
-   * The first expiry that was read outside this cursor. Counting its own entries would keep a scan
-   * of many short-lived values from ever ending.
+   * The first expiry that was read outside this cursor: a node before 0.2.0 may have omitted that
+   * value from a page. Counting the cursor's own entries, or any value while they expire during
+   * each run, would keep the scan from ever ending.
    */
   #expiryBeside(cursor: StoreCursor): number | undefined {
-    if (this.#deps.outlastsExpiries) return this.#expiresMsBy.get(null);
+    if (this.#deps.heldRanges.size > 0) return undefined;
     let first: number | undefined;
     for (const [by, ms] of this.#expiresMsBy) if (by !== cursor) first = Math.min(first ?? ms, ms);
     return first;
@@ -372,6 +385,13 @@ function withRead(
     throw writeConflict();
   }
   return addsValue ? { ...read, version, isOmitted: false } : { ...known, version };
+}
+
+/** The earliest of all deadlines; undefined for none. */
+function firstOf({ beforeMs, held }: Deadlines): number | undefined {
+  let first = beforeMs;
+  for (const { expiresMs } of held.values()) first = Math.min(first ?? expiresMs, expiresMs);
+  return first;
 }
 
 function withoutKeys(shards: readonly number[]): Map<number, readonly Uint8Array[]> {

@@ -61,7 +61,8 @@ export class RemoteReads {
 
   iterate(range: KeyRange, at: ReadPoint): StoreCursor {
     const number = this.#caller.newResource();
-    const opened = this.#caller.call(methods.openCursor, this.#group, number, at, range);
+    const wallMs = at.kind === 'held' ? at.wallMs : undefined;
+    const opened = this.#caller.call(methods.openCursor, this.#group, number, at, range, wallMs);
     return new RemoteCursor(this.#caller, number, opened);
   }
 

@@ -277,6 +277,7 @@ export function remoteCommits(at: AtShard): ShardCommits {
     leaveTurn: at(methods.leaveTurn),
     checkReads: at(methods.checkTracked),
     prepare: at(methods.prepareTracked),
+    outlast: at(methods.outlastExpiries),
     decide: at(methods.decideCommit),
     stage: at(methods.stageCommit),
     forget: at(methods.forgetCommit),

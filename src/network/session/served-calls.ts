@@ -166,8 +166,9 @@ export class ServedCalls {
         this.keep(number, { close: this.lend(version, () => shard.release(version), kind) });
         return version;
       },
-      openCursor: (group, number, at, range) => {
+      openCursor: (group, number, point, range, wallMs) => {
         const shard = shardOf(group);
+        const at = point.kind === 'held' && wallMs !== undefined ? { ...point, wallMs } : point;
         return this.readAt(at, async (_, held) => {
           this.addCursor(number, shard.iterate(range, at), range, this.holder('iterator', held));
         });

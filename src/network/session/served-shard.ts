@@ -60,6 +60,7 @@ export function commitHandlers(at: (shard: number) => ShardCommits): Handlers {
     leaveTurn: (shard, ticket) => at(shard).leaveTurn(ticket),
     checkTracked: (shard, reads) => at(shard).checkReads(reads),
     prepareTracked: (shard, name, request) => at(shard).prepare(name, request),
+    outlastExpiries: (shard, held) => at(shard).outlast(held),
     decideCommit: (shard, name, others) => at(shard).decide(name, others),
     stageCommit: (shard, name, home, others) => at(shard).stage(name, home, others),
     forgetCommit: (shard, name) => at(shard).forget(name),

@@ -8,8 +8,10 @@
  */
 import { groupBy, ThemisError } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
+import type { AttemptDeps } from './attempts.js';
 import { isInSpans, joined, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
+import type { HeldExpiries } from './common/write-check.js';
 import { ScanStarts } from './scan-starts.js';
 import { TransactionCursor, type TransactionCursorDeps } from './transaction-cursor.js';
 import type { Attempt } from './transactions.js';
@@ -19,6 +21,16 @@ import { type TransactionOperation, WriteSet } from './write-set.js';
 type AttemptState =
   | { readonly kind: 'open' | 'committing' }
   | { readonly kind: 'ended'; readonly error: () => ThemisError };
+
+/** An expiry counts as a write, so a commit must precede the expiries of the values that it read. */
+export interface Deadlines {
+  /** Every shard must validate the commit before this time; undefined for no limit. */
+  readonly beforeMs: number | undefined;
+  /** By shard, the other values. Their time may be over, as long as no read has found that. */
+  readonly held: ReadonlyMap<number, HeldExpiries>;
+}
+
+export const noDeadlines: Deadlines = { beforeMs: undefined, held: new Map() };
 
 export abstract class AttemptShell implements Attempt {
   protected readonly writes = new WriteSet();
@@ -84,7 +96,12 @@ export abstract class AttemptShell implements Attempt {
     const read = joined([...this.#unfinished.values()].flat());
     const names = [...this.writes.names()];
     const isTaking = names.length === 0 || names.some((name) => isInSpans(name, read));
-    return isTaking ? joined([...this.#unfinished.keys()]) : [];
+    return isTaking ? this.unfinished() : [];
+  }
+
+  /** The whole ranges of the cursors that have not reached their end. */
+  unfinished(): KeySpan[] {
+    return joined([...(this.#unfinished?.keys() ?? [])]);
   }
 
   endCallback(): void {
@@ -155,29 +172,33 @@ export abstract class AttemptShell implements Attempt {
   }
 
   /**
-   * The first expiry among the keys and ranges that the commit guards; undefined for none. An
-   * expiry counts as a write at its time, so every shard must validate the commit before it.
+   * The deadlines for a commit that guards these keys and ranges. A value that the commit puts is
+   * never held, because the put would revive it.
    */
-  protected commitBeforeMs(guarded: Iterable<Reads>): number | undefined {
-    const expiries = this.#expiries;
-    if (expiries === null) return undefined;
-    let first = Number.POSITIVE_INFINITY;
-    const spans = new Set<Reads['spans'][number]>();
-    for (const reads of guarded) {
-      for (const name of reads.keys) first = Math.min(first, expiries.get(name) ?? first);
-      for (const span of reads.spans) spans.add(span);
+  protected deadlines(
+    guarded: Iterable<Reads>,
+    { protocol, heldRanges, tickets }: AttemptDeps,
+    shards: { shardOf(key: Uint8Array): number },
+  ): Deadlines {
+    if (this.#expiries === null) return noDeadlines;
+    const all = [...guarded];
+    const keys = new Set(all.flatMap((reads) => [...reads.keys]));
+    const spans = joined(all.flatMap((reads) => reads.spans));
+    const mayHold = heldRanges.size > 0 && protocol.isolation === 'serializable';
+    const puts = mayHold ? this.committed.filter(({ type }) => type === 'put') : [];
+    const revived = new Set(puts.map(({ key }) => nameOf(key)));
+    const held = new Map<number, HeldExpiries>();
+    let beforeMs: number | undefined;
+    for (const [name, ms] of this.#expiries) {
+      if (!keys.has(name) && !isInSpans(name, spans)) continue;
+      const shard = mayHold && !revived.has(name) ? shards.shardOf(keyOf(name)) : null;
+      const ranges = shard !== null && tickets.has(shard) ? heldRanges.get(shard) : undefined;
+      if (shard !== null && ranges !== undefined && isInSpans(name, ranges)) {
+        const expiresMs = Math.min(held.get(shard)?.expiresMs ?? ms, ms);
+        held.set(shard, { spans: ranges, expiresMs });
+      } else beforeMs = Math.min(beforeMs ?? ms, ms);
     }
-    if (spans.size > 0) {
-      const disjoint = joined([...spans]);
-      for (const [name, ms] of expiries) if (ms < first && isInSpans(name, disjoint)) first = ms;
-    }
-    return Number.isFinite(first) ? first : undefined;
-  }
-
-  /** Of `guarded`, the keys that were read singly; and those that the commit would revive. */
-  protected withoutScans(guarded: Iterable<Reads>): Reads[] {
-    const puts = this.committed.filter(({ type }) => type === 'put').map(({ key }) => nameOf(key));
-    return [...guarded, { keys: puts }].map(({ keys }) => ({ keys, spans: [] }));
+    return { beforeMs, held };
   }
 
   /** Adds the written keys to the reads of each shard. */

@@ -17,8 +17,11 @@ export interface AttemptDeps {
   readonly tickets: ReadonlyMap<number, number>;
   /** True if the attempt has a turn, which makes other transactions on its keys wait. */
   readonly hasTurn: boolean;
-  /** True if values that the attempt has only scanned may expire before its commit. */
-  readonly outlastsExpiries?: boolean;
+  /**
+   * By shard, the ranges in which its turn holds up expiries. Has every shard of the previous
+   * attempt if values expire from one attempt to the next; otherwise it is empty.
+   */
+  readonly heldRanges: ReadonlyMap<number, readonly KeySpan[]>;
   /** Called when the commit is proposed, from when other transactions can read its writes. */
   readonly proposed: () => void;
 }
@@ -33,6 +36,8 @@ export interface RunningAttempt extends Attempt {
   touched(): Map<number, Reads>;
   /** The ranges whose first keys it competes for; the next attempt will read other keys there. */
   contested(): KeySpan[];
+  /** The ranges that it has read in part. */
+  unfinished(): KeySpan[];
   /** The earliest expiry among the values that it has read; infinite for none. */
   readonly firstExpiryMs: number;
   /** The store's wall time at its reads; 0 without any. */

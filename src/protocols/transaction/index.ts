@@ -27,7 +27,7 @@
  * May import: base, config, io, telemetry, codec, state.
  */
 
-export { AttemptShell, endedError } from './attempt-shell.js';
+export { AttemptShell, type Deadlines, endedError } from './attempt-shell.js';
 export {
   type AttemptDeps,
   type Attempts,
@@ -46,7 +46,12 @@ export {
   writeCommandOperation,
 } from './common/command-operations.js';
 export type { ProtocolName, StagingShard } from './common/cross-shard-commit.js';
-export { type CommittingShard, isNeverLogged, isRefused } from './common/cross-shard-commit.js';
+export {
+  allEnded,
+  type CommittingShard,
+  isNeverLogged,
+  isRefused,
+} from './common/cross-shard-commit.js';
 export type { Claim, LockedKeys } from './common/key-locks.js';
 export { KeyLocks } from './common/key-locks.js';
 export {
@@ -82,7 +87,7 @@ export {
 } from './common/unfinished-transactions.js';
 export type { VotingAnswer, VotingMessage } from './common/voting-messages.js';
 export { votingAnswer, votingMessage } from './common/voting-wire.js';
-export type { WriteCheck } from './common/write-check.js';
+export type { HeldExpiries, WriteCheck } from './common/write-check.js';
 export { commitInOneRound } from './coordinator/percolator.js';
 export { localAttempts } from './local-attempts.js';
 export { likelyShare, MergedCursor } from './merged-cursor.js';

@@ -43,9 +43,9 @@ export async function trackedRead(
 async function readOnce(
   shard: TransactionShard,
   names: readonly string[],
-  { keys, span, withVersions, keepMs, keysOnly }: TrackRequest,
+  { keys, span, withVersions, keepMs, keysOnly, wallMs = shard.wallMs }: TrackRequest,
 ): Promise<TrackedRead | null> {
-  const { ballot, recentWrites, wallMs, proposedVersion: version } = shard;
+  const { ballot, recentWrites, turns, proposedVersion: version } = shard;
   // The transaction may read other shards, too.
   shard.raiseHorizon(version);
   shard.recorded.keep(keepMs);
@@ -53,9 +53,13 @@ async function readOnce(
   let lapsedMs = 0;
   const hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
     if (expiresMs === 0) return false;
-    if (expiresMs <= wallMs) lapsedMs = Math.max(lapsedMs, expiresMs);
-    else expiries.set(nameOf(key), expiresMs);
-    return expiresMs <= wallMs;
+    if (expiresMs > wallMs) {
+      expiries.set(nameOf(key), expiresMs);
+      return false;
+    }
+    lapsedMs = Math.max(lapsedMs, expiresMs);
+    turns.foundExpired(key, expiresMs);
+    return true;
   };
   const [values, versions] = await Promise.all([
     shard.getMany(keys, hasExpired, keysOnly),

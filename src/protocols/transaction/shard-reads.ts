@@ -15,12 +15,15 @@ export class ShardReads implements Reads {
   readonly #ballot: number;
   readonly #reader: Reader;
   #isEnded = false;
+  /** Whether reads outside of transactions see the version that this attempt reads. */
+  #hasTakenEffect: boolean;
 
   constructor(number: number, shard: TransactionShard) {
     this.number = number;
     this.shard = shard;
     this.#ballot = shard.ballot;
     this.#reader = shard.beginTransaction();
+    this.#hasTakenEffect = this.#reader.version <= shard.committedVersion;
   }
 
   /** Whether the replica lost leadership, possibly while the attempt began. */
@@ -46,8 +49,19 @@ export class ShardReads implements Reads {
   }
 
   /** Makes later reads see everything that the attempt may read; see TransactionShard. */
-  raiseHorizon(dueMs?: number): void {
-    this.shard.raiseHorizon(this.#reader.version, dueMs);
+  raiseHorizon(): void {
+    this.shard.raiseHorizon(this.#reader.version);
+    this.#hasTakenEffect = true;
+  }
+
+  /**
+   * Orders the attempt's version before an expiry. False if that is too late: a read may have found
+   * the value expired already, and a later read may have missed a write of this version.
+   */
+  precede(expiresMs: number): boolean {
+    if (this.#hasTakenEffect) return true;
+    this.shard.raiseHorizon(this.#reader.version, expiresMs);
+    return expiresMs > this.shard.wallMs;
   }
 
   /** Resolves when the state contains everything that the attempt may read. */

@@ -10,7 +10,7 @@ import { assert, groupBy, isThemisError, must, ThemisError } from '../../runtime
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import { far, type KeyRange, type StoreCursor } from '../../storage/state/index.js';
-import { AttemptShell } from './attempt-shell.js';
+import { AttemptShell, noDeadlines } from './attempt-shell.js';
 import {
   type AttemptDeps,
   type RunningAttempt,
@@ -18,9 +18,10 @@ import {
   writesByShard,
   writtenKeys,
 } from './attempts.js';
-import { isRefused } from './common/cross-shard-commit.js';
+import { allEnded, isRefused } from './common/cross-shard-commit.js';
 import { nameOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
+import type { HeldExpiries } from './common/write-check.js';
 import { LocalPart } from './local-part.js';
 import { MergedCursor } from './merged-cursor.js';
 import { ShardReads } from './shard-reads.js';
@@ -37,8 +38,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   readonly #shards: TransactionShards;
   readonly #deps: AttemptDeps;
   #readBytes = 0;
-  /** See `commitBeforeMs`. */
-  #commitBeforeMs: number | undefined;
+  #deadlines = noDeadlines;
   /** Values count as expired by this time: when the callback last began to read a shard. */
   #wallMs = 0;
   /** Resolves when the conflicting locks are released. */
@@ -52,7 +52,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     this.#shards = shards;
     this.#deps = options;
     // Begins at the shards of the last attempt: joining them later could conflict every time.
-    if (this.#isSerializable && options.outlastsExpiries !== true) return;
+    if (this.#isSerializable && options.heldRanges.size === 0) return;
     for (const shard of options.shardsBefore) this.#beginEarly(shard);
   }
 
@@ -79,7 +79,9 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     // Leaves the conflict to `getMany`, so that the retry locks all keys of that read.
     if (!begun.isKeyUnchanged(name)) return far;
     const value = begun.getNear(name, key, this.#hasExpired);
-    if (value !== far) this.#track(begun, name);
+    if (value === far) return far;
+    this.#track(begun, name);
+    this.checkOpen();
     return value;
   }
 
@@ -143,9 +145,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     this.committed = operations;
     if (Number.isFinite(this.firstExpiryMs) && operations.length > 0) {
       const guarded = this.#isSerializable ? this.#begun : [writtenKeys(operations)];
-      this.#commitBeforeMs = this.commitBeforeMs(
-        this.#deps.outlastsExpiries ? this.withoutScans(guarded) : guarded,
-      );
+      this.#deadlines = this.deadlines(guarded, this.#deps, this.#shards);
     }
     return this.#shards.several === undefined && operations.length > 0
       ? this.#commitWithin(onlyShard, operations)
@@ -189,12 +189,12 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
         isProposed = true;
       };
       const ticket = this.#deps.tickets.get(number);
-      const expiresMs = this.#commitBeforeMs;
-      await this.#shards.write(number, reads.shard, operations, { check, ticket, expiresMs });
+      const { beforeMs, held } = this.#deadlines;
+      const options = { check, ticket, expiresMs: beforeMs, held: held.get(number) };
+      await this.#shards.write(number, reads.shard, operations, options);
     } catch (error) {
-      const isRefused =
-        isThemisError(error, 'THEMIS_NOT_LEADER') || (!isProposed && this.#isLeaderLost(error));
-      throw isRefused ? this.#conflicted(error) : error;
+      const mayRepeat = isRefused(error) || (!isProposed && this.#isLeaderLost(error));
+      throw mayRepeat ? this.#conflicted(error) : error;
     }
   }
 
@@ -223,7 +223,9 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
       if (locked.length > 0) await Promise.all(locked);
       const named = several.nameAt(home.number, home.shard);
       const name = typeof named === 'string' ? named : await named;
-      await this.#deps.protocol.commit({ name, home, others });
+      const { held } = this.#deadlines;
+      const outlast = held.size === 0 ? undefined : () => outlastAll(parts, held);
+      await this.#deps.protocol.commit({ name, home, others, outlast });
     } catch (error) {
       const mayRepeat = isRefused(error) || (!isDecided && this.#isLeaderLost(error));
       this.#unlocked ??= Promise.all(parts.map((part) => part.whenFree()));
@@ -240,7 +242,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
 
   readonly #checkGuarded = (begun: ShardReads, guarded: Reads): void => {
     this.#checkUnchanged(begun, guarded);
-    const beforeMs = this.#commitBeforeMs;
+    const { beforeMs } = this.#deadlines;
     if (beforeMs !== undefined && beforeMs <= begun.shard.wallMs) throw this.#conflicted();
   };
 
@@ -259,9 +261,14 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   /** A value that expires while the attempt runs stays visible: see `#beginAt` and `commit`. */
   readonly #hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
     if (expiresMs === 0) return false;
-    if (expiresMs <= this.#wallMs) return true;
-    if (expiresMs < this.firstExpiryMs)
-      for (const reads of this.#begun) reads.raiseHorizon(expiresMs);
+    if (expiresMs <= this.#wallMs) {
+      this.#begunAt(this.#shards.shardOf(key))?.shard.turns.foundExpired(key, expiresMs);
+      return true;
+    }
+    // A read that the callback did not await must not make a sent commit run again.
+    if (expiresMs < this.firstExpiryMs && this.isOpen) {
+      for (const reads of this.#begun) if (!reads.precede(expiresMs)) this.#conflicted();
+    }
     this.noteExpiry(nameOf(key), expiresMs);
     return false;
   };
@@ -349,7 +356,9 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     assert(this.#begunAt(number) === undefined, 'an attempt reads one version of a shard');
     const reads = new ShardReads(number, shard);
     this.#begun.push(reads);
-    if (this.#begun.length > 1) for (const begun of this.#begun) begun.raiseHorizon();
+    // Among short-lived values, `precede` would come too late in every run.
+    const isOrdered = this.#begun.length > 1 || this.#deps.heldRanges.size > 0;
+    if (isOrdered) for (const begun of this.#begun) begun.raiseHorizon();
     return reads;
   }
 
@@ -381,4 +390,12 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   #conflicted(cause?: unknown): ThemisError {
     return this.conflict ?? this.conflicted(writeConflict(cause));
   }
+}
+
+function outlastAll(parts: readonly LocalPart[], held: ReadonlyMap<number, HeldExpiries>) {
+  const asked = parts.flatMap(({ number, shard }) => {
+    const expiries = held.get(number);
+    return expiries === undefined ? [] : [shard.outlast(expiries)];
+  });
+  return allEnded(asked);
 }

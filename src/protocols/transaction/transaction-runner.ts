@@ -11,14 +11,15 @@
  * Workers that take the first key of a range touch another key in each run. They take a turn on
  * the whole range at its leaders, from attempt 2.
  *
- * No turn holds up an expiry, and in a range of short-lived values one expires during each run.
- * After `expiryConflictsMax` such runs, the values of a range count as of the time of their read.
+ * In a range of short-lived values, one expires during each run. That shows after attempt 2. The
+ * next attempt takes its turn at the leaders, where it holds up the expiries in its ranges.
  */
 import { assert, Deferred, KeyOrder, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
+import type { AttemptDeps, Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
 import { commitProtocols, defaultProtocol } from './commit-protocol.js';
+import { joined, type KeySpan } from './common/key-span.js';
 import { withOrderKeys } from './common/ordered-keys.js';
 import type { Reads } from './common/recent-writes.js';
 import type { ResultGroups } from './result-groups.js';
@@ -37,9 +38,7 @@ export interface TransactionRunnerDeps<A extends RunningAttempt> {
 }
 
 /** The turns that a retry holds: in this process, and at the shard leaders. */
-interface Turn {
-  readonly shardsBefore: readonly number[];
-  readonly tickets: ReadonlyMap<number, number>;
+interface Turn extends Pick<AttemptDeps, 'shardsBefore' | 'tickets' | 'heldRanges'> {
   readonly leave: () => void;
 }
 
@@ -50,14 +49,21 @@ interface RetryState {
    * write that the turn blocks, so later attempts take none.
    */
   timedOut: number | null;
-  /** The first expiry that the last attempt read, and the attempts in a row that outlived one. */
+  /** The first expiry that the last attempt read. */
   firstExpiryMs: number;
-  lapses: number;
+  /** Whether a value that the attempt before it read had expired when the last attempt began. */
+  isExpiring: boolean;
 }
 
 const allKeys: Reads = { keys: [], spans: [{ low: '', high: null }] };
 const noTickets: Turn['tickets'] = new Map();
-const noTurn: Turn = { shardsBefore: [], tickets: noTickets, leave: () => undefined };
+const noRanges: Turn['heldRanges'] = new Map();
+const noTurn: Turn = {
+  shardsBefore: [],
+  tickets: noTickets,
+  heldRanges: noRanges,
+  leave: () => undefined,
+};
 
 /**
  * Invariants:
@@ -84,22 +90,21 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     if (!this.#enter()) await this.#wait();
     const { attempts, groups } = this.#deps;
     const { timeoutMs } = budget;
-    const retry = { timedOut: null, firstExpiryMs: Number.POSITIVE_INFINITY, lapses: 0 };
+    const retry = { timedOut: null, firstExpiryMs: Number.POSITIVE_INFINITY, isExpiring: false };
     const protocol = commitProtocols[work.protocol ?? defaultProtocol];
     let before: A | null = null;
     try {
       for (let number = 1; ; number++) {
         const turn = before === null ? noTurn : await this.#takeTurn(before, number, retry);
-        const { shardsBefore, tickets, leave: proposed } = turn;
+        const { shardsBefore, tickets, heldRanges, leave: proposed } = turn;
         const hasTurn = turn !== noTurn;
-        const outlastsExpiries = retry.lapses >= limits.expiryConflictsMax;
         const options = {
           protocol,
           timeoutMs,
           shardsBefore,
           tickets,
+          heldRanges,
           hasTurn,
-          outlastsExpiries,
           proposed,
         };
         const attempt: A = attempts.begin(options);
@@ -113,13 +118,14 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
         } catch (error) {
           if (attempt.conflict === null) throw error;
           if (protocol.isolation === 'snapshot') this.#deps.conflicted?.();
-          if (number >= budget.attemptsMax) throw attemptsExhausted(number, attempt.conflict);
+          noteExpiries(retry, attempt);
+          if (number >= budget.attemptsMax)
+            throw attemptsExhausted(number, retry, attempt.conflict);
         } finally {
           attempt.end();
           turn.leave();
         }
         before = attempt;
-        if (!outlastsExpiries) countLapse(retry, attempt);
       }
     } finally {
       this.#leave();
@@ -173,11 +179,16 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     const ascending = [...touched].sort(([a], [b]) => a - b);
     const shardsBefore = ascending.map(([shard]) => shard);
     const end = await this.#turns.take(keysOf(touched));
-    const contested = before.contested();
-    if (!takesLeaderTurn(number, retry, contested.length > 0))
-      return { shardsBefore, tickets: noTickets, leave: end };
+    // As values expire, a scan with a limit advances in its range.
+    const contested = retry.isExpiring ? before.unfinished() : before.contested();
+    const heldRanges = retry.isExpiring ? rangesOf(touched, contested) : noRanges;
+    const isHolding = [...heldRanges.values()].some((spans) => spans.length > 0);
+    if (!takesLeaderTurn(number, retry, contested.length > 0 || isHolding))
+      return { shardsBefore, tickets: noTickets, heldRanges, leave: end };
     const { attempts } = this.#deps;
-    const isWholeShard = attempts.mayHoldShards && number > 2 * limits.optimisticAttemptsMax;
+    // A turn on a whole shard would end with any expiry that is read there.
+    const isWholeShard =
+      attempts.mayHoldShards && !isHolding && number > 2 * limits.optimisticAttemptsMax;
     const tickets = new Map<number, number>();
     const taken: LeaderTurn[] = [];
     let timer: TimerHandle | null = null;
@@ -188,7 +199,11 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     };
     try {
       for (const [shard, { keys, spans }] of ascending) {
-        const wanted = isWholeShard ? allKeys : { keys, spans: [...spans, ...contested] };
+        // Turns wait only for turns that have one of their keys, or a key in their ranges. Two
+        // that held up the same expiries at once would make each other conflict.
+        const firstKeys = heldRanges.get(shard)?.map(({ low }) => low) ?? [];
+        const own = { keys: [...keys, ...firstKeys], spans: [...spans, ...contested] };
+        const wanted = isWholeShard ? allKeys : own;
         const turn = await attempts.takeTurn(shard, wanted);
         if (turn === null) continue;
         tickets.set(shard, turn.ticket);
@@ -202,7 +217,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
       retry.timedOut = number;
       leave();
     });
-    return { shardsBefore, tickets, leave };
+    return { shardsBefore, tickets, heldRanges, leave };
   }
 }
 
@@ -212,9 +227,9 @@ function takesLeaderTurn(number: number, { timedOut }: RetryState, isContested: 
   return isContested && number > timedOut + limits.optimisticAttemptsMax;
 }
 
-/** Counts the attempt before this one if the store's clock has passed a value that it read. */
-function countLapse(retry: RetryState, { firstExpiryMs, readAtMs }: RunningAttempt): void {
-  retry.lapses = retry.firstExpiryMs <= readAtMs ? retry.lapses + 1 : 0;
+/** Compares times of the store only, because a client's clock may differ. */
+function noteExpiries(retry: RetryState, { firstExpiryMs, readAtMs }: RunningAttempt): void {
+  retry.isExpiring = retry.firstExpiryMs <= readAtMs;
   retry.firstExpiryMs = firstExpiryMs;
 }
 
@@ -228,14 +243,22 @@ function turnKeysOf(attempt: RunningAttempt): Map<number, Reads> {
   return touched;
 }
 
+function rangesOf(touched: ReadonlyMap<number, Reads>, contested: readonly KeySpan[]) {
+  return new Map(
+    Array.from(touched, ([shard, { spans }]) => [shard, joined([...spans, ...contested])]),
+  );
+}
+
 function keysOf(touched: ReadonlyMap<number, Reads>): string[] {
   return [...touched.values()].flatMap(({ keys }) => [...keys]);
 }
 
-function attemptsExhausted(attempts: number, cause: ThemisError): ThemisError {
-  const message =
-    `Other writes conflicted in each of ${attempts} attempts; the transaction wrote nothing. ` +
-    'Retry, or let it read less and end sooner. Inside of it, write through it only.';
+function attemptsExhausted(attempts: number, retry: RetryState, cause: ThemisError): ThemisError {
+  const message = retry.isExpiring
+    ? `Values that the transaction reads kept expiring during its ${attempts} attempts; it wrote ` +
+      'nothing. Round their expiresMs so that they expire together, or let it end sooner.'
+    : `Other writes conflicted in each of ${attempts} attempts; the transaction wrote nothing. ` +
+      'Retry, or let it read less and end sooner. Inside of it, write through it only.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
 }
 

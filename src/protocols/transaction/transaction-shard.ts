@@ -2,7 +2,7 @@
 import type { far, HasExpired, KeyRange, StoreCursor } from '../../storage/state/index.js';
 import type { KeyLocks } from './common/key-locks.js';
 import type { Reader, RecentWrites } from './common/recent-writes.js';
-import type { WriteCheck } from './common/write-check.js';
+import type { HeldExpiries, WriteCheck } from './common/write-check.js';
 import type { LeaderTurns } from './participant/leader-turns.js';
 import type { Participant } from './participant/participant.js';
 import type { RecordedFor } from './participant/recorded-for.js';
@@ -20,6 +20,7 @@ export interface TransactionShard {
   readonly recorded: RecordedFor;
   /** The newest version, which may not be committed yet. */
   readonly proposedVersion: number;
+  readonly committedVersion: number;
   /**
    * Makes later reads see the writes up to `version`: from now on, or from the wall time `dueMs`.
    * Needed before a transaction orders those writes against another shard or an expiry.
@@ -60,6 +61,12 @@ export interface TransactionShard {
   iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor;
   /** Writes an atomic batch, unless the check refuses it. */
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void>;
+  /**
+   * Orders a transaction before the expiries that its turn holds up, or rejects with
+   * THEMIS_TRANSACTION_CONFLICT. All shards must have locked the transaction's writes: a read that
+   * finds a value expired from now on must not miss them.
+   */
+  outlast(held: HeldExpiries): Promise<void>;
 }
 
 export interface TransactionShards {

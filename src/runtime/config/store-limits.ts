@@ -42,8 +42,8 @@ export const transactionTimeoutMs = 10_000;
 export const transactionAttemptsMax = 100;
 /** Optimistic attempts of a transaction. Later attempts hold up other writes of their keys. */
 export const optimisticAttemptsMax = 5;
-/** Attempts in a row that outlive a value which they read, before expiries in ranges are let pass. */
-export const expiryConflictsMax = 2;
+/** Commits that outlasted expiries, recorded per shard. A transaction older than them runs again. */
+export const expiredRangesMax = 1_024;
 /** Longest large value that a watch reads for a change, and the most bytes of them in a commit. */
 export const watchValueBytesMax = MiB;
 export const watchCommitBytesMax = 64 * MiB;

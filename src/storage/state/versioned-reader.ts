@@ -69,6 +69,8 @@ export const far = Symbol('far');
 export type ValueOrPromise = StoredValue | undefined | Promise<StoredValue | undefined>;
 
 export class VersionedReader {
+  /** Called for each value that is found expired, unless the caller's own function judged it. */
+  foundExpired: (key: Uint8Array, expiresMs: number) => void = () => undefined;
   readonly #store: KeyValueStore;
   readonly #kernel: Kernel;
   readonly #pending: PendingIndex;
@@ -204,9 +206,20 @@ export class VersionedReader {
   }
 
   /** By the wall clock. */
-  readonly hasExpired: HasExpired = (expiresMs) => {
-    return expiresMs !== 0 && expiresMs <= this.#wallMs();
+  readonly hasExpired: HasExpired = (expiresMs, key) => {
+    return expiresMs !== 0 && this.#isOver(key, expiresMs, this.#wallMs());
   };
+
+  /** Judges every value by this time. */
+  expiredBy(wallMs: number): HasExpired {
+    return (expiresMs, key) => expiresMs !== 0 && this.#isOver(key, expiresMs, wallMs);
+  }
+
+  #isOver(key: Uint8Array, expiresMs: number, wallMs: number): boolean {
+    if (expiresMs > wallMs) return false;
+    this.foundExpired(key, expiresMs);
+    return true;
+  }
 
   /** Milliseconds since 1970, by which values expire. */
   get wallMs(): number {
@@ -216,10 +229,10 @@ export class VersionedReader {
   /** Reads the clock once, so that values with the same expiry get the same result. */
   #atOneTime(): HasExpired {
     let wallMs: number | undefined;
-    return (expiresMs) => {
+    return (expiresMs, key) => {
       if (expiresMs === 0) return false;
       wallMs ??= this.#wallMs();
-      return expiresMs <= wallMs;
+      return this.#isOver(key, expiresMs, wallMs);
     };
   }
 

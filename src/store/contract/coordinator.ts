@@ -4,7 +4,7 @@
  */
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
-import type { ProtocolName, ShardPart } from '../../protocols/transaction/index.js';
+import type { Deadlines, ProtocolName, ShardPart } from '../../protocols/transaction/index.js';
 import type { ThemisError } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
 
@@ -44,6 +44,11 @@ export interface TransactionCommit {
   readonly ballot?: number;
   /** The first part is at the home shard, which logs the decision. */
   readonly parts: readonly (ShardPart & { readonly shard: number })[];
+  /**
+   * Replaces the `expiresMs` of the parts if a turn holds up expiries. A coordinator before 0.2.0
+   * ignores it, and commits before the first expiry or not at all.
+   */
+  readonly deadlines?: Deadlines;
 }
 
 export interface CommitOutcome {

@@ -27,8 +27,11 @@ import type { WriteOperation } from './write-operation.js';
 export type ReadPoint =
   /** The newest one, after the node has confirmed its leadership: reads are linearizable. */
   | { readonly kind: 'newest' }
-  /** The version that `hold` returned, at the node that holds it. */
-  | { readonly kind: 'held'; readonly version: number }
+  /**
+   * The version that `hold` returned, at the node that holds it. A cursor judges expiry by
+   * `wallMs`. Default, and before 0.2.0: the node's clock at each page.
+   */
+  | { readonly kind: 'held'; readonly version: number; readonly wallMs?: number | undefined }
   /**
    * The node's applied state, whether or not it leads. Rejects with THEMIS_NOT_LEADER unless that
    * state has reached `from`, a result of `confirm`.

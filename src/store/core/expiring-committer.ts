@@ -64,7 +64,7 @@ async function expire(
   const { ballot } = log;
   const reader = committer.beginTransaction();
   const isSettled = ({ key }: Expiry): boolean => {
-    return owns(key) && recentWrites.isKeyUnchanged(reader.version, nameOf(key));
+    return owns(key) && recentWrites.isKeyUnwritten(reader.version, nameOf(key));
   };
   const overtaken = new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'An expired key was written.');
   try {

@@ -8,14 +8,15 @@
  *   another shard   a cut or a transaction over shards reads the proposed version. A later read
  *                   that missed this version could follow a write that the first read lacks
  *   an expiry       a transaction that has read a value with a TTL precedes its expiry. So its
- *                   version takes effect at that time, committed or not
+ *                   version takes effect at that time, committed or not. A transaction that
+ *                   reads the value too late for this runs again
  *
  * The *horizon* is the newest version that has taken effect. A read above the committed version
  * waits for at most one round of the log, and only if it reads a write of that round.
  */
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import { isThemisError } from '../../runtime/base/index.js';
-import { expiredBy, type HasExpired, type PendingIndex } from '../../storage/state/index.js';
+import type { HasExpired, PendingIndex, VersionedReader } from '../../storage/state/index.js';
 import type { Committer } from './committer.js';
 
 export interface ReadHorizonDeps {
@@ -23,7 +24,7 @@ export interface ReadHorizonDeps {
   readonly committer: Pick<Committer, 'hasProposals' | 'whenCommitted'>;
   readonly pending: Pick<PendingIndex, 'newestVersion'>;
   /** The clock by which values expire. */
-  readonly reader: { readonly wallMs: number };
+  readonly reader: Pick<VersionedReader, 'wallMs' | 'expiredBy'>;
 }
 
 /**
@@ -82,7 +83,7 @@ export class ReadHorizon {
   ): Promise<T> {
     const { log, pending, reader } = this.#deps;
     const { wallMs } = reader;
-    const hasExpired = expiredBy(wallMs);
+    const hasExpired = reader.expiredBy(wallMs);
     let written = 0;
     for (const key of keys) written = Math.max(written, pending.newestVersion(key));
     const version = Math.min(written, this.#versionAt(wallMs));

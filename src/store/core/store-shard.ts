@@ -2,6 +2,7 @@
 
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import {
+  type HeldExpiries,
   type KeyLocks,
   keyOf,
   LeaderTurns,
@@ -78,12 +79,14 @@ export class StoreShard implements TransactionShard {
   #floor: { ballot: number; writes: number; floor: number } | null = null;
 
   constructor(store: ReadableStore, parts: StoreShardDeps, former?: StoreShard) {
-    const { log, committer, confirm, backend, metrics } = parts;
+    const { log, committer, reader, confirm, backend, metrics } = parts;
     this.#store = store;
     this.#deps = parts;
     this.#openedIndex = former?.openedIndex ?? log.committedIndex;
     this.#term = former === undefined ? this.#termFromNow() : former.#term;
-    this.turns = former?.turns ?? new LeaderTurns(committer.locks, backend.timers);
+    this.turns =
+      former?.turns ?? new LeaderTurns(committer.locks, backend.timers, () => reader.wallMs);
+    reader.foundExpired = (key, expiresMs) => this.turns.foundExpired(key, expiresMs);
     this.recorded =
       former?.recorded ??
       new RecordedFor({
@@ -144,6 +147,10 @@ export class StoreShard implements TransactionShard {
     return this.#deps.log.proposedIndex;
   }
 
+  get committedVersion(): number {
+    return this.#deps.log.committedIndex;
+  }
+
   raiseHorizon(version: number, dueMs?: number): void {
     this.#store.horizon.raise(version, dueMs);
   }
@@ -191,6 +198,11 @@ export class StoreShard implements TransactionShard {
 
   get wallMs(): number {
     return this.#deps.reader.wallMs;
+  }
+
+  /** Judges the values of a read by this time. */
+  expiredBy(wallMs: number): HasExpired {
+    return this.#deps.reader.expiredBy(wallMs);
   }
 
   whenCommitted(version: number): Promise<void> {
@@ -255,18 +267,35 @@ export class StoreShard implements TransactionShard {
 
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {
     try {
-      const { writer, log } = this.#deps;
-      if (check.expiresMs === undefined) return writer.writeChecked(operations, check);
-      // The check runs in the tick of the proposal, which gets the next index.
-      const timed = (): void => {
-        check.check();
-        this.raiseHorizon(log.proposedIndex + 1, check.expiresMs);
-      };
-      return writer.writeChecked(operations, { ...check, check: timed });
+      return this.#deps.writer.writeChecked(operations, this.#beforeExpiries(check));
     } catch (error) {
       // Writes of leases and sagas are internal, and do not count as failed calls.
       throw operations.every(({ key }) => isReserved(key)) ? error : this.#counted(error);
     }
+  }
+
+  /** The empty write gives the expiries a version, and its commit confirms the leadership. */
+  async outlast(held: HeldExpiries): Promise<void> {
+    if (this.wallMs < held.expiresMs) return;
+    const check = { check: () => undefined, isAhead: true, held };
+    await this.#deps.committer.writeChecked([], this.#beforeExpiries(check));
+  }
+
+  /** Orders a write before the expiries of the values that it depends on. */
+  #beforeExpiries(options: WriteCheck): WriteCheck {
+    const { expiresMs = Number.POSITIVE_INFINITY, held } = options;
+    const firstMs = Math.min(expiresMs, held?.expiresMs ?? expiresMs);
+    if (!Number.isFinite(firstMs)) return options;
+    const check = (): void => {
+      const isLate = held !== undefined && held.expiresMs <= this.wallMs;
+      if (isLate) this.turns.checkHeld(held);
+      options.check();
+      // The check runs in the tick of the proposal, which gets the next index.
+      const version = this.proposedVersion + 1;
+      if (isLate) this.recentWrites.addExpired(held.spans, version);
+      this.raiseHorizon(version, firstMs);
+    };
+    return { ...options, check };
   }
 
   /** Counts an error in the metrics and returns it. A transaction runs again after a conflict. */

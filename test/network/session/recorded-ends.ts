@@ -156,7 +156,16 @@ function commits(recorder: Recorder): never {
   };
   const head = { point: { ballot: 3, version: 300 }, since: 1, wallMs: 2_000, lapsedMs: 4 };
   const flags = async (names: string[]) => names.map((name) => name === 'a');
-  const silent = ['leaveTurn', 'checkReads', 'prepare', 'decide', 'stage', 'forget', 'finishAll'];
+  const silent = [
+    'leaveTurn',
+    'checkReads',
+    'prepare',
+    'outlast',
+    'decide',
+    'stage',
+    'forget',
+    'finishAll',
+  ];
   return recorder.stub('commits', {
     ...Object.fromEntries(silent.map((name) => [name, gives()])),
     track: async ({ keys }: { keys: Buffer[] }) => ({ ...head, values: await read(keys) }),

@@ -279,9 +279,40 @@ const rangesSteps: Steps = {
   'ranges of one shard twice': () => openRanges(5, [130, 130]),
 };
 
+const held = { spans: [span], expiresMs: 7 };
+
+const expirySteps: Steps = {
+  'track at a time': () => {
+    return commits.track({ keys, span: null, withVersions: false, keepMs: 2_000, wallMs: 5 });
+  },
+  'scan at a time': async () => {
+    const version = await shard.hold();
+    const read = await scan(shard.iterate(range, { kind: 'held', version, wallMs: 5 }));
+    shard.release(version);
+    return read;
+  },
+  'commit with held expiries': () => {
+    const deadlines = { beforeMs: 9, held: new Map([[1, held]]) };
+    const parts = [{ ...part, shard: 1 }];
+    return coordinator.commit({ name: 'd', protocol: 'two-phase', parts, deadlines });
+  },
+  outlast: () => commits.outlast(held),
+  'outlast at an earlier node': () => {
+    recorder.lacked.add(methods.outlastExpiries.number);
+    return commits.outlast(held).finally(() => recorder.lacked.clear());
+  },
+};
+
 test('every call and its answer have the recorded bytes, and arrive as sent', async () => {
   const lines: string[] = [];
-  const steps = { ...shardSteps, ...commitSteps, ...nodeSteps, ...storeSteps, ...rangesSteps };
+  const steps = {
+    ...shardSteps,
+    ...commitSteps,
+    ...nodeSteps,
+    ...storeSteps,
+    ...rangesSteps,
+    ...expirySteps,
+  };
   const release = holdProcess();
   try {
     for (const [name, step] of Object.entries(steps)) {

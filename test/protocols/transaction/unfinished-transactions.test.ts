@@ -128,6 +128,7 @@ function commitsOf(participant: Participant): ShardCommits {
     leaveTurn: refuse,
     checkReads: refuse,
     prepare: refuse,
+    outlast: refuse,
     decide: refuse,
     stage: refuse,
     forget: refuse,

@@ -93,6 +93,28 @@ for (const [name, call] of Object.entries(beforeExpiry)) {
   });
 }
 
+test('a transaction that reads a value too late to precede its expiry runs again', async () => {
+  const { store, clock, stall } = await openStalling();
+  await store.write([{ ...put, key: brief, expiresMs: clock.wallMs() + ttlMs }]);
+  await setImmediate();
+  const resume = stall();
+  const written = store.write([put]);
+  let runs = 0;
+  const work = readingWork(async (attempt) => {
+    const value = await attempt.get(key);
+    if (++runs === 1) {
+      clock.advance(ttlMs);
+      // These reads put the expiry before the write, which this attempt has seen.
+      assert.equal([await store.get(brief), await store.get(key)], [undefined, undefined]);
+      resume();
+    }
+    return [value, await attempt.get(brief)];
+  });
+  assert.equal(await store.transactions.run(work, defaultBudget), [put.value, undefined]);
+  await written;
+  await store.close();
+});
+
 test('a read whose version fails reads again, unless a leader knows the outcome', async () => {
   const readAfter = (code: 'THEMIS_DISK_FULL' | 'THEMIS_NOT_LEADER', hasProposals = true) => {
     const whenCommitted = () => Promise.reject(new ThemisError(code, 'It failed.'));
@@ -100,7 +122,7 @@ test('a read whose version fails reads again, unless a leader knows the outcome'
       log: { committedIndex: 1, proposedIndex: 2 },
       committer: { hasProposals, whenCommitted },
       pending: { newestVersion: () => 2 },
-      reader: { wallMs: 0 },
+      reader: { wallMs: 0, expiredBy: () => () => false },
     });
     horizon.raise(2);
     return horizon.read([key], async (version) => version).catch(codeOf);

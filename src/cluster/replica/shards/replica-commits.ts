@@ -2,6 +2,7 @@
 
 import {
   type CommitRequest,
+  type HeldExpiries,
   lockedKeysOf,
   type PartEnd,
   type PartsWanted,
@@ -92,6 +93,10 @@ export class ReplicaCommits implements ShardCommits {
         participant.lock(transaction, { keys, operations });
       });
     });
+  }
+
+  outlast(held: HeldExpiries): Promise<void> {
+    return this.#deps.atLeader(() => this.#deps.ownShard().outlast(held));
   }
 
   /**

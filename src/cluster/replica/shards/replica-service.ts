@@ -169,7 +169,11 @@ export class ReplicaService implements ShardService {
     if (at.kind !== 'held') return this.#iterateNewest(this.#owning(), range);
     const holder = this.#holderOf(at.version);
     try {
-      const cursor = holder.store.iterate(range, at.version);
+      const { store } = holder;
+      const { version, wallMs } = at;
+      const hasExpired =
+        wallMs === undefined ? undefined : store.transactionShard.expiredBy(wallMs);
+      const cursor = store.iterate(range, version, hasExpired);
       return readBy(cursor, (count) => this.#ofHolder(holder, () => cursor.nextv(count)));
     } catch (error) {
       throw this.#failureOf(holder, error);

@@ -2,7 +2,9 @@
 import {
   type CommandOperation,
   type CommitRequest,
+  type Deadlines,
   defaultProtocol,
+  type HeldExpiries,
   keyName,
   keySpan,
   type PartEnd,
@@ -129,9 +131,28 @@ export const untrackedRequest = fields<CommitRequest>({
 export const partEnd = fields<PartEnd>({ transaction: text, isCommitted: flag });
 export const shardList = listOf(varint);
 
+export const heldExpiries = fields<HeldExpiries>({ spans: listOf(keySpan), expiresMs: varint });
+
+const heldByShard = listOf(fields({ shard: varint, held: heldExpiries }));
+
+const deadlines: Codec<Deadlines> = {
+  write: (body, { beforeMs, held }) => {
+    expiry.write(body, beforeMs);
+    heldByShard.write(
+      body,
+      Array.from(held, ([shard, one]) => ({ shard, held: one })),
+    );
+  },
+  read: (body) => ({
+    beforeMs: expiry.read(body),
+    held: new Map(heldByShard.read(body).map(({ shard, held }) => [shard, held])),
+  }),
+};
+
 /**
- * The shards come first, so that CallCheck reads no more than them. The last flag marks the commit
- * of a restore, whose only operation has the manifest of a staged value.
+ * The shards come first, so that CallCheck reads no more than them. The flag marks the commit
+ * of a restore, whose only operation has the manifest of a staged value. Earlier feature levels
+ * read nothing after that flag.
  */
 const commitCodec = (hasBallot: boolean): Codec<TransactionCommit> => ({
   write: (body, commit) => {
@@ -141,14 +162,16 @@ const commitCodec = (hasBallot: boolean): Codec<TransactionCommit> => ({
     transactionName.write(body, commit.name);
     protocol.write(body, commit.protocol);
     if (hasBallot) body.varint(must(commit.ballot, 'the commit has a ballot'));
-    trailingFlag.write(body, commit.parts[0]?.operations[0]?.type === 'blob');
+    const hasManifest = commit.parts[0]?.operations[0]?.type === 'blob';
+    (commit.deadlines === undefined ? trailingFlag : flag).write(body, hasManifest);
+    if (commit.deadlines !== undefined) deadlines.write(body, commit.deadlines);
   },
   read: (body) => {
     const parts = shardList.read(body).map((shard) => ({ shard, ...part.read(body) }));
     const commit = { name: transactionName.read(body), protocol: protocol.read(body), parts };
     const bound = hasBallot ? { ...commit, ballot: body.varint() } : commit;
     if (trailingFlag.read(body)) parts[0] = withManifest(parts[0]);
-    return bound;
+    return body.left === 0 ? bound : { ...bound, deadlines: deadlines.read(body) };
   },
 });
 
@@ -202,13 +225,21 @@ export const valueReads = answerOf({
   read: (body, asked) => readValueReads(body, keysIn(asked)),
 });
 
-export const trackRequest = fields<TrackRequest>({
-  keys,
-  span: orNull(keySpan),
-  withVersions: flag,
-  keepMs: varint,
-  keysOnly,
-});
+const trackedKeys = fields({ keys, span: orNull(keySpan), withVersions: flag, keepMs: varint });
+
+/** Earlier feature levels ignore `keysOnly` and `wallMs`. */
+export const trackRequest: Codec<TrackRequest> = {
+  write: (body, request) => {
+    const { wallMs } = request;
+    trackedKeys.write(body, request);
+    (wallMs === undefined ? trailingFlag : flag).write(body, request.keysOnly === true);
+    if (wallMs !== undefined) body.varint(wallMs);
+  },
+  read: (body) => {
+    const request = { ...trackedKeys.read(body), keysOnly: keysOnly.read(body) };
+    return body.left === 0 ? request : { ...request, wallMs: body.varint() };
+  },
+};
 
 const trackedHead = fields<Omit<TrackedRead, 'values'>>({
   point: orNull(trackedPoint),

@@ -126,7 +126,8 @@ export const methods = {
   stat: row(3, read, [shard, lastView], orDone(undefined, jsonAnswer<ValueStat>())),
   /** The flag marks the hold of a backup; nodes ignore it. */
   hold: row(4, read, [shard, resource, c.trailingFlag], aNumber),
-  openCursor: row(5, read, [shard, resource, point, range], done),
+  /** The last argument is the `wallMs` of a held point. */
+  openCursor: row(5, read, [shard, resource, point, range, c.trailing(varint)], done),
   /** A count, and a key to seek first. */
   nextEntries: row(20, read, [resource, varint, c.trailing(bytes)], c.cursorPage),
   close: row(21, 'peer', [resource], done, { makesRoom: true }),
@@ -231,6 +232,7 @@ export const methods = {
   prepareTracked: row(122, both, [shard, t.transactionName, t.commitRequest], done, changesSince1),
   takeTurn: row(123, both, [shard, t.turnKeys], aNumberOrNull, changesSince1),
   leaveTurn: row(124, both, [shard, varint], done, changesSince1),
+  outlastExpiries: row(134, both, [shard, t.heldExpiries], done, { ...changes, since: 2 }),
   decideCommit: row(74, both, [shard, text, t.shardList], done, writes),
   stageCommit: row(78, both, [shard, text, shard, t.shardList], done, writes),
   forgetCommit: row(75, both, [shard, text], done, changes),

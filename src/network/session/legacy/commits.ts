@@ -30,6 +30,12 @@ export function withEarlierCalls(current: ShardCommits, at: AtShard): ShardCommi
       if (part.reads.expiresMs === undefined) return prepareUntracked(name, part);
       return orIfUnknown(current.prepare(name, part), () => prepareUntracked(name, part));
     },
+    // A leader before 0.2.0 holds up no expiry, so the time must not be over yet.
+    outlast: (held) => {
+      const timed = { keys: [], ranges: [], tracked: null, expiresMs: held.expiresMs };
+      const checkTime = () => orIfUnknown(current.checkReads(timed), otherLeader);
+      return orIfUnknown(current.outlast(held), checkTime);
+    },
     areCommitted: async (names) => {
       return (await inOneCall(names, current.areCommitted, at(methods.isCommitted))).flat();
     },

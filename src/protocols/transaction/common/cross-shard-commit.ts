@@ -39,6 +39,11 @@ export interface CrossShardCommit<Shard = CommittingShard> {
   readonly name: string;
   readonly home: Shard;
   readonly others: readonly Shard[];
+  /**
+   * Serializable protocols call it when all shards are prepared, and abort if it rejects. It orders
+   * the commit before the expiries that its turn holds up: see TransactionShard.outlast.
+   */
+  readonly outlast?: (() => Promise<unknown>) | undefined;
 }
 
 /** Applies the writes in all shards within this tick. Calls `written` once all are committed. */

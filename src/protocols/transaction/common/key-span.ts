@@ -76,9 +76,25 @@ export function joined(spans: readonly KeySpan[]): KeySpan[] {
 
 /** Whether a span contains the key. `spans` must be sorted and disjoint: see `joined`. */
 export function isInSpans(name: string, spans: readonly KeySpan[]): boolean {
-  const after = lowerBound(0, spans.length, (at) => (spans[at] as KeySpan).low <= name);
-  const span = spans[after - 1];
+  const span = lastFrom(name, spans);
   return span !== undefined && isInSpan(name, span);
+}
+
+/** Whether one of `spans`, which are sorted and disjoint, contains all keys of the span. */
+export function covers(spans: readonly KeySpan[], { low, high }: KeySpan): boolean {
+  const span = lastFrom(low, spans);
+  return span !== undefined && (high === null ? span.high === null : isInSpan(high, span));
+}
+
+/** Whether the span shares a key with `spans`, which are sorted and disjoint. */
+export function overlaps(spans: readonly KeySpan[], { low, high }: KeySpan): boolean {
+  const span = high === null ? spans.at(-1) : lastFrom(high, spans);
+  return span !== undefined && (span.high === null || span.high >= low);
+}
+
+/** The last span that begins at or before the key. */
+function lastFrom(name: string, spans: readonly KeySpan[]): KeySpan | undefined {
+  return spans[lowerBound(0, spans.length, (at) => (spans[at] as KeySpan).low <= name) - 1];
 }
 
 function isInSpan(name: string, { low, high }: KeySpan): boolean {

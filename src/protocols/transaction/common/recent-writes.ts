@@ -7,10 +7,13 @@
  *
  * Writes are recorded only while a transaction is open. The memory is bounded: the oldest writes
  * are dropped, and a transaction that began before them has to retry.
+ *
+ * Expiries that a turn has held up take effect with its commit (participant/leader-turns.ts). They
+ * count as a write of the turn's ranges at that version.
  */
 import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { isInSpans, joined, type KeySpan, nameOf } from './key-span.js';
+import { isInSpans, joined, type KeySpan, nameOf, overlaps } from './key-span.js';
 
 export interface Reads {
   readonly keys: Iterable<string>;
@@ -25,12 +28,19 @@ export interface Reader {
   open: number;
 }
 
+/** Ranges in which values expired with the commit of `version`. */
+interface ExpiredRanges {
+  readonly version: number;
+  /** In ascending order, without overlap. */
+  readonly spans: readonly KeySpan[];
+}
+
 /** Memory overhead of a recorded write, in addition to its key. */
 const entryBytes = 96;
 
 /**
  * Invariants:
- * - Writes and readers are both in ascending order of version.
+ * - Writes, expired ranges and readers are each in ascending order of version.
  * - `#bytes` counts exactly the writes from index `#first` on.
  */
 export class RecentWrites {
@@ -40,6 +50,7 @@ export class RecentWrites {
   #versions: number[] = [];
   #first = 0;
   #bytes = 0;
+  #expired: ExpiredRanges[] = [];
   /** Writes up to this version may be missing here. */
   #droppedVersion = 0;
   /** In ascending order of version. */
@@ -86,7 +97,10 @@ export class RecentWrites {
     this.#readers.splice(at, 1);
     const [oldest] = this.#readers;
     if (oldest === undefined) this.reset();
-    else if (at === 0) this.#dropWhile((version) => version <= oldest.version);
+    else if (at === 0) {
+      this.#dropWhile((version) => version <= oldest.version);
+      while ((this.#expired[0]?.version ?? Infinity) <= oldest.version) this.#expired.shift();
+    }
   }
 
   /** Records a proposed write. Versions must not decrease between calls. */
@@ -100,9 +114,17 @@ export class RecentWrites {
     if (this.#bytes <= this.#bytesMax) return;
     this.#dropWhile((at) => {
       if (this.#bytes <= this.#bytesMax / 2) return false;
-      this.#droppedVersion = at;
+      this.#droppedVersion = Math.max(this.#droppedVersion, at);
       return true;
     });
+  }
+
+  /** Records that the held expiries in these ranges take effect with the write of `version`. */
+  addExpired(spans: readonly KeySpan[], version: number): void {
+    if (!this.isRecording) return;
+    this.#expired.push({ version, spans: joined(spans) });
+    if (this.#expired.length <= limits.expiredRangesMax) return;
+    this.#droppedVersion = Math.max(this.#droppedVersion, this.#expired.shift()?.version ?? 0);
   }
 
   /** Drops everything: no transaction is open, or none of the open ones can commit any more. */
@@ -113,6 +135,7 @@ export class RecentWrites {
     this.#versions = [];
     this.#first = 0;
     this.#bytes = 0;
+    this.#expired = [];
     this.#droppedVersion = 0;
   }
 
@@ -120,17 +143,26 @@ export class RecentWrites {
   unchangedSince(names: readonly string[]): number {
     let version = this.floor;
     for (const name of names) version = Math.max(version, this.#newest.get(name) ?? 0);
-    return version;
+    return this.#expiredAfter(version, { keys: names, spans: [] }) ?? version;
+  }
+
+  /** Ignores expired ranges, which change no stored value. */
+  isKeyUnwritten(version: number, name: string): boolean {
+    return version >= this.#droppedVersion && (this.#newest.get(name) ?? 0) <= version;
   }
 
   isKeyUnchanged(version: number, name: string): boolean {
-    return version >= this.#droppedVersion && (this.#newest.get(name) ?? 0) <= version;
+    if (this.#expired.length > 0) return this.isUnchanged(version, { keys: [name], spans: [] });
+    return this.isKeyUnwritten(version, name);
   }
 
   /** True when it is certain that no key of `reads` was written after `version`. */
   isUnchanged(version: number, { keys, spans }: Reads): boolean {
     if (version < this.#droppedVersion) return false;
     for (const name of keys) if ((this.#newest.get(name) ?? 0) > version) return false;
+    if (this.#expired.length > 0 && this.#expiredAfter(version, { keys, spans }) !== undefined) {
+      return false;
+    }
     if (spans.length === 0) return true;
     const disjoint = joined(spans);
     for (let at = this.#keys.length - 1; at >= this.#first; at--) {
@@ -138,6 +170,17 @@ export class RecentWrites {
       if (isInSpans(this.#keys[at] as string, disjoint)) return false;
     }
     return true;
+  }
+
+  /** The newest version after `version` at which values of `reads` expired, if there is one. */
+  #expiredAfter(version: number, reads: Reads): number | undefined {
+    for (let at = this.#expired.length - 1; at >= 0; at--) {
+      const { version: expired, spans } = this.#expired[at] as ExpiredRanges;
+      if (expired <= version) break;
+      if (reads.spans.some((span) => overlaps(spans, span))) return expired;
+      for (const name of reads.keys) if (isInSpans(name, spans)) return expired;
+    }
+    return undefined;
   }
 
   #dropWhile(isDropped: (version: number) => boolean): void {

@@ -1,3 +1,14 @@
+/** The conditions of a write that commits a transaction. */
+import type { KeySpan } from './key-span.js';
+
+/** Values of one shard that a commit has read, and whose expiries its turn holds up. */
+export interface HeldExpiries {
+  /** The ranges of the turn. */
+  readonly spans: readonly KeySpan[];
+  /** The earliest expiry of those values. */
+  readonly expiresMs: number;
+}
+
 /** The validation and the ordering of a transaction's write, applied when it is proposed. */
 export interface WriteCheck {
   /** Called right before the write is proposed; throwing refuses the write. */
@@ -14,4 +25,6 @@ export interface WriteCheck {
   readonly session?: number;
   /** Earliest expiry of the values that the write depends on; `check` throws from then on. */
   readonly expiresMs?: number | undefined;
+  /** The write also depends on these values; the shard refuses it once they were found expired. */
+  readonly held?: HeldExpiries | undefined;
 }

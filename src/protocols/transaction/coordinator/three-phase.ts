@@ -45,6 +45,7 @@ export async function commitByMajority(commit: CrossShardCommit): Promise<void> 
   };
   try {
     await prepare(commit, voters);
+    if (commit.outlast !== undefined) await commit.outlast();
   } catch (error) {
     sendToAll(shards, name, { kind: 'finish', verdict: 'abort' }).catch(ignoreThemisError);
     throw nothingWritten(error);

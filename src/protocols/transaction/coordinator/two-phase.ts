@@ -28,6 +28,7 @@ export async function commitOverShards(commit: CrossShardCommit): Promise<void> 
     if (locked !== null) await locked;
     // A prepare in flight can be aborted only after it has settled.
     await allEnded(others.map((shard) => shard.prepare(name, home.number)));
+    if (commit.outlast !== undefined) await commit.outlast();
   } catch (error) {
     abortAll(commit);
     throw nothingWritten(error);

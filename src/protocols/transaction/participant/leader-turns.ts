@@ -2,23 +2,45 @@
  * Turns at a shard leader, for transactions that have met many conflicts. A turn reserves keys and
  * ranges: later writes to them wait, for `limits.transactionTurnMs` at most. A turn only prevents
  * starvation; the transaction's reads are still validated.
+ *
+ * An expiry counts as a write, so a turn also holds up the expiries in its ranges. No read waits
+ * for that: the first read that finds a value expired makes the expiry take effect, and the turn's
+ * transaction conflicts. If no read has, the transaction is ordered before the expiry.
+ * docs/ARCHITECTURE.md has the argument.
  */
-import { assert } from '../../../runtime/base/index.js';
+import { assert, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Timers } from '../../../runtime/io/index.js';
 import type { KeyLocks } from '../common/key-locks.js';
+import { covers, isInSpans, type KeySpan, nameOf } from '../common/key-span.js';
 import type { Reads } from '../common/recent-writes.js';
+import type { HeldExpiries } from '../common/write-check.js';
 
-/** Invariant: each granted turn has one entry in `#ends`, and a timer that removes the entry. */
+/** The ranges of a granted turn. */
+interface HeldRanges {
+  readonly spans: readonly KeySpan[];
+  /** No later expiry in the spans has taken effect. Begins as the wall time of the grant. */
+  seenMs: number;
+}
+
+/**
+ * Invariants:
+ * - Each granted turn has one entry in `#ends`, and a timer that removes the entry.
+ * - `#held` has the ranges of a turn only while its claim lasts. A change of leader ends claims.
+ */
 export class LeaderTurns {
   readonly #locks: KeyLocks;
   readonly #timers: Timers;
+  readonly #wallMs: () => number;
   /** The function that ends each turn, by its ticket. */
   readonly #ends = new Map<number, () => void>();
+  readonly #held = new Set<HeldRanges>();
 
-  constructor(locks: KeyLocks, timers: Timers) {
+  /** `wallMs` is the clock by which values expire. */
+  constructor(locks: KeyLocks, timers: Timers, wallMs: () => number) {
     this.#locks = locks;
     this.#timers = timers;
+    this.#wallMs = wallMs;
   }
 
   /** Resolves with the ticket of the turn, when earlier turns and locks of its keys have ended. */
@@ -26,11 +48,19 @@ export class LeaderTurns {
     const locks = this.#locks;
     const claim = locks.claim({ keys, spans });
     const { names: writes, ticket } = claim;
+    const held: HeldRanges = { spans: claim.spans, seenMs: 0 };
+    let isClaimed = true;
+    claim.waiting.push(() => {
+      isClaimed = false;
+      this.#held.delete(held);
+    });
     const wanted = { writes, reads: { keys: [], spans }, ticket };
     for (let free = locks.whenFree(wanted); free !== null; free = locks.whenFree(wanted)) {
       await free;
     }
     assert(!this.#ends.has(ticket), 'each turn has its own ticket');
+    held.seenMs = this.#wallMs();
+    if (isClaimed && spans.length > 0) this.#held.add(held);
     const timer = this.#timers.after(limits.transactionTurnMs, () => this.leave(ticket));
     this.#ends.set(ticket, () => {
       timer.cancel();
@@ -44,5 +74,24 @@ export class LeaderTurns {
     const end = this.#ends.get(ticket);
     this.#ends.delete(ticket);
     end?.();
+  }
+
+  /** Every read of the shard calls this for each value that it finds expired. */
+  foundExpired(key: Uint8Array, expiresMs: number): void {
+    for (const held of this.#held) {
+      if (expiresMs > held.seenMs && isInSpans(nameOf(key), held.spans)) held.seenMs = expiresMs;
+    }
+  }
+
+  /**
+   * Throws THEMIS_TRANSACTION_CONFLICT unless a turn still holds up these expiries. Any turn on the
+   * ranges proves that, so no ticket is needed: the next leader would reuse its number.
+   */
+  checkHeld({ spans, expiresMs }: HeldExpiries): void {
+    for (const held of this.#held) {
+      if (held.seenMs < expiresMs && spans.every((span) => covers(held.spans, span))) return;
+    }
+    const message = 'A value that the transaction has read has expired; it has to run again.';
+    throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
   }
 }

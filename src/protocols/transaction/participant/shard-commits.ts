@@ -5,6 +5,7 @@ import type { KeySpan } from '../common/key-span.js';
 import type { Reads } from '../common/recent-writes.js';
 import type { PartsOfShard } from '../common/unfinished-transactions.js';
 import type { VotingAnswer, VotingMessage } from '../common/voting-messages.js';
+import type { HeldExpiries } from '../common/write-check.js';
 import type { PartEnd } from './part-state.js';
 
 /** A key that was read, and the version of its value; 0 for none. */
@@ -39,6 +40,8 @@ export interface TrackRequest {
   readonly keepMs: number;
   /** The answer may have `omittedValue` in place of the values. */
   readonly keysOnly?: boolean | undefined;
+  /** The time by which values count as expired. Default, and before 0.2.0: the leader's clock. */
+  readonly wallMs?: number | undefined;
 }
 
 export interface TrackedRead {
@@ -46,7 +49,7 @@ export interface TrackedRead {
   readonly point: TrackedPoint | null;
   /** The values were unchanged from this version up to `point`. */
   readonly since: number;
-  /** The leader's wall time, against which it checked expiry. */
+  /** The wall time against which the leader checked expiry. */
   readonly wallMs: number;
   /** The latest expiry time among the values that were found expired; 0 if there were none. */
   readonly lapsedMs: number;
@@ -114,6 +117,8 @@ export interface ShardCommits extends TransactionPeer, PartsOfShard {
    * the keys are free, so that the retry can succeed.
    */
   prepare(transaction: string, request: CommitRequest): Promise<void>;
+  /** See TransactionShard. */
+  outlast(held: HeldExpiries): Promise<void>;
   /** Logs the commit record at the home shard. `others`: the other shards, which have prepared. */
   decide(transaction: string, others: readonly number[]): Promise<void>;
   /** Percolator: logs a part whose keys are already locked. See CommittingShard. */

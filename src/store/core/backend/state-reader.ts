@@ -166,6 +166,16 @@ export class StateReader {
     return this.#reader.wallMs;
   }
 
+  /** See VersionedReader. */
+  expiredBy(wallMs: number): HasExpired {
+    return this.#reader.expiredBy(wallMs);
+  }
+
+  /** See VersionedReader. */
+  set foundExpired(listener: VersionedReader['foundExpired']) {
+    this.#reader.foundExpired = listener;
+  }
+
   /** See VersionedReader. The backlog must be applied. */
   newestVersions(keys: readonly Uint8Array[], hasExpired?: HasExpired): Promise<number[]> {
     return this.#reader.newestVersions(keys, hasExpired);

@@ -1,0 +1,56 @@
+/** Bugs in how transactions are ordered against expiries. */
+import type { PlantedBug } from './run-planted.js';
+
+const seen = 'expiry: a transaction does not commit after another call has found';
+const missed = 'expiry: a callback that has missed a commit';
+const atOneTime = 'expiry: an iterator of a callback gives all values';
+
+function caughtBy(form: string, promise: string) {
+  return { test: `test/promises/${form}.test.js`, filter: `^${promise}`, expects: promise };
+}
+
+export const expiryBugs: readonly PlantedBug[] = [
+  {
+    name: 'a turn holds up an expiry that a get has seen',
+    file: 'src/storage/state/versioned-reader.js',
+    find: 'this.foundExpired(key, expiresMs);',
+    replace: '',
+    ...caughtBy('plain', seen),
+  },
+  {
+    name: 'a turn holds up an expiry that a transaction of a client has seen',
+    file: 'src/protocols/transaction/remote-reads.js',
+    find: 'turns.foundExpired(key, expiresMs);',
+    replace: '',
+    ...caughtBy('connect', seen),
+  },
+  {
+    name: 'a commit over shards does not ask whether its expiries are still held up',
+    file: 'src/protocols/transaction/coordinator/two-phase.js',
+    find: 'await commit.outlast();',
+    replace: 'void 0;',
+    ...caughtBy('replicas', seen),
+  },
+  {
+    name: 'expiries that were held up are no conflict for earlier transactions',
+    file: 'src/store/core/store-shard.js',
+    find: 'this.recentWrites.addExpired(held.spans, version);',
+    replace: 'void version;',
+    ...caughtBy('plain', missed),
+  },
+  {
+    name: "the iterator of a client's transaction judges each page by the clock",
+    file: 'src/cluster/router/versioned-attempt.js',
+    find: 'shard.iterate(range, this.#wallMs || undefined)',
+    replace: 'shard.iterate(range)',
+    ...caughtBy('connect', atOneTime),
+  },
+  {
+    name: 'a transaction precedes an expiry that reads have already put before its version',
+    file: 'src/protocols/transaction/shard-reads.js',
+    find: 'return expiresMs > this.shard.wallMs;',
+    replace: 'return true;',
+    test: 'test/store/core/read-horizon.test.js',
+    expects: 'a transaction that reads a value too late',
+  },
+];
