@@ -30,8 +30,11 @@ export interface ConnectorOptions {
 }
 
 export interface ConnectorListener extends ConnectionOwner {
-  /** Called instead of `free` and `closed` if connecting failed. Nothing was sent. */
-  failed(error: ThemisError): void;
+  /**
+   * Called instead of `free` and `closed` if connecting failed. Nothing was sent.
+   * `reached`: the IP address that had accepted the connection.
+   */
+  failed(error: ThemisError, reached: string | undefined): void;
   /** Called after each step with the longest step so far, rounded down to `rpcStepUnitMs`. */
   measured?(stepMs: number): void;
 }
@@ -67,6 +70,8 @@ export class Connector implements ConnectionOwner {
   readonly #listener: ConnectorListener;
   readonly #socket: ByteSocket;
   readonly #timer: TimerHandle;
+  /** Kept, because a closed socket has no remote address. */
+  #reached: string | undefined;
   #stepMs = 0;
   #longestStepMs = 0;
   #phase: 'asking' | 'changing' | 'connected' | 'failed' = 'asking';
@@ -85,7 +90,10 @@ export class Connector implements ConnectionOwner {
       this.#stepMs += limits.rpcStepUnitMs;
       if (this.#stepMs >= limits.rpcConnectMs) this.giveUp(silentFor(limits.rpcConnectMs));
     });
-    socket.on('connect', () => this.#stepped());
+    socket.on('connect', () => {
+      this.#reached = socket.remoteAddress;
+      this.#stepped();
+    });
     let isSecured = false;
     const lost = (cause: Error | null): void => {
       if (this.#phase !== 'asking') return;
@@ -121,7 +129,7 @@ export class Connector implements ConnectionOwner {
     const hints = { ...(isThemisError(cause) ? cause.hints : {}), wasSent: false } as const;
     const error = new ThemisError('THEMIS_UNAVAILABLE', message, cause, hints);
     if (refusing !== null) refusedHandshakes.set(error, refusing);
-    this.#listener.failed(error);
+    this.#listener.failed(error, this.#reached);
   }
 
   free(connection: ClientConnection, isRefused = false): void {

@@ -1,16 +1,21 @@
 /** Opens a socket to a node: plaintext, or TLS that offers both `themis/1` and HTTP/2. */
-import { connect, isIP, type Socket } from 'node:net';
+import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { hostPortOf, must } from '../../../runtime/base/index.js';
-import type { ByteSocket } from '../../../runtime/io/index.js';
+import { type ByteSocket, systemNames } from '../../../runtime/io/index.js';
 import { bareProtocol } from '../bare/records.js';
 import type { DialledTls } from '../credentials.js';
 
-/** `tls`: null for plaintext. */
-export type Dial = (address: string, tls: DialledTls | null) => ByteSocket;
+/** `tls`: null for plaintext. `avoided`: IP addresses of the host to try last, in this order. */
+export type Dial = (
+  address: string,
+  tls: DialledTls | null,
+  avoided?: readonly string[],
+) => ByteSocket;
 
-export const dial: Dial = (address, tls) => {
-  const place = placeOf(address);
+export const dial: Dial = (address, tls, avoided = []) => {
+  const order = avoided.length > 0 && { lookup: lookupAvoiding(avoided), autoSelectFamily: true };
+  const place = { ...placeOf(address), ...order };
   if (tls === null) return connect({ ...place, noDelay: true });
   const options = { ...place, ...tls, ...nameOf(place.host), ALPNProtocols: [bareProtocol, 'h2'] };
   return connectTls(options).setNoDelay();
@@ -20,6 +25,22 @@ export const dial: Dial = (address, tls) => {
 export function encrypt(socket: Socket, address: string, tls: DialledTls): TLSSocket {
   const { host } = placeOf(address);
   return connectTls({ socket, host, ...tls, ...nameOf(host), ALPNProtocols: ['h2'] });
+}
+
+/** With `autoSelectFamily`, Node asks for all addresses, and takes the first that accepts. */
+function lookupAvoiding(avoided: readonly string[]): LookupFunction {
+  return (host, _options, done) => {
+    const found = (all: readonly string[]): void => {
+      const sorted = all.toSorted((a, b) => avoided.indexOf(a) - avoided.indexOf(b));
+      done(
+        null,
+        sorted.map((address) => ({ address, family: isIP(address) })),
+      );
+    };
+    systemNames()
+      .addresses(host)
+      .then(found, (error) => done(error, []));
+  };
 }
 
 /** The server name (SNI) by which proxies route TLS. SNI allows no IP address or final dot. */

@@ -13,6 +13,7 @@ import { startHeader } from '../server-stream.js';
 import { Answers } from './answers.js';
 import { ClientCall, type ClientConnection, unreadable } from './client-call.js';
 import { Connector, type ConnectorOptions } from './connector.js';
+import type { Dial } from './dial.js';
 
 export interface RpcChannelOptions extends ConnectorOptions {
   /** Returns a new object after certificates or revocations have changed; null for plaintext. */
@@ -48,6 +49,11 @@ export class RpcChannel {
   readonly #options: RpcChannelOptions;
   #current: ConnectionSet | null = null;
   readonly #connecting = new Set<Connector>();
+  /**
+   * IP addresses that accepted a connection and then failed, oldest first. The kernel of a hung
+   * process still accepts, so a name with several nodes would always lead to that process.
+   */
+  #avoided: readonly string[] = [];
   #roundTripMs = 0;
 
   constructor(options: RpcChannelOptions) {
@@ -168,8 +174,9 @@ export class RpcChannel {
       call.beginOn(connection);
       return;
     }
+    const dial: Dial = (address, one) => this.#options.dial(address, one, this.#avoided);
     let measuredMs: number | null = null;
-    const connector = new Connector(this.#options, tls, {
+    const connector = new Connector({ ...this.#options, dial }, tls, {
       // Only raise the estimate until connected: a port forwarder answers the first step itself.
       measured: (stepMs) => {
         measuredMs = Math.min(stepMs, limits.rpcKeepaliveMs);
@@ -189,13 +196,18 @@ export class RpcChannel {
         // Close the idle connections too: they rarely send heartbeats, and have probably failed.
         if (cause !== null) for (const other of [...idle]) other.close();
       },
-      failed: (error) => {
+      failed: (error, reached) => {
+        if (reached !== undefined) this.#avoid(reached);
         this.#connecting.delete(connector);
         call.finish(error);
       },
     });
     this.#connecting.add(connector);
     call.abandoned = () => connector.giveUp(null);
+  }
+
+  #avoid(ip: string): void {
+    this.#avoided = [...this.#avoided.filter((one) => one !== ip), ip].slice(-limits.endpointsMax);
   }
 }
 
