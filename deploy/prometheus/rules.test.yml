@@ -167,7 +167,19 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisStateDamaged",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
-  - name: 'ThemisCertificateExpires: seven days'
+  - name: 'ThemisCertificateExpires: its own or a client''s, and not for a short validity alone'
+    interval: 1m
+    input_series:
+      - { series: 'themis_certificates_expiring{job="bad",instance="a",holder="self"}', values: 1x90 }
+      - { series: 'themis_certificate_expiry_seconds{job="bad",instance="a"}', values: 900000x90 }
+      - { series: 'themis_certificates_expiring{job="bad",instance="b",holder="client"}', values: 2x90 }
+      - { series: 'themis_certificates_expiring{job="ok",instance="c",holder="self"}', values: 0x90 }
+      - { series: 'themis_certificate_expiry_seconds{job="ok",instance="c"}', values: 3000x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisCertificateExpires",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 2 }]
+  - name: 'ThemisCertificateExpires: seven days at a node of 0.1.0'
     interval: 1m
     input_series:
       - { series: 'themis_certificate_expiry_seconds{job="bad",instance="a"}', values: 600000x90 }

@@ -129,12 +129,16 @@ groups:
           summary: 'The disk of {{ $labels.instance }} has returned damaged data.'
           runbook: docs/RUNBOOKS.md#themisstatedamaged
       - alert: ThemisCertificateExpires
-        expr: min by (job, instance) (themis_certificate_expiry_seconds) < 7 * 86400
-        for: 10m
+        # The second part is for nodes of 0.1.0, which lack the first gauge.
+        expr: |
+          max by (job, instance) (themis_certificates_expiring) > 0
+          or min by (job, instance) (themis_certificate_expiry_seconds) < 7 * 86400
+          unless on (job, instance) themis_certificates_expiring
+        for: 1m
         keep_firing_for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'A certificate of {{ $labels.instance }} expires within seven days.'
+          summary: 'A certificate of {{ $labels.instance }}, or of one of its clients, expires soon.'
           runbook: docs/RUNBOOKS.md#themiscertificateexpires
       - alert: ThemisArchiveLags
         expr: min by (job, store) (themis_archive_lag_seconds) > 30

@@ -3,13 +3,16 @@
  * Prometheus, the dashboard has data, the tutorial works, and each alert is caused and its runbook
  * followed to a healthy end. An argument selects tests by a pattern of their names.
  */
-import { renameSync, writeFileSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../src/index.js';
+import { identityOf } from '../../src/network/security/index.js';
 import { codeOf, must } from '../../src/runtime/base/index.js';
+import { dayMs, issueFor, nowMs } from '../network/security/certificates.js';
 import { DemoSite } from './demo-site.js';
 import { eventually } from './eventually.js';
 import { alertNames, commandsOf, runbooks, textOf } from './files.js';
@@ -130,6 +133,17 @@ async function stallNodes(): Promise<void> {
   }
 }
 
+/** Gives the nodes a certificate that has two of its 30 days left. */
+function ageCertificate(): void {
+  const path = (name: string): string => join(site.demo.certificates, name);
+  const read = (name: string): string => readFileSync(path(name), 'utf8');
+  const identity = must(identityOf(new X509Certificate(read('node.crt'))), 'it names nodes');
+  const dates = { startMs: nowMs - 28 * dayMs, endMs: nowMs + 2 * dayMs };
+  const aged = issueFor(identity, dates, { certificate: read('ca.crt'), key: read('ca.key') });
+  writeFileSync(path('node.crt'), aged.certificate);
+  writeFileSync(path('node.key'), aged.key);
+}
+
 const incidents: Record<string, Incident> = {
   // First: after the restarts of the others, it fires for a node that flaps.
   ThemisNodeDown: { cause: () => site.stop(3) },
@@ -149,9 +163,7 @@ const incidents: Record<string, Incident> = {
       await site.restart(3);
     },
   },
-  ThemisCertificateExpires: {
-    cause: () => site.shell('themis cert issue node 1-9 --overwrite --days 2'),
-  },
+  ThemisCertificateExpires: { cause: ageCertificate },
   ThemisArchiveLags: {
     cause: async () => {
       await restartAll('--archive', archive);

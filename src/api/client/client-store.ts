@@ -2,6 +2,7 @@
 
 import { DirectorySlots, RoutedStore, ShardLeader } from '../../cluster/router/index.js';
 import type { CallPolicy } from '../../network/resilience/index.js';
+import { type CertificateFolder, defineCertificateGauges } from '../../network/security/index.js';
 import type { RemoteNode } from '../../network/session/index.js';
 import {
   askReport,
@@ -52,6 +53,8 @@ export interface ClientStoreDeps extends Omit<ClusterAccessDeps, 'cluster' | 'lo
   readonly policy: CallPolicy;
   /** Metrics of this client; each node serves its own. */
   readonly arena: MetricsArena;
+  /** Null: plaintext. */
+  readonly certificates: CertificateFolder | null;
   /** See ConnectOptions. */
   readonly timeoutMs?: number | undefined;
   readonly restoring?: boolean;
@@ -77,6 +80,7 @@ export class ClientStore extends RoutedStore {
   readonly #deps: ClientStoreDeps;
   readonly #access: ClusterAccess;
   readonly #sessionMetrics: SessionMetrics;
+  readonly #showCertificates: (() => void) | null;
   readonly #metadata: ShardLeader;
   readonly #timeout: CallTimeout | null;
   readonly #sagaMeter: ReportedSagas;
@@ -163,6 +167,7 @@ export class ClientStore extends RoutedStore {
     this.#deps = deps;
     this.#access = access;
     this.#sessionMetrics = sessionMetrics;
+    this.#showCertificates = deps.certificates && defineCertificateGauges(arena, deps.certificates);
     this.#metadata = metadata;
     this.#timeout = timeout;
     const ask = () => access.nodes().map((node) => node.wallClock());
@@ -219,7 +224,10 @@ export class ClientStore extends RoutedStore {
 
   async health(): Promise<Health> {
     const answers = await this.#reports();
-    return judge(reportOf(this.#deps.view.newest, answers));
+    const health = judge(reportOf(this.#deps.view.newest, answers));
+    // Caveats, so that the verdict of a cluster is the same for all its clients.
+    const own = (this.#deps.certificates?.findings() ?? []).map((one) => `This client: ${one}`);
+    return { ...health, caveats: [...health.caveats, ...own] };
   }
 
   async events(query: EventQuery): Promise<ThemisEvent[]> {
@@ -228,12 +236,12 @@ export class ClientStore extends RoutedStore {
   }
 
   metrics(): Promise<string> {
-    this.#sessionMetrics.count(this.#access.sessionStates());
+    this.#updateGauges();
     return arenaText(this.#deps.arena);
   }
 
   async scrape(): Promise<Scrape> {
-    this.#sessionMetrics.count(this.#access.sessionStates());
+    this.#updateGauges();
     return scrapeOf(this.#deps.arena);
   }
 
@@ -268,6 +276,11 @@ export class ClientStore extends RoutedStore {
 
   bounded<T>(call: Promise<T>, kind: BoundedKind = 'write'): Promise<T> {
     return this.#timeout?.of(call, kind) ?? call;
+  }
+
+  #updateGauges(): void {
+    this.#sessionMetrics.count(this.#access.sessionStates());
+    this.#showCertificates?.();
   }
 
   #accept({ leaders, wallMs }: Welcome): void {

@@ -44,6 +44,8 @@ export interface ChannelDeps extends Timing {
 /** The channels to the nodes of a cluster, and the certificates that they use. */
 export interface ClusterChannels {
   readonly client: RpcClient;
+  /** Null: plaintext. */
+  readonly certificates: CertificateFolder | null;
   readonly sessions: Pick<ClusterAccessDeps, 'openSession' | 'identify' | 'slackMs'>;
   close(): void;
 }
@@ -62,6 +64,7 @@ export async function openChannels(
   const client = new RpcClient({ certificates, timers, dial });
   return {
     client,
+    certificates,
     sessions: {
       openSession: (address) => client.shared(address).openSession(),
       identify: (address) => identityOf(client.shared(address)),

@@ -2,7 +2,7 @@
 
 import type { ResolverDeps } from '../../network/discovery/index.js';
 import { CallPolicy, PeerCalls } from '../../network/resilience/index.js';
-import { clusterOf, type Dial } from '../../network/rpc/index.js';
+import { clusterOf, type Dial, type RpcClient, statusOf } from '../../network/rpc/index.js';
 import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
@@ -161,6 +161,9 @@ async function openOnce(
     });
     closing.push(view);
     isNew = false;
+    client.onCertificatesChange(() => {
+      presentCertificate(client, [...finder.given, ...view.newest.nodes.map((one) => one.address)]);
+    });
     const { readPreference, maxStalenessMs = limits.staleReadMs } = options;
     const near = { maxStalenessMs, balancer, zone, clock, random, calls: peers };
     return await ClientStore.open({
@@ -170,6 +173,7 @@ async function openOnce(
       askedMs,
       policy,
       arena,
+      certificates: channels.certificates,
       timeoutMs,
       close,
       restoring: options.restoring === true,
@@ -185,5 +189,15 @@ async function openOnce(
     throw error;
   } finally {
     signal.removeEventListener('abort', close);
+  }
+}
+
+/**
+ * Open sessions keep the former certificate. Without a new connection, the nodes would warn of its
+ * expiry although it was renewed.
+ */
+function presentCertificate(client: RpcClient, addresses: readonly string[]): void {
+  for (const address of new Set(addresses)) {
+    statusOf(client.shared(address)).catch(() => undefined); // The handshake is all that counts.
   }
 }

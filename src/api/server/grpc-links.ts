@@ -25,7 +25,12 @@ import {
   startText,
   transactionService,
 } from '../../network/rpc/index.js';
-import { type AuditEntry, AuditLog, CertificateFolder } from '../../network/security/index.js';
+import {
+  type AuditEntry,
+  AuditLog,
+  CertificateFolder,
+  defineCertificateGauges,
+} from '../../network/security/index.js';
 import type { NodeAddresses, NodeStart } from '../../protocols/metadata/index.js';
 import { assert, hostPortOf, isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -39,7 +44,7 @@ import type {
   Timing,
 } from '../../runtime/io/index.js';
 import { isGivenUp, type KindNumber, kinds } from '../../runtime/slo/index.js';
-import { type Counter, type Gauge, MetricsArena } from '../../runtime/telemetry/index.js';
+import { type Counter, MetricsArena } from '../../runtime/telemetry/index.js';
 import { arenaText } from '../../store/core/index.js';
 import { leaseHandlers } from './lease-handlers.js';
 import type { NodeAdminDeps } from './node-admin.js';
@@ -70,7 +75,7 @@ export class GrpcLinks implements NodeLinks {
   readonly #network: GrpcNetwork;
   readonly #health = new ServingStatus();
   readonly #arena = new MetricsArena();
-  readonly #expiry: Gauge | null;
+  readonly #showCertificates: (() => void) | null;
   readonly #refused: Counter;
   #refusalReportedMs = Number.NEGATIVE_INFINITY;
   #server: RpcServer | null = null;
@@ -78,11 +83,14 @@ export class GrpcLinks implements NodeLinks {
   #places: NodeAddresses | null = null;
 
   static async open(options: GrpcLinksOptions): Promise<GrpcLinks> {
-    const { certificates: path, clock, timers, files, dial } = options;
+    const { certificates: path, clock, timers, files, dial, events } = options;
+    const clientExpires = (sentence: string): void => {
+      events?.record('warn', 'client certificate expires', sentence);
+    };
     const certificates =
       path === null
         ? null
-        : await CertificateFolder.open({ path, kind: 'node', files, clock, timers });
+        : await CertificateFolder.open({ path, kind: 'node', files, clock, timers, clientExpires });
     const client = new RpcClient({ certificates, timers, dial, keepsRefused: true });
     return new GrpcLinks(options, certificates, client);
   }
@@ -95,12 +103,7 @@ export class GrpcLinks implements NodeLinks {
     this.#options = options;
     this.#certificates = certificates;
     this.#client = client;
-    this.#expiry =
-      certificates &&
-      this.#arena.gauge(
-        'themis_certificate_expiry_seconds',
-        'Time until the certificate of this node expires; negative after that.',
-      );
+    this.#showCertificates = certificates && defineCertificateGauges(this.#arena, certificates);
     this.#refused = this.#arena.counter(
       'themis_rpc_connections_refused_total',
       'Connections that this node did not accept: too many at once, or no file descriptor left.',
@@ -198,7 +201,7 @@ export class GrpcLinks implements NodeLinks {
   }
 
   metricsText(): Promise<string> {
-    this.#expiry?.set(Math.floor(this.#certificates?.expirySeconds() ?? 0));
+    this.#showCertificates?.();
     return arenaText(this.#arena);
   }
 

@@ -215,7 +215,7 @@ function admitClient(socket: ByteSocket, certificates: Certificates, lost: PeerL
     const message = `Certificate ${presented[0].serialNumber} ${why}; "themis cert show" checks it.`;
     throw new ThemisError('THEMIS_UNAUTHENTICATED', message);
   }
-  return certificates.admit(presented, lost);
+  return certificates.admit(presented, lost, socket.remoteAddress);
 }
 
 function stranger(socket: ByteSocket): ThemisError {

@@ -14,6 +14,7 @@ import { isThemisError, messageOf, type ThemisError } from '../../runtime/base/i
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { Authorities, type Chain, subjectText } from './authorities.js';
+import { ClientCertificates } from './client-certificates.js';
 import { expiryFindings } from './expiry-findings.js';
 import {
   type CertificateSource,
@@ -24,7 +25,7 @@ import {
   readRevoked,
   readTrustFiles,
 } from './folder-files.js';
-import type { CertificateIdentity } from './identity.js';
+import { type CertificateIdentity, identityText } from './identity.js';
 import { IdentityMap } from './identity-map.js';
 import { type Material, materialAt, readMaterial, readTrust, type Trust } from './material.js';
 import { checkPeer, type VerifiedPeer } from './peer-check.js';
@@ -32,7 +33,10 @@ import { type PeerLost, PeerWatch } from './peer-watch.js';
 import { invalidFile } from './pem-file.js';
 import { RevokedList } from './revoked-list.js';
 
-export interface CertificateFolderOptions extends CertificateSource, Timing {}
+export interface CertificateFolderOptions extends CertificateSource, Timing {
+  /** Called once for each certificate of a connected client that expires soon. */
+  readonly clientExpires?: (sentence: string) => void;
+}
 
 export interface AdmittedPeer {
   readonly identity: CertificateIdentity;
@@ -56,6 +60,7 @@ export class CertificateFolder {
   readonly #revoked: RevokedList;
   readonly #listeners = new Set<() => void>();
   readonly #peers = new PeerWatch((presented) => this.identify(presented));
+  readonly #clients = new ClientCertificates((sentence) => this.#options.clientExpires?.(sentence));
   readonly #timer: TimerHandle;
   /** Set while a CA becomes valid or expires before the next poll. */
   #dateTimer: TimerHandle | null = null;
@@ -90,6 +95,7 @@ export class CertificateFolder {
       // Check before the read, so that a hung file system cannot keep expired peers connected.
       this.#followClock();
       this.#peers.checkExpired(options.clock.wallMs());
+      this.#clients.check(options.clock.wallMs());
       void this.refresh();
     });
     this.#followClock();
@@ -127,20 +133,30 @@ export class CertificateFolder {
 
   /**
    * As `identify`, and calls `lost` when the peer is no longer acceptable as the same identity,
-   * until `release` is called.
+   * until `release` is called. `host` tells processes with one identity apart.
    */
-  admit(presented: Chain, lost: PeerLost): AdmittedPeer {
+  admit(presented: Chain, lost: PeerLost, host = 'an unknown host'): AdmittedPeer {
     const verified = this.identify(presented);
+    const { identity } = verified;
     let { expiresMs } = verified;
+    const unwatch = this.#peers.add(presented, verified, lost);
+    const name = `${identityText(identity)} at ${host}`;
+    const unlist =
+      identity.kind === 'client'
+        ? this.#clients.add(name, presented[0], this.#options.clock.wallMs())
+        : null;
     return {
-      identity: verified.identity,
+      identity,
       checkExpiry: () => {
         const nowMs = this.#options.clock.wallMs();
         if (nowMs < expiresMs) return;
         this.#peers.checkExpired(nowMs);
         expiresMs = this.identify(presented).expiresMs;
       },
-      release: this.#peers.add(presented, verified, lost),
+      release: () => {
+        unwatch();
+        unlist?.();
+      },
     };
   }
 
@@ -171,9 +187,19 @@ export class CertificateFolder {
     const { authorities } = this.#adopted.trust;
     const { ambiguity } = this.material;
     if (ambiguity !== null) findings.push(`${authorities.file.path} ${ambiguity}.`);
+    return [...findings, ...this.expiryFindings()];
+  }
+
+  /** The findings about certificates of this folder that expire soon. */
+  expiryFindings(): string[] {
+    const { trust, material } = this.#adopted;
     const nowMs = this.#options.clock.wallMs();
-    const expiring = expiryFindings(this.material, this.#peers.chains(), authorities, nowMs);
-    return [...findings, ...expiring];
+    return expiryFindings(material, this.#peers.chains(), trust.authorities, nowMs);
+  }
+
+  /** Not a finding: a client's certificate must not degrade the cluster. */
+  countExpiringClients(): number {
+    return this.#clients.countExpiring(this.#options.clock.wallMs());
   }
 
   /** Reads the files now instead of at the next poll. */

@@ -1,9 +1,26 @@
 /** Warnings of certificates that expire soon, each with the file that holds it. */
 import type { X509Certificate } from 'node:crypto';
 import { limits } from '../../runtime/config/index.js';
-import { type Authorities, type Chain, endOf, subjectText } from './authorities.js';
+import { type Authorities, type Chain, endOf, startOf, subjectText } from './authorities.js';
 
 export const renewalAdvice = 'put the renewed CA into that file, or change to another CA';
+
+/**
+ * Whether the warning is due: in the last twentieth of the validity, within the limits. It never
+ * begins before the last quarter, because cert-manager, SPIRE and step-ca renew when a third or
+ * more is left.
+ */
+export function isExpiring(certificate: X509Certificate, nowMs: number): boolean {
+  const validMs = endOf(certificate) - startOf(certificate);
+  const wantedMs = Math.max(validMs / 20, limits.certificateWarningMsMin);
+  const warningMs = Math.min(wantedMs, limits.certificateWarningMsMax, validMs / 4);
+  return endOf(certificate) - nowMs <= warningMs;
+}
+
+export function expiryText(certificate: X509Certificate, nowMs: number): string {
+  const leftMs = endOf(certificate) - nowMs;
+  return leftMs <= 0 ? 'has expired' : `expires in ${timeLeft(leftMs)}`;
+}
 
 /**
  * Covers this process's chain, and the CAs of `ca.crt` that connected peers use. No known
@@ -15,10 +32,8 @@ export function expiryFindings(
   authorities: Authorities,
   nowMs: number,
 ): string[] {
-  const isDue = (one: X509Certificate): boolean =>
-    endOf(one) - nowMs <= limits.certificateWarningMs;
-  const when = (one: X509Certificate): string =>
-    endOf(one) <= nowMs ? 'has expired' : `expires in ${timeLeft(endOf(one) - nowMs)}`;
+  const isDue = (one: X509Certificate): boolean => isExpiring(one, nowMs);
+  const when = (one: X509Certificate): string => expiryText(one, nowMs);
   const [certificate, ...issuers] = own.chain;
   const ofPeers = authorities.certificates.filter((one) => {
     return isDue(one) && peers.some((chain) => chain.includes(one));

@@ -11,6 +11,7 @@
 export { type AuditEntry, AuditLog } from './audit-log.js';
 export { Authorities, type Chain, endOf, isRoot } from './authorities.js';
 export { CertificateFolder } from './certificate-folder.js';
+export { defineCertificateGauges } from './certificate-gauges.js';
 export {
   type CertificateIdentity,
   identityOf,

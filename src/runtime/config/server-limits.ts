@@ -112,8 +112,11 @@ export const revokedSliceBytes = 64 * KiB;
 export const resumedPeersMax = 1_024;
 /** Certificates in one file. */
 export const certificatesInFileMax = 16;
-/** Health warns this long before a certificate expires. */
-export const certificateWarningMs = 7 * 24 * 60 * 60 * 1000;
+/** The warning before a certificate expires begins within these bounds, if it is valid that long. */
+export const certificateWarningMsMin = 7 * 24 * 60 * 60 * 1000;
+export const certificateWarningMsMax = 30 * 24 * 60 * 60 * 1000;
+/** Certificates of clients for which a node remembers that it has warned. */
+export const warnedCertificatesMax = 4_096;
 /** Size at which the audit log is rotated. */
 export const auditFileBytes = 16 * MiB;
 /** Rotated files that are kept. */

@@ -54,7 +54,7 @@ export interface Health {
   readonly replicasWanted?: number;
   /** One sentence for each problem; empty when healthy. */
   readonly findings: readonly string[];
-  /** One sentence for each guarantee that is weaker here; they do not affect the verdict. */
+  /** One sentence for each weaker guarantee, or problem of this client; none affects the verdict. */
   readonly caveats: readonly string[];
   /** As from `devices`: empty except in a plain store with large values. */
   readonly devices: readonly DeviceStatus[];

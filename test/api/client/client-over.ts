@@ -16,6 +16,7 @@ export async function clientOver(
   const [clock, timers, arena] = [nodeClock(), nodeTimers(), new MetricsArena()];
   const changed = () => undefined;
   return ClientStore.open({
+    certificates: null,
     view: await ClusterTracker.open({ timers, changed, describe: async () => describe() }),
     ...{ clock, timers, arena },
     hold: holdProcess,

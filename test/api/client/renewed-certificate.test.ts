@@ -10,8 +10,16 @@ import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { holdProcess, nodeTimers, pause } from '../../../src/runtime/io/index.js';
 import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
+import { eventually } from '../../deploy/eventually.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { authority, client, issueFor, node } from '../../network/security/certificates.js';
+import {
+  authority,
+  client,
+  dayMs,
+  issueFor,
+  node,
+  nowMs,
+} from '../../network/security/certificates.js';
 
 const root = temporaryFolder();
 
@@ -68,6 +76,44 @@ test('a renewed client loses no call and no change; another gets the reason', as
     await watch.close();
   } finally {
     await Promise.all([renewed.close(), stale.close()]);
+    await running.stop();
+    release();
+  }
+});
+
+test('client and node warn of its certificate until it is renewed, and stay healthy', async () => {
+  const release = holdProcess();
+  const web = client('web', 'read', 'write');
+  const certificates = folderWith('warning-node', issueFor(node(1)));
+  const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
+  const options = { listen: '127.0.0.1:0', certificates, shards: 1, engine };
+  const running = await startNode({ directory: join(root, 'warning-data'), ...options });
+  await running.whenReady();
+  const aged = issueFor(web, { startMs: nowMs - 29 * dayMs, endMs: nowMs + dayMs });
+  const db = await connect(running.address, { certificates: folderWith('aged', aged) });
+  const expiring = async (): Promise<unknown[]> => [
+    /^themis_certificates_expiring\{holder="self"\} (\d)/m.exec(await db.metrics())?.[1],
+    /^themis_certificates_expiring\{holder="client"\} (\d)/m.exec(await running.metrics())?.[1],
+  ];
+  try {
+    await db.put('a', '1');
+    const { findings, caveats } = await db.health();
+    assert.match(caveats.join(), /This client: .*tls\.crt expires in 2\d hours/);
+    assert.not.match(findings.join(), /expires/);
+    assert.equal(await expiring(), ['1', '1']);
+    const events = (await db.events()).filter(
+      ({ event }) => event === 'client certificate expires',
+    );
+    assert.match(
+      events.map(({ message }) => message).join(),
+      /^[^,]*web.* at 127\.0\.0\.1 expires/,
+    );
+    folderWith('aged', issueFor(web));
+    // Sooner than the client's next question for the list of nodes, which also connects anew.
+    const limitMs = limits.clientDescribeEveryMs / 2;
+    await eventually(async () => assert.equal(await expiring(), ['0', '0']), limitMs);
+  } finally {
+    await db.close();
     await running.stop();
     release();
   }

@@ -15,7 +15,7 @@ const records = [
   { address: '127.0.0.2', family: 4 },
 ];
 
-test('after a silent address, connections go to the next one, and later to the first again', async () => {
+test('a silent address is tried last, until the others were silent too', async () => {
   const original = { lookup: dns.lookup, promised: dns.promises.lookup };
   const server = createServer((socket) => socket.on('error', () => undefined));
   const second = createServer((socket) => server.emit('connection', socket));

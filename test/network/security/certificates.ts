@@ -76,11 +76,11 @@ export class TestFolder {
     }
   }
 
-  open(): Promise<CertificateFolder> {
+  open(clientExpires = (_sentence: string): void => undefined): Promise<CertificateFolder> {
     const { clock } = this;
     const kind = this.#kind;
     const files = backgroundFilesOver(this.files);
     const timers = memoryTimers(clock);
-    return CertificateFolder.open({ path: '/certs', kind, files, clock, timers });
+    return CertificateFolder.open({ path: '/certs', kind, files, clock, timers, clientExpires });
   }
 }

@@ -220,7 +220,7 @@ check('an old copy of a CA in ca.crt is named only if no renewed one is sent', a
     [pem(own, region), /^$/],
   ] as const) {
     const folder = new TestFolder('node', { ...own, certificate: sent });
-    folder.clock.jumpWall(dayMs / 2);
+    folder.clock.jumpWall(0.8 * dayMs);
     folder.write({ 'ca.crt': pem(root, ending) });
     const opened = await folder.open();
     assert.match(opened.findings().join(), finding);
