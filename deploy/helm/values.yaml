@@ -13,6 +13,7 @@ shards: 4
 replicas: 3
 
 storage:
+  # deploy/README.md says how to grow it.
   size: 20Gi
   # Empty: the default class.
   className: ''
@@ -36,6 +37,10 @@ certificates:
   issuer: {}
   # A ConfigMap with the files `revoked` or `identities`.
   accessConfigMap: ''
+  # A ConfigMap with all trusted CAs, such as a Bundle of trust-manager. It replaces ca.crt of the secrets.
+  caBundle:
+    configMap: ''
+    key: ca.crt
 
 archive:
   # s3://bucket/prefix; empty: no archive.
@@ -47,6 +52,30 @@ archive:
 
 # More flags of `themis node`. A pod has 60 s to stop, so keep --drain-seconds below 50.
 flags: []
+
+rollout:
+  # A pod <release>-rollout replaces outdated pods whenever the quorum allows it. It needs a Role.
+  # With false, a change reaches a pod when you delete that pod.
+  automatic: true
+
+# Pods that wait before their node starts, such as [db-0], for `themis cluster recover`.
+# A running pod is held once you delete it.
+hold: []
+
+serviceAccount:
+  # Empty: the release's name with `create`, and otherwise the namespace's default account.
+  name: ''
+  create: false
+  # With `create`, such as the role of a cloud for the archive.
+  annotations: {}
+
+# Added to the pods of the nodes, in the form of Kubernetes.
+env: []
+envFrom: []
+volumes: []
+volumeMounts: []
+podAnnotations: {}
+affinity: {}
 
 nodeSelector: {}
 tolerations: []

@@ -1,24 +1,37 @@
 /** A real Kubernetes control plane without kubelets: etcd, API server, controllers, scheduler. */
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
+import { request } from 'node:http';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { eventually } from './eventually.js';
+import { pathOf } from './files.js';
 import type { Hosts } from './hosts.js';
 
-export const controlHost = 'control';
+const controlHost = 'control';
+export const namespacePath = '/api/v1/namespaces/shop';
+
+const storageClass = {
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: { name: 'fast' },
+  provisioner: 'kubernetes.io/no-provisioner',
+  allowVolumeExpansion: true,
+};
 
 export class ControlPlane {
+  readonly address: string;
   readonly #hosts: Hosts;
   readonly #config: string;
 
   private constructor(hosts: Hosts) {
+    this.address = hosts.add(controlHost);
     this.#hosts = hosts;
     this.#config = `--kubeconfig=${join(hosts.folder, 'kubeconfig')}`;
   }
 
   static async start(hosts: Hosts): Promise<ControlPlane> {
     const plane = new ControlPlane(hosts);
-    const address = hosts.add(controlHost);
     const file = (name: string): string => join(hosts.folder, name);
     const start = (program: string, ...flags: string[]) =>
       hosts.start(controlHost, [program, ...flags], program);
@@ -27,11 +40,12 @@ export class ControlPlane {
     start(
       'kube-apiserver',
       '--etcd-servers=http://127.0.0.1:2379',
-      `--advertise-address=${address}`,
+      `--advertise-address=${plane.address}`,
       `--cert-dir=${file('server')}`,
       `--token-auth-file=${file('tokens')}`,
       `--service-account-key-file=${file('accounts.key')}`,
       `--service-account-signing-key-file=${file('accounts.key')}`,
+      '--authorization-mode=RBAC',
       '--service-account-issuer=https://localhost',
       '--service-cluster-ip-range=10.96.0.0/24',
       '--feature-gates=PodTopologyLabelsAdmission=true',
@@ -40,9 +54,17 @@ export class ControlPlane {
     );
     await eventually(() => plane.kubectl('get --raw /readyz'));
     const shared = [plane.#config, '--leader-elect=false', '--secure-port=0'];
-    const controllers = 'statefulset,serviceaccount,persistentvolume-binder,disruption';
-    start('kube-controller-manager', ...shared, `--controllers=${controllers}`);
+    const controllers = [
+      'statefulset,deployment,replicaset,job,disruption,garbagecollector',
+      'serviceaccount,root-ca-cert-publisher,persistentvolume-binder',
+    ];
+    const ca = `--root-ca-file=${file('server/apiserver.crt')}`;
+    start('kube-controller-manager', ...shared, ca, `--controllers=${controllers}`);
     start('kube-scheduler', ...shared);
+    // The test's own process is outside of the hosts' network.
+    start('kubectl', plane.#config, 'proxy', `--unix-socket=${file('api.socket')}`);
+    await eventually(() => plane.call('GET', '/version'));
+    plane.apply(storageClass);
     return plane;
   }
 
@@ -55,8 +77,42 @@ export class ControlPlane {
     );
   }
 
-  helm(...words: readonly string[]): string {
-    return this.#hosts.run(controlHost, ['helm', this.#config, ...words]);
+  helm(...words: readonly string[]): Promise<string> {
+    return this.#hosts.runAsync(controlHost, ['helm', this.#config, ...words]);
+  }
+
+  /** Runs a line of the docs in the root of the repository. */
+  shell(line: string): Promise<string> {
+    const { folder } = this.#hosts;
+    const env = [
+      `KUBECONFIG=${join(folder, 'kubeconfig')}`,
+      `KUBECACHEDIR=${join(folder, 'cache')}`,
+    ];
+    return this.#hosts.runAsync(controlHost, ['env', '-C', pathOf(''), ...env, 'sh', '-ec', line]);
+  }
+
+  request(
+    method: string,
+    path: string,
+    object?: object,
+  ): Promise<{ status: number; text: string }> {
+    const socketPath = join(this.#hosts.folder, 'api.socket');
+    const body = JSON.stringify(object) ?? '';
+    const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const headers = { 'content-type': type, 'content-length': Buffer.byteLength(body) };
+    return new Promise((resolve, reject) => {
+      const sent = request({ socketPath, method, path, headers }, (answer) => {
+        text(answer).then((all) => resolve({ status: answer.statusCode ?? 0, text: all }), reject);
+      });
+      sent.on('error', reject).end(body);
+    });
+  }
+
+  /** Throws unless the API server answers with success. */
+  async call<T>(method: string, path: string, object?: object): Promise<T> {
+    const answer = await this.request(method, path, object);
+    if (answer.status >= 300) throw new Error(`${method} ${path}: ${answer.text}`);
+    return JSON.parse(answer.text) as T;
   }
 
   apply(...items: readonly object[]): void {
@@ -72,7 +128,8 @@ export class ControlPlane {
     const labels = { 'kubernetes.io/hostname': name, 'topology.kubernetes.io/zone': zone };
     const allocatable = { cpu: '4', memory: '8Gi', pods: '10' };
     const spec = {
-      capacity: { storage: '20Gi' },
+      storageClassName: 'fast',
+      capacity: { storage: '100Gi' },
       accessModes: ['ReadWriteOnce'],
       hostPath: { path: `/volumes/${name}` },
     };

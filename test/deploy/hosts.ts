@@ -2,9 +2,10 @@
  * Hosts on one machine: network namespaces behind a bridge that leads nowhere else, with names that
  * resolve when the test says so. Needs root and iproute2.
  */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { appendFileSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const prefix = `themis-${process.pid}`;
@@ -43,6 +44,11 @@ export class Hosts {
   run(host: string, words: readonly string[], input = ''): string {
     const options = { input, encoding: 'utf8', timeout: 90_000, stdio: 'pipe' } as const;
     return execFileSync('ip', at(host, words), options);
+  }
+
+  /** As `run`, for a program that needs this process to go on. */
+  async runAsync(host: string, words: readonly string[]): Promise<string> {
+    return (await promisify(execFile)('ip', at(host, words), { timeout: 240_000 })).stdout;
   }
 
   /** Starts a program, whose output is appended to `<folder>/<log>.log`. */

@@ -27,7 +27,8 @@ export const certificateKind = {
   },
 };
 
-export function issueCertificates(plane: ControlPlane): void {
+/** Returns the CA's certificate. */
+export function issueCertificates(plane: ControlPlane): string {
   const cwd = temporaryFolder();
   const openssl = (words: string, ...more: string[]) =>
     execFileSync('openssl', [...words.split(' '), ...more], { cwd, stdio: 'pipe' });
@@ -47,4 +48,5 @@ export function issueCertificates(plane: ControlPlane): void {
     const metadata = { name: spec.secretName };
     plane.apply({ apiVersion: 'v1', kind: 'Secret', type: 'kubernetes.io/tls', metadata, data });
   }
+  return readFileSync(join(cwd, 'ca.crt'), 'utf8');
 }

@@ -1,166 +1,252 @@
 /**
- * Stands in for the kubelet: runs a scheduled pod's command line with its variables, volumes and
- * user, on a host of its own, with a read-only root. Needs bubblewrap.
+ * Runs the containers of a scheduled pod with their variables, volumes and user, on a host of its
+ * own, with a read-only root. Every image is this checkout. Needs bubblewrap.
  */
 import type { ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
-import { chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { must } from '../../src/runtime/base/index.js';
-import { type ControlPlane, controlHost } from './control-plane.js';
+import { type ControlPlane, namespacePath } from './control-plane.js';
+import { pathOf } from './files.js';
 import type { Hosts } from './hosts.js';
+import type { Container, FileSource, PodObject, Projection, Volume } from './pod-object.js';
 
-interface Variable {
-  readonly name: string;
-  readonly value?: string;
-  readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+const entrypoint = [process.execPath, '/themis/dist/bundle/admin/cli/main.js'];
+
+/** Like the chart's threshold, about two seconds: a change of leaders fails a single probe. */
+const failedProbesMax = 4;
+
+export interface PodSite {
+  readonly hosts: Hosts;
+  readonly plane: ControlPlane;
+  readonly host: string;
+  readonly address: string;
 }
-
-interface Container {
-  readonly args: readonly string[];
-  readonly env: readonly Variable[];
-  readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
-  readonly volumeMounts: readonly { name: string; mountPath: string; readOnly?: boolean }[];
-  readonly livenessProbe: Probe;
-  readonly readinessProbe: Probe;
-}
-
-interface Probe {
-  readonly httpGet: { readonly path: string; readonly port: string };
-}
-
-interface Volume {
-  readonly name: string;
-  readonly projected?: { defaultMode: number; sources: { secret: { name: string } }[] };
-}
-
-interface PodObject {
-  readonly metadata: { name: string; namespace: string; labels: Record<string, string> };
-  readonly spec: {
-    readonly nodeName?: string;
-    readonly subdomain: string;
-    readonly securityContext: { readonly runAsUser: number; readonly fsGroup: number };
-    readonly containers: readonly [Container];
-    readonly volumes: readonly Volume[];
-  };
-}
-
-const checkout = fileURLToPath(new URL('../../..', import.meta.url));
 
 export class Pod {
-  readonly #hosts: Hosts;
-  readonly #plane: ControlPlane;
-  readonly #name: string;
-  readonly #address: string;
-  #object: PodObject | null = null;
-  #process: ChildProcess | null = null;
+  readonly object: PodObject;
+  readonly #site: PodSite;
+  #current: { readonly container: Container; readonly sandbox: ChildProcess } | null = null;
+  #isReady = false;
+  #failedProbes = 0;
+  #isStopping = false;
 
-  constructor(hosts: Hosts, plane: ControlPlane, name: string) {
-    this.#hosts = hosts;
-    this.#plane = plane;
-    this.#name = name;
-    this.#address = hosts.add(name);
+  constructor(site: PodSite, object: PodObject) {
+    this.#site = site;
+    this.object = object;
   }
 
-  get #spec(): PodObject['spec'] {
-    return must(this.#object, 'the pod was started').spec;
+  /** The name of the container that runs; null if none does. */
+  get running(): string | null {
+    const { container, sandbox } = this.#current ?? {};
+    return container && sandbox && (sandbox.exitCode ?? sandbox.signalCode) === null
+      ? container.name
+      : null;
   }
 
-  get isRunning(): boolean {
-    return this.#process?.exitCode === null;
+  get exitCode(): number | null {
+    return this.#current?.sandbox.exitCode ?? null;
+  }
+
+  get isReady(): boolean {
+    return this.#isReady && this.running !== null;
   }
 
   get log(): string {
-    return readFileSync(join(this.#hosts.folder, `${this.#name}.log`), 'utf8');
+    const path = join(this.#site.hosts.folder, `${this.#logName}.log`);
+    return readFileSync(path, { encoding: 'utf8', flag: 'a+' });
   }
 
-  /** Throws until the pod is scheduled. */
-  start(): void {
-    this.#object = this.#plane.get<PodObject>(`pod ${this.#name}`);
-    must(this.#spec.nodeName, `${this.#name} is scheduled`);
-    for (const volume of this.#spec.volumes) this.#fill(volume);
-    const env = this.#variables();
-    const expand = (word: string) => word.replace(/\$\((\w+)\)/g, (all, name) => env[name] ?? all);
-    const words = this.#command(this.#spec.containers[0].args.map(expand));
-    this.#process = this.#hosts.start(this.#name, words, this.#name);
+  get #logName(): string {
+    return `${this.object.metadata.name}-${this.object.metadata.uid}`;
   }
 
-  /** Sends SIGTERM to the container's process, and returns its exit code. */
-  async stop(): Promise<unknown> {
-    const sandbox = must(this.#process, 'the pod runs');
-    const children = readFileSync(`/proc/${sandbox.pid}/task/${sandbox.pid}/children`, 'utf8');
-    const first = Number.parseInt(children, 10);
+  get #isFinished(): boolean {
+    return this.object.spec.restartPolicy === 'Never' && this.exitCode !== null;
+  }
+
+  get status(): object {
+    const { containers, initContainers = [] } = this.object.spec;
+    const statusOf = ({ name, image }: Container) => {
+      const state = this.running === name ? { running: {} } : { waiting: {} };
+      return { name, image, imageID: '', ready: this.isReady, restartCount: 0, state };
+    };
+    if (this.#isFinished) return { phase: this.exitCode === 0 ? 'Succeeded' : 'Failed' };
+    return {
+      phase: this.#current?.container === containers[0] ? 'Running' : 'Pending',
+      podIP: this.#site.address,
+      conditions: [{ type: 'Ready', status: this.isReady ? 'True' : 'False' }],
+      initContainerStatuses: initContainers.map(statusOf),
+      containerStatuses: containers.map(statusOf),
+    };
+  }
+
+  /** Starts the container that is due, and probes. Throws while a volume lacks its source. */
+  async advance(): Promise<void> {
+    const { containers, initContainers = [], volumes, restartPolicy } = this.object.spec;
+    if (restartPolicy === 'Never' && this.#current !== null) return;
+    const [main] = containers;
+    const [init = main] = initContainers;
+    if (this.running !== main.name) for (const volume of volumes) await this.#fill(volume);
+    if (this.running === null) {
+      const isInitialized = this.#current?.container === main || this.exitCode === 0;
+      this.#start(isInitialized ? main : init);
+    }
+    const isProbed = this.running === main.name && restartPolicy === 'Always';
+    const isPassed = isProbed && (await this.probe('readinessProbe')) === 200;
+    this.#failedProbes = isPassed ? 0 : this.#failedProbes + 1;
+    this.#isReady = isPassed || (this.#isReady && this.#failedProbes < failedProbesMax);
+  }
+
+  /** Sends SIGTERM to the container's process, once. Returns whether this call did. */
+  stop(): boolean {
+    if (this.#isStopping || this.running === null) return false;
+    const { pid } = must(this.#current, 'a container runs').sandbox;
+    const first = Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10);
     process.kill(first, 'SIGTERM');
-    return (await once(sandbox, 'exit'))[0];
+    this.#isStopping = true;
+    this.#isReady = false;
+    return true;
   }
 
-  publishName(): void {
-    const { namespace } = must(this.#object, 'the pod was started').metadata;
-    const service = `${this.#spec.subdomain}.${namespace}.svc`;
-    this.#hosts.publish(this.#address, `${this.#name}.${service}`, service);
+  kill(): void {
+    if (this.running !== null)
+      process.kill(-must(this.#current?.sandbox.pid, 'it runs'), 'SIGKILL');
   }
 
-  /** Like `kubectl exec <pod> -- themis <words>`. */
-  themis(words: string): string {
-    return this.#hosts.run(this.#name, this.#command(words.split(' ')));
+  /** Like `kubectl exec`, in the container that runs. */
+  exec(...words: readonly string[]): Promise<string> {
+    const { container } = must(this.#current, 'a container runs');
+    return this.#site.hosts.runAsync(this.#site.host, this.#sandboxed(container, words));
   }
 
-  /** The HTTP status of a probe. */
-  probe(kind: 'livenessProbe' | 'readinessProbe'): number {
-    const [container] = this.#spec.containers;
+  themis(words: string): Promise<string> {
+    return this.exec(...entrypoint, ...words.split(' '));
+  }
+
+  /** The HTTP status of a probe; 0 without an answer. */
+  async probe(kind: 'livenessProbe' | 'readinessProbe'): Promise<number> {
+    const [container] = this.object.spec.containers;
     const { path, port } = container[kind].httpGet;
     const number = container.ports.find(({ name }) => name === port)?.containerPort;
-    const program = 'fetch(process.argv[1]).then((answer) => console.log(`${answer.status}`))';
-    const url = `http://${this.#address}:${number}${path}`;
-    return Number(this.#hosts.run(controlHost, [process.execPath, '-e', program, url]));
+    const proxy = `${namespacePath}/pods/${this.object.metadata.name}:${number}/proxy${path}`;
+    const { status, text } = await this.#site.plane.request('GET', proxy);
+    // The API server answers with a Status object if it cannot reach the pod.
+    return text.startsWith('{') ? 0 : status;
   }
 
-  #folderOf(volume: string): string {
-    return join(this.#hosts.folder, this.#name, volume);
+  folderOf(volumeName: string): string {
+    const { metadata, spec } = this.object;
+    const claim = spec.volumes.find(({ name }) => name === volumeName)?.persistentVolumeClaim;
+    return join(this.#site.hosts.folder, claim?.claimName ?? join(metadata.uid, volumeName));
   }
 
-  #fill({ name, projected }: Volume): void {
-    const { fsGroup } = this.#spec.securityContext;
-    const folder = this.#folderOf(name);
+  #start(container: Container): void {
+    const env = this.#variables(container);
+    const expand = (word: string) => word.replace(/\$\((\w+)\)/g, (all, name) => env[name] ?? all);
+    const words = [...(container.command ?? entrypoint), ...(container.args ?? [])].map(expand);
+    const { hosts, host } = this.#site;
+    const sandbox = hosts.start(host, this.#sandboxed(container, words), this.#logName);
+    this.#current = { container, sandbox };
+  }
+
+  async #fill({ name, projected, configMap }: Volume): Promise<void> {
+    const { runAsUser, fsGroup } = this.object.spec.securityContext;
+    const folder = this.folderOf(name);
     mkdirSync(folder, { recursive: true });
-    chownSync(folder, this.#spec.securityContext.runAsUser, fsGroup);
-    for (const { secret } of projected?.sources ?? []) {
-      const { data } = this.#plane.get<{ data: object }>(`secret ${secret.name}`);
-      for (const [file, text] of Object.entries(data)) {
-        const mode = projected?.defaultMode ?? 0;
-        writeFileSync(join(folder, file), Buffer.from(text, 'base64'), { mode });
-        chownSync(join(folder, file), 0, fsGroup);
-      }
+    chownSync(folder, runAsUser, fsGroup);
+    const sources = projected?.sources ?? (configMap && [{ configMap }]);
+    if (sources === undefined) return;
+    const files = (await Promise.all(sources.map((one) => this.#filesOf(one)))).flat();
+    const byPath = new Map(files);
+    if (byPath.size < files.length) throw new Error(`The sources of ${name} overlap.`);
+    for (const path of readdirSync(folder)) if (!byPath.has(path)) rmSync(join(folder, path));
+    for (const [path, bytes] of byPath) {
+      writeFileSync(join(folder, path), bytes, { mode: projected?.defaultMode ?? 0o644 });
+      chownSync(join(folder, path), 0, fsGroup);
     }
   }
 
-  #variables(): Record<string, string> {
-    const { name, labels } = must(this.#object, 'the pod was started').metadata;
+  async #filesOf({
+    secret,
+    configMap,
+    serviceAccountToken,
+  }: Projection): Promise<[string, Buffer][]> {
+    if (secret) return this.#entriesOf('secrets', secret, 'base64');
+    if (configMap) return this.#entriesOf('configmaps', configMap, 'utf8');
+    if (serviceAccountToken === undefined) return [];
+    const path = `${namespacePath}/serviceaccounts/${this.object.spec.serviceAccountName}/token`;
+    const { status } = await this.#site.plane.call<{ status: { token: string } }>('POST', path, {});
+    return [[serviceAccountToken.path, Buffer.from(status.token)]];
+  }
+
+  async #entriesOf(
+    kind: string,
+    source: FileSource,
+    encoding: BufferEncoding,
+  ): Promise<[string, Buffer][]> {
+    const url = `${namespacePath}/${kind}/${source.name}`;
+    const { data = {} } = await this.#site.plane.call<{ data?: Record<string, string> }>(
+      'GET',
+      url,
+    );
+    const items = source.items ?? Object.keys(data).map((key) => ({ key, path: key }));
+    return items
+      .filter(({ key }) => key in data || source.optional !== true)
+      .map(({ key, path }) => [path, Buffer.from(must(data[key], `${url} has ${key}`), encoding)]);
+  }
+
+  #variables({ env = [] }: Container): Record<string, string> {
+    const { name, labels } = this.object.metadata;
     const field = (path = ''): string =>
       path === 'metadata.name' ? name : (labels[/'(.*)'/.exec(path)?.[1] ?? ''] ?? '');
-    const pairs = this.#spec.containers[0].env.map((one) => [
+    const pairs = env.map((one) => [
       one.name,
       one.value ?? field(one.valueFrom?.fieldRef.fieldPath),
     ]);
-    return Object.fromEntries(pairs);
+    return {
+      PATH: `${dirname(process.execPath)}:/usr/bin`,
+      KUBERNETES_SERVICE_HOST: this.#site.plane.address,
+      KUBERNETES_SERVICE_PORT: '6443',
+      ...Object.fromEntries(pairs),
+    };
   }
 
-  #command(args: readonly string[]): string[] {
-    const { runAsUser, fsGroup } = this.#spec.securityContext;
-    const image = ['/usr', '/lib', '/lib64', '/etc', dirname(process.execPath)];
-    const mounts = this.#spec.containers[0].volumeMounts.flatMap((mount) => [
-      ...['--perms', '755', '--dir', dirname(mount.mountPath)],
-      ...[mount.readOnly ? '--ro-bind' : '--bind', this.#folderOf(mount.name), mount.mountPath],
-    ]);
+  #sandboxed(container: Container, words: readonly string[]): string[] {
+    const { runAsUser, fsGroup } = this.object.spec.securityContext;
+    // node_modules may be a link that leads out of the checkout.
+    const modules = realpathSync(pathOf('node_modules'));
+    const image = ['/usr', '/lib', '/lib64', '/etc', dirname(process.execPath), modules];
+    const bind = (option: string, from: string, to: string): string[] => [
+      ...['--perms', '755', '--dir', dirname(to)],
+      ...[option, from, to],
+    ];
+    const mounts = container.volumeMounts.flatMap(({ name, mountPath, readOnly }) => {
+      return bind(readOnly ? '--ro-bind' : '--bind', this.folderOf(name), mountPath);
+    });
     return [
-      ...['bwrap', '--clearenv', '--proc', '/proc', '--dev', '/dev'],
-      ...image.flatMap((path) => ['--ro-bind-try', path, path]),
-      ...['--ro-bind', this.#hosts.namesPath, '/etc/hosts', '--ro-bind', checkout, '/themis'],
-      ...[...mounts, '--remount-ro', '/', '--chdir', '/'],
-      ...Object.entries(this.#variables()).flatMap((pair) => ['--setenv', ...pair]),
+      ...['bwrap', '--clearenv', '--proc', '/proc', '--dev', '/dev', ...mounts],
+      ...image.flatMap((path) => bind('--ro-bind-try', path, path)),
+      ...[
+        '--ro-bind',
+        this.#site.hosts.namesPath,
+        '/etc/hosts',
+        '--ro-bind',
+        pathOf(''),
+        '/themis',
+      ],
+      ...['--remount-ro', '/', '--chdir', '/'],
+      ...Object.entries(this.#variables(container)).flatMap((pair) => ['--setenv', ...pair]),
       ...['/usr/bin/setpriv', `--reuid=${runAsUser}`, `--regid=${fsGroup}`, '--clear-groups'],
-      ...[process.execPath, '/themis/dist/bundle/admin/cli/main.js', ...args],
+      ...words,
     ];
   }
 }

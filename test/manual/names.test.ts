@@ -72,7 +72,7 @@ test('every command line of the manual has a command, and flags of that command'
 });
 
 /** Flags of npm, esbuild, Helm and Node.js. */
-const foreignFlags = ['--ignore-scripts', '--external', '--set', '--max-semi-space-size'];
+const foreignFlags = ['--ignore-scripts', '--external', '--set', '--wait', '--max-semi-space-size'];
 /** Their flags belong to scripts of the repository. */
 const scriptPages = ['docs/DEVELOPMENT.md', 'docs/SIMULATION.md'];
 
@@ -103,9 +103,12 @@ const source = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8
   .map((path) => readFileSync(join(root, 'src', path), 'utf8'))
   .join('\n');
 const sourceWords = source.match(/\w+/g) ?? [];
+const chartValues =
+  readFileSync(join(root, 'deploy/helm/values.schema.json'), 'utf8').match(/\w+/g) ?? [];
 
-/** Options and methods of Next.js, prom-client and lmdb. */
+/** Options and methods of Kubernetes, Next.js, prom-client and lmdb. */
 const foreignNames = [
+  'allowVolumeExpansion',
   'serverExternalPackages',
   'collectDefaultMetrics',
   'doesExist',
@@ -120,6 +123,7 @@ test('every error code, variable, metric, option and method is in the product', 
   const metrics = (await db.metrics().finally(() => db.close())).match(/\w+/g) ?? [];
   const known = new Set([
     ...sourceWords,
+    ...chartValues,
     ...metrics,
     ...flags.map(environmentName),
     ...foreignNames,

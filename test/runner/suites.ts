@@ -197,8 +197,8 @@ export function allSuites(histories: string | undefined): Suite[] {
     single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
     single('console', 240, ['tools/console/browser.js'], alone, { needs: [needs.chromium] }),
     single('s3', 60, ['store/backup/archive/bucket.test.js'], weed, { needs: [needs.seaweed] }),
-    single('kubernetes', 240, ['deploy/kubernetes.js'], uvuAlone, {
-      needs: [needs.kubernetes, needs.sandboxes, needs.namespaces, etcd, openssl],
+    single('kubernetes', 360, ['deploy/kubernetes.js'], uvuAlone, {
+      needs: [needs.kubernetes, needs.sandboxes, needs.namespaces, needs.history, etcd, openssl],
     }),
   ];
 }
