@@ -215,7 +215,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'the folder is not locked',
     file: 'src/store/core/open-store.js',
-    find: `undo.add(await backend.lock(directory));`,
+    find: `undo.add(await backend.lock(directory).catch((error) => adviseSharing(error, options)));`,
     replace: '',
     test: memory,
     expects: 'a folder that is open is refused',

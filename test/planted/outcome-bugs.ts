@@ -20,4 +20,12 @@ export const outcomeBugs: readonly PlantedBug[] = [
     test,
     expects: 'a commit that arrives under a later ballot',
   },
+  {
+    name: 'the next owner of a shared folder gets a write that is in the log',
+    file: 'src/network/session/owner-calls.js',
+    find: 'logged.has(call.number)',
+    replace: 'false',
+    test: 'test/network/session/takeover.test.js',
+    expects: 'an increment whose answer is lost takes effect once',
+  },
 ];

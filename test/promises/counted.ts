@@ -14,7 +14,7 @@ const range = ([a]: Keys) => ({ gte: a, lt: `${a}!`, limit: 1 });
 /** By method. Each row finds a value at the first key. */
 const rows: Readonly<Record<string, Row>> = {
   get: [(db, [a]) => db.get(a), 'r'],
-  getSync: [(db, [a]) => db.supports.createIfMissing && db.getSync(a), 'r', ''],
+  getSync: [(db, [a]) => Reflect.get(db.supports, 'getSync') && db.getSync(a), 'r', ''],
   getMany: [(db, [a, b]) => db.getMany([a, b]), 'r', 'rr'],
   has: [(db, [a]) => db.has(a), 'r'],
   hasMany: [(db, [a]) => db.hasMany([a]), 'r'],
@@ -39,6 +39,15 @@ const rows: Readonly<Record<string, Row>> = {
   update: [(db, [a]) => db.update(a, () => 'w'), 't', 'rt'],
 };
 
+/** The owner of a shared store counts as a plain store does, except for these. */
+const byOwner: Readonly<Record<string, string>> = {
+  getSync: '',
+  getEntry: 't',
+  'getEntry of a sublevel': 't',
+  'put with a condition': 't',
+  ...Object.fromEntries(['iterator', 'keys', 'values', 'count'].map((name) => [name, 's+'])),
+};
+
 /** They read or write no keys of the caller, or do so by the calls above. */
 const others = `
   open close sublevel snapshot watch lease saga registerSaga attachResource detachResource defer
@@ -61,7 +70,8 @@ export const counted: Topic = {
       const added = (await counts(db)).map(([kind, calls]) => {
         return kind.repeat(calls - (before.get(kind) ?? 0));
       });
-      const meant = new RegExp(`^${site.nodes === null ? embedded : nodes}$`);
+      const here = site.access.kind === 'shared' ? (byOwner[name] ?? embedded) : embedded;
+      const meant = new RegExp(`^${site.nodes === null ? here : nodes}$`);
       if (!meant.test(added.join(''))) wrong.push(`${name}: ${added.join('')}`);
     }
     assert.equal(wrong, []);

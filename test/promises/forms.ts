@@ -7,7 +7,7 @@ import { shards } from './keys.js';
 import { engine, Nodes } from './nodes.js';
 
 /** The columns of the table of differences in docs/REFERENCE.md. */
-export const kinds = ['plain', 'replicas', 'connect'] as const;
+export const kinds = ['plain', 'replicas', 'connect', 'shared'] as const;
 export type Kind = (typeof kinds)[number];
 export type Form = Kind | 'replicas, changing leaders' | 'connect, changing leaders';
 
@@ -19,16 +19,18 @@ export const changing: readonly Form[] = [
 ];
 export const clustered: readonly Form[] = [...replicated, ...connected];
 export const steady: readonly Form[] = kinds;
-export const everywhere: readonly Form[] = ['plain', ...clustered];
+export const everywhere: readonly Form[] = ['plain', 'shared', ...clustered];
 
 /** How to open a store; it survives JSON, for child processes. */
 export type Access =
-  | { readonly kind: 'plain' | 'replicas'; readonly folder: string }
+  | { readonly kind: 'plain' | 'replicas' | 'shared'; readonly folder: string }
   | { readonly kind: 'connect'; readonly addresses: readonly string[] };
 
 export function openBy(access: Access, options: ThemisOptions = {}): Promise<Themis> {
   if (access.kind === 'connect') return connect(access.addresses, { insecure: true, ...options });
-  const layout = access.kind === 'replicas' ? { replicas: 3, shards } : {};
+  const layout = { plain: {}, replicas: { replicas: 3, shards }, shared: { shared: true } }[
+    access.kind
+  ];
   return open(access.folder, { ...engine, ...layout, ...options });
 }
 
@@ -37,6 +39,8 @@ export class Site {
   /** Null for embedded forms. */
   readonly nodes: Nodes | null;
   db: Themis;
+  /** In a shared folder, the handle that owns the store: no promise uses it. */
+  #owner: Themis | null = null;
 
   private constructor(access: Access, nodes: Nodes | null, db: Themis) {
     this.access = access;
@@ -48,9 +52,20 @@ export class Site {
     const nodes = connected.includes(form) ? await Nodes.found(3) : null;
     const access: Access =
       nodes === null
-        ? { kind: form === 'plain' ? form : 'replicas', folder: temporaryFolder() }
+        ? {
+            kind: form === 'plain' || form === 'shared' ? form : 'replicas',
+            folder: temporaryFolder(),
+          }
         : { kind: 'connect', addresses: nodes.addresses };
-    return new Site(access, nodes, await openBy(access));
+    const owner = form === 'shared' ? await openBy(access) : null;
+    const site = new Site(access, nodes, await openBy(access));
+    site.#owner = owner;
+    return site;
+  }
+
+  /** Only one handle can have the store open. */
+  get isExclusive(): boolean {
+    return this.access.kind === 'plain' || this.access.kind === 'replicas';
   }
 
   /** Closes the handle, and opens a new one as a restarted program would. */
@@ -66,6 +81,7 @@ export class Site {
 
   async close(): Promise<void> {
     await this.db.close();
+    await this.#owner?.close();
     await this.nodes?.close();
   }
 }

@@ -236,7 +236,7 @@ function readsOf({ db, site, takeSnapshot }: Trial) {
     },
   };
   const getSync = (key: string) => db.getSync(key);
-  return Object.entries(site.access.kind === 'connect' ? reads : { ...reads, getSync });
+  return Object.entries(site.isExclusive ? { ...reads, getSync } : reads);
 }
 
 export const shortLived: Topic = {

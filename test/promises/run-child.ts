@@ -31,6 +31,5 @@ export async function runChild(
     }
     assert.equal(await exit, linesMax === undefined ? [0, null] : [null, 'SIGKILL']);
   };
-  // An embedded store is open in one process at a time.
-  return { lines, db: await (site.nodes === null ? site.reopen(run) : run().then(another)) };
+  return { lines, db: await (site.isExclusive ? site.reopen(run) : run().then(another)) };
 }

@@ -105,7 +105,7 @@ export const sagas: Topic = {
     afterKill,
   ),
   'another client goes on after a kill, and repeats no transaction': marked(
-    { forms: ['connect'], isSlow: true },
+    { forms: ['connect', 'shared'], isSlow: true },
     afterKill,
   ),
 

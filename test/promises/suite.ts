@@ -141,7 +141,7 @@ async function runTrial(site: Site, check: Check): Promise<void> {
     meant: meantIn(site.access.kind),
     own,
     takeSnapshot: (db = site.db) => usableSnapshot(db, trial),
-    another: async () => (site.nodes === null ? site.db : own(await openBy(site.access))),
+    another: async () => (site.isExclusive ? site.db : own(await openBy(site.access))),
     late: async () => {
       if (site.nodes === null)
         return { db: site.db, hold: () => () => undefined, areApart: () => true };

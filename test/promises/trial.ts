@@ -17,7 +17,7 @@ export interface Trial {
   readonly keys: Keys;
   /** The form's cell in a row of the table of differences. */
   meant(row: string): string;
-  /** A second client through `connect`; embedded forms have one handle only. */
+  /** A second client through `connect`, or handle with `shared`; other forms have one only. */
   another(): Promise<Themis>;
   /** The same with messages that can be delayed; embedded forms have none to delay. */
   late(): Promise<LateClient>;

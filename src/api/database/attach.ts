@@ -1,8 +1,8 @@
 /** Uses a store through the process that has it open. */
 
 import { type Caller, callerOver } from '../../network/frames/index.js';
-import { ask, RemoteStore } from '../../network/session/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { ask, DirectLink, greetOwner, RemoteStore } from '../../network/session/index.js';
+import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   callOwner,
@@ -11,7 +11,6 @@ import {
   holdProcess,
   nodeClock,
   nodeTimers,
-  RunDeadline,
   socketFramePort,
 } from '../../runtime/io/index.js';
 import { lockFileIn } from '../../store/core/index.js';
@@ -42,10 +41,13 @@ export async function attach(folder: string): Promise<Themis | Unattached> {
     const port = await connectTo(folder);
     if (port === null) return 'silent';
     caller = callerOver(port, { timers, hold: holdProcess });
-    const storeId = await greet(caller, () => {
-      isAnswered = true;
-    });
-    const store = new RemoteStore(caller, await ask(caller, 'blobs', {}), storeId);
+    const { isCommand, ageMs, storeId } = await greetOwner(caller);
+    isAnswered = true;
+    const restMs = limits.ownerCommandMs - ageMs;
+    if (isCommand && restMs > 0) await ask(caller, 'rest', { ms: restMs });
+    // Unlike the greeting, this fails once the owner has closed its store.
+    await ask(caller, 'blobs', {});
+    const store = new RemoteStore(new DirectLink(caller), storeId);
     const db = new RemoteThemis(folder, {}, async () => store);
     await db.open();
     return db;
@@ -55,28 +57,6 @@ export async function attach(folder: string): Promise<Themis | Unattached> {
     throw error;
   } finally {
     release();
-  }
-}
-
-/** Resolves with the id of the owner's store. */
-async function greet(caller: Caller, answered: () => void): Promise<string | null> {
-  let isSilent = false;
-  const timer = new RunDeadline(timers, limits.ownerAnswerMs, () => {
-    isSilent = true;
-    caller.close();
-  });
-  try {
-    const { isCommand, ageMs, storeId = null } = await ask(caller, 'greet', {});
-    timer.cancel();
-    answered();
-    const restMs = limits.ownerCommandMs - ageMs;
-    if (isCommand && restMs > 0) await ask(caller, 'rest', { ms: restMs });
-    return storeId;
-  } catch (error) {
-    timer.cancel();
-    if (!isSilent) throw error;
-    const message = 'the process that has the store open does not answer; try again in a moment';
-    throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message, error);
   }
 }
 

@@ -1,9 +1,7 @@
 /**
  * Opens what the options ask for, or what the folder holds: one log, or a cluster in this process.
  */
-import type { Socket } from 'node:net';
 import { openClusterOn, openScratchCluster, readCluster } from '../../cluster/member/index.js';
-import { serveStore } from '../../network/session/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import {
   planMemory,
@@ -11,11 +9,9 @@ import {
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
 import {
-  answerCalls,
   nodeClock,
   nodeFileSystem,
   nodeTimers,
-  socketFramePort,
   systemFailure,
   systemRandom,
 } from '../../runtime/io/index.js';
@@ -32,13 +28,12 @@ import {
   checkFolderAt,
   clusterName,
   createClusterBackends,
-  lockFileIn,
   openStore,
   pinnedOptions,
   requireWritable,
   unchangingStore,
-  useWhileLocked,
 } from '../../store/core/index.js';
+import { serveFolder } from './served-folder.js';
 
 export const openAnyStore: OpenStore = async (given, use = {}) => {
   const options = pinnedOptions(given);
@@ -69,30 +64,27 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
 type EmbeddedStore = PublicStore & { readonly archive?: ArchiveBinding };
 
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
+  const { location, readOnly, shared } = options;
+  const served = (store: EmbeddedStore): EmbeddedStore => {
+    // shared-folder.ts serves a shared store.
+    if (!shared) serveFolder(location, store);
+    return store;
+  };
   if (checkLocation(options) === 'plain') {
     refuseClusterOptions(options);
     const store = await openStore(options, use);
-    // A read-only store is not shared, because its socket would change the folder.
-    return options.readOnly ? unchangingStore(store) : shared(options, store);
+    // A read-only store is not served, because its socket would change the folder.
+    return readOnly ? unchangingStore(store) : served(store);
   }
   refuseInlineCommit(options);
+  if (shared) {
+    const advice = 'Run it as nodes instead, to which each process connects.';
+    const message = `shared is only for a store without replicas. ${advice}`;
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
   const createBackends = () => clusterBackendsFor(options, use);
-  if (options.readOnly) return openScratchCluster(createBackends, options);
-  return shared(options, await openClusterOn(createBackends(), options));
-}
-
-/** Lets other processes use the store through this one, until it is closed. */
-function shared({ location }: ValidatedOptions, store: EmbeddedStore): EmbeddedStore {
-  let isOpen = true;
-  const answer = (connection: Socket): void => {
-    serveStore(store, socketFramePort(connection), () => isOpen);
-  };
-  const stopAnswering = answerCalls(location, lockFileIn(location), answer);
-  useWhileLocked(location, () => {
-    isOpen = false;
-    stopAnswering();
-  });
-  return store;
+  if (readOnly) return openScratchCluster(createBackends, options);
+  return served(await openClusterOn(createBackends(), options));
 }
 
 /** The production backends of a cluster with these options. */

@@ -92,6 +92,7 @@ import {
 import { type ProgressOptions, type RepairOptions, runRepair } from './repair-options.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
 import { sagaDatabase, sagasOf, warnOfSagaFields } from './saga-records.js';
+import { openShared } from './shared-folder.js';
 import {
   checkSublevel,
   type SublevelOf,
@@ -128,12 +129,13 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   constructor(
     location: string,
     options: ThemisOptions = {},
-    openWith: OpenStore = openAnyStore,
+    openWith: OpenStore = (own) => (own.shared ? openShared(own) : openAnyStore(own)),
     clock: Clock = nodeClock(),
   ) {
     const validated = databaseOptions(location, options);
     const open = (flags: OpenFlags) => openWith({ ...validated, ...flags });
-    super(new.target.features, options, { location: validated.location, open, clock });
+    const features = { ...new.target.features, ...(validated.shared && { getSync: false }) };
+    super(features, options, { location: validated.location, open, clock });
     this.#location = validated.location;
     this.#clock = this[expiryClock];
     this.#options = validated;
@@ -373,7 +375,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    * and `connect` it is always empty: each node keeps its fragments in its own folder.
    */
   devices(options?: SignalOptions): Promise<readonly DeviceStatus[]> {
-    return this[callStore](options, ({ blobs }) => blobs.devices);
+    return this[callStore](options, ({ blobs }) => blobs.askDevices?.() ?? blobs.devices);
   }
 
   /** Plain stores only: makes an empty folder a device, or a spare for the next one that fails. */
@@ -494,7 +496,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
       opened: () => this.#ready(),
       meter: () => this[currentStore]?.sagaMeter ?? null,
       // A database that cannot be created is behind a connection, and has other clients.
-      isAlone: this.supports.createIfMissing,
+      isAlone: this.supports.createIfMissing && !this.#options.shared,
     });
     return this.#sagas;
   }

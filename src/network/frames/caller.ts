@@ -31,6 +31,8 @@ export interface PeerRelease {
 export interface CallerDeps extends ConnectionDeps {
   /** Reads the release from the greeting of the other end. */
   readonly releaseIn?: ((greeting: BodyReader | null) => PeerRelease) | undefined;
+  /** Translates the error that ends the connection. */
+  readonly endedAs?: (error: ThemisError) => ThemisError;
   /** Runs at every call, to keep the process alive until the answer. */
   readonly keep: () => void;
 }
@@ -73,7 +75,7 @@ export class Caller {
       },
       received: (kind: number, number: number, body: BodyReader) =>
         this.#received(kind, number, body),
-      ended: (error: ThemisError) => this.#end(error),
+      ended: (error: ThemisError) => this.#end(deps.endedAs?.(error) ?? error),
     };
     this.#connection = new Connection(port, listener, deps);
   }
@@ -266,10 +268,12 @@ export function callerOver(
   port: FramePort,
   loop: Pick<EventLoopHoldDeps, 'timers' | 'hold'>,
   releaseIn?: CallerDeps['releaseIn'],
+  others?: Pick<CallerDeps, 'endedAs' | 'partBytesMax'>,
 ): Caller {
   const isAsked = (): boolean => caller.openCalls > 0;
   const hold = new EventLoopHold({ ...loop, isAsked });
-  const caller = new Caller(port, { timers: loop.timers, keep: () => hold.keep(), releaseIn });
+  const keep = (): void => hold.keep();
+  const caller = new Caller(port, { ...others, timers: loop.timers, keep, releaseIn });
   return caller;
 }
 

@@ -13,6 +13,8 @@ export interface ConnectionDeps {
   readonly timers: Timers;
   /** How long the other end may be silent, in milliseconds. Default limits.callerIdleMs. */
   readonly idleMs?: number;
+  /** Bounds the messages that are not whole yet. Default limits.messageInPartsBytesMax. */
+  readonly partBytesMax?: number;
   /** Sent in the hello; the other end reads it with `greetingOf`, or ignores it. */
   readonly greeting?: Uint8Array;
 }
@@ -57,6 +59,7 @@ export class Connection {
   readonly #timers: Timers;
   /** Frames, or remainders of frames, that wait for the next turn of the event loop. */
   readonly #waiting: Buffer[] = [];
+  readonly #partBytesMax: number;
   #messagesLeft = messagesAtOnce;
   #partBytes = 0;
   #isPaused = false;
@@ -66,6 +69,7 @@ export class Connection {
 
   constructor(port: FramePort, listener: ConnectionListener, deps: ConnectionDeps) {
     const { timers, idleMs = limits.callerIdleMs } = deps;
+    this.#partBytesMax = deps.partBytesMax ?? limits.messageInPartsBytesMax;
     this.#port = port;
     this.#timers = timers;
     this.#listener = listener;
@@ -212,8 +216,8 @@ export class Connection {
     parts.bytes += part.length;
     this.#partBytes += part.length;
     this.#parts.set(number, parts);
-    if (this.#partBytes <= limits.messageInPartsBytesMax) return;
-    const message = `Messages of more than ${limits.messageInPartsBytesMax} bytes came in parts.`;
+    if (this.#partBytes <= this.#partBytesMax) return;
+    const message = `Messages of more than ${this.#partBytesMax} bytes came in parts.`;
     throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
   }
 

@@ -1,6 +1,5 @@
 /** Reads, watches and transactions of one shard over one connection; group 0 is a whole store. */
 
-import type { Transactions } from '../../protocols/transaction/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import { retainable } from '../../runtime/codec/index.js';
 import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
@@ -23,15 +22,15 @@ import { SessionTransaction } from './session-transaction.js';
 
 /** Invariant: `#held` has no empty list, and each of its functions has pinned the connection. */
 export class RemoteReads {
-  readonly #caller: Caller;
+  readonly caller: Caller;
   readonly #group: number;
   /** For each held version, one release function per hold. */
   readonly #held = new Map<number, (() => void)[]>();
   readonly space: StoreSpace;
-  readonly transactions: Transactions;
+  readonly transactions: RemoteTransactions;
 
   constructor(caller: Caller, group: number) {
-    this.#caller = caller;
+    this.caller = caller;
     this.#group = group;
     this.space = remoteSpace(caller, group);
     this.transactions = new RemoteTransactions({
@@ -40,15 +39,15 @@ export class RemoteReads {
   }
 
   get isConnected(): boolean {
-    return this.#caller.ended === null;
+    return this.caller.ended === null;
   }
 
   async get(key: Uint8Array, at: ReadPoint): Promise<Buffer | undefined> {
-    const body = this.#caller.begin(methods.get.number);
+    const body = this.caller.begin(methods.get.number);
     body.varint(this.#group);
     point.write(body, at);
     body.rest(key);
-    return this.#caller.read((answer) => (answer === null ? undefined : retainable(answer.rest())));
+    return this.caller.read((answer) => (answer === null ? undefined : retainable(answer.rest())));
   }
 
   async getMany(
@@ -56,19 +55,19 @@ export class RemoteReads {
     at: ReadPoint,
     keysOnly?: boolean,
   ): Promise<(Buffer | undefined)[]> {
-    return this.#caller.call(methods.getMany, this.#group, at, keys, keysOnly);
+    return this.caller.call(methods.getMany, this.#group, at, keys, keysOnly);
   }
 
   iterate(range: KeyRange, at: ReadPoint): StoreCursor {
-    const number = this.#caller.newResource();
+    const number = this.caller.newResource();
     const wallMs = at.kind === 'held' ? at.wallMs : undefined;
-    const opened = this.#caller.call(methods.openCursor, this.#group, number, at, range, wallMs);
-    return new RemoteCursor(this.#caller, number, opened);
+    const opened = this.caller.call(methods.openCursor, this.#group, number, at, range, wallMs);
+    return new RemoteCursor(this.caller, number, opened);
   }
 
   async hold(isBackup = false): Promise<number> {
-    const number = this.#caller.newResource();
-    const version = await this.#caller.call(methods.hold, this.#group, number, isBackup);
+    const number = this.caller.newResource();
+    const version = await this.caller.call(methods.hold, this.#group, number, isBackup);
     this.#held.set(version, [...(this.#held.get(version) ?? []), this.#keep(number)]);
     return version;
   }
@@ -86,7 +85,7 @@ export class RemoteReads {
 
   /** See ShardService; only shards of clusters pause. */
   async pause(limitMs: number): Promise<PausedShard> {
-    const caller = this.#caller;
+    const caller = this.caller;
     const number = caller.newResource();
     const paused = await caller.call(methods.pause, this.#group, number, limitMs);
     const resume = () => caller.call(methods.resume, number);
@@ -94,11 +93,11 @@ export class RemoteReads {
   }
 
   async stat(key: Uint8Array): Promise<ValueStat | undefined> {
-    return this.#caller.call(methods.stat, this.#group, key);
+    return this.caller.call(methods.stat, this.#group, key);
   }
 
   async changes(range: KeyRange): Promise<ChangeFeed> {
-    const [caller, group] = [this.#caller, this.#group];
+    const [caller, group] = [this.caller, this.#group];
     const source = { caller, group, range };
     const feed: ChangeFeed = {
       version: await caller.call(methods.version, group, range),
@@ -111,10 +110,10 @@ export class RemoteReads {
 
   /** Pins the connection for a resource; the returned function closes the resource. */
   #keep(number: number): () => void {
-    const unpin = this.#caller.pin();
+    const unpin = this.caller.pin();
     return () => {
       unpin();
-      closeResource(this.#caller, number);
+      closeResource(this.caller, number);
     };
   }
 }

@@ -1,27 +1,30 @@
 /** A whole store behind a connection: `Themis` uses it like a local store. */
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
-import { silentSagaMeter } from '../../protocols/saga/index.js';
+import { ReportedSagas, silentSagaMeter } from '../../protocols/saga/index.js';
 import {
   isInOrderedSublevel,
   type Transactions,
   type UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
-import { holdProcess, nodeClock, nodeTimers } from '../../runtime/io/index.js';
+import { holdProcess, nodeClock, nodeTimers, RunDeadline } from '../../runtime/io/index.js';
 import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { ByteRange, RepairJob } from '../../storage/blob/index.js';
 import type { BlobReference, KeyRange, StoreCursor } from '../../storage/state/index.js';
 import {
   type BlobSource,
   type ChangeFeed,
-  type ChangeStream,
+  checkPieceBytes,
   type Health,
   logsOfOne,
   noDevices,
-  OrderedWrites,
+  type OrderedWrites,
   type PublicStore,
+  payloadBytes,
+  positionInvalid,
   type ReadPoint,
   type RepairRequest,
   SnapshotPins,
@@ -33,7 +36,6 @@ import {
   type ValueStat,
   WaitingCursor,
   Watches,
-  type WatchSince,
   type WriteHooks,
   type WriteOperation,
 } from '../../store/contract/index.js';
@@ -41,32 +43,39 @@ import type { Caller } from '../frames/index.js';
 import { closeResource, methods } from './calls/table.js';
 import { completeHealth } from './legacy/reports.js';
 import { remoteArbiter } from './remote-coordinator.js';
-import { noSyncReads, RemoteReads } from './remote-reads.js';
+import { noSyncReads, type RemoteReads } from './remote-reads.js';
 import { readChunks, sendChunks } from './remote-values.js';
-import type { BlobsAnswer, QuestionName, StoreQuestions } from './store-questions.js';
+import type { ReadScope, StoreLink } from './store-link.js';
+import type { Greeting, QuestionName, StoreQuestions } from './store-questions.js';
 import { remoteUnfinished } from './unfinished-of.js';
-
-/** Longer values are written in chunks, so that they do not hold up other calls. */
-const wholeBytesMax = 1 << 20;
 
 const newest: ReadPoint = { kind: 'newest' };
 
-/** `at` is null until the answer to `hold` has brought the version. */
-interface RemoteReadSnapshot {
-  readonly version: Promise<number>;
-  at: ReadPoint | null;
+/** A version that the other end holds for one connection. */
+interface ConnectionHold {
+  readonly connection: RemoteReads;
+  readonly at: Extract<ReadPoint, { kind: 'held' }>;
 }
+
+/** `held` is null until `taken` has resolved. */
+interface RemoteReadSnapshot {
+  readonly taken: Promise<ConnectionHold>;
+  held: ConnectionHold | null;
+}
+
+type ReadAt<T> = (connection: RemoteReads, at: ReadPoint) => Promise<T>;
 
 /** Invariant: each entry of `#snapshots` has one hold at the other end, released with the entry. */
 export class RemoteStore implements PublicStore {
-  readonly order = new OrderedWrites({ timers: nodeTimers(), flush: () => this.#caller.written() });
-  readonly #caller: Caller;
-  readonly #reads: RemoteReads;
+  readonly order: OrderedWrites;
+  readonly #link: StoreLink;
   readonly #snapshots = new Map<number, RemoteReadSnapshot>();
   readonly transactions: Transactions;
   readonly unfinished: UnfinishedTransactions;
   readonly arbitration: LeaseArbitration;
-  readonly sagaMeter = silentSagaMeter;
+  readonly sagaMeter = new ReportedSagas(silentSagaMeter, nodeTimers(), (events) => {
+    return this.#link.once(({ caller }) => caller.call(methods.countSagas, events));
+  });
   /** The process that has the store open expires the pins. */
   readonly pins = new SnapshotPins({
     clock: nodeClock(),
@@ -74,19 +83,43 @@ export class RemoteStore implements PublicStore {
     secondsMax: 0,
   });
   readonly watches: StoreWatches;
+  readonly space: StoreSpace = {
+    approximateSize: (from, to) => this.#link.ask(({ space }) => space.approximateSize(from, to)),
+    compact: (from, to) => this.#link.ask(({ space }) => space.compact(from, to)),
+    totals: () => this.#link.ask(({ space }) => space.totals()),
+  };
+  readonly blobs: BlobSource = {
+    ...noDevices,
+    inUse: true,
+    askDevices: async () => (await this.#ask('blobs', {})).devices,
+    readStream: (reference) => this.#readBlob(reference),
+    repair: (request, onChange) =>
+      this.#link.ask(({ caller }) => repair(caller, request, onChange)),
+    addDevice: (path, isSpare) => this.#askOnce('addDevice', { path, isSpare }),
+    replaceDevice: (device, path) => this.#askOnce('replaceDevice', { device, path }),
+    removeDevice: async (device) => {
+      await this.#askOnce('removeDevice', { device });
+    },
+  };
   #isOpen = true;
   #nextSnapshot = 1;
-  #blobs: BlobsAnswer;
 
-  /** `blobs`: the current devices, which the getter of that name must return synchronously. */
-  constructor(caller: Caller, blobs: BlobsAnswer, storeId: string | null = null) {
-    this.watches = { storeId, open: (range, since) => this.#watch(range, since) };
-    this.#caller = caller;
-    this.#blobs = blobs;
-    this.#reads = new RemoteReads(caller, 0);
-    this.transactions = this.#reads.transactions;
-    this.arbitration = remoteArbiter(async (call) => call(caller), 0);
-    this.unfinished = remoteUnfinished((name, argument) => ask(caller, name, argument));
+  constructor(link: StoreLink, storeId: string | null = null) {
+    this.#link = link;
+    this.order = link.order;
+    this.transactions = link.transactions;
+    this.arbitration = remoteArbiter((call) => link.ask(({ caller }) => call(caller)), 0);
+    this.unfinished = remoteUnfinished((name, argument) => this.#ask(name, argument));
+    // With shards, watches share no feed: the other end chooses the shard by the range of a call.
+    const all = link.hasOneLog ? this.#watchesOf({}, storeId) : null;
+    this.watches = {
+      storeId,
+      open: (range, since) => {
+        // Only a store with one shard has a feed of all keys.
+        const needsOneShard = since?.isOrdered === true && !isInOrderedSublevel(range);
+        return (all ?? this.#watchesOf(needsOneShard ? {} : range, storeId)).open(range, since);
+      },
+    };
   }
 
   put(key: Uint8Array, value: Uint8Array, hooks?: WriteHooks): Promise<void> {
@@ -114,8 +147,11 @@ export class RemoteStore implements PublicStore {
 
   clear(range: KeyRange, limit: number, snapshot?: number, beforeSend?: () => void): Promise<void> {
     return this.order.clear({ range, limit, snapshot, beforeSend }, async (sent) => {
-      const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
-      const cleared = this.#caller.call(methods.clear, limit, at, range);
+      const held = snapshot === undefined ? null : await this.#snapshot(snapshot).taken;
+      const cleared = this.#link.once((current) => {
+        const { connection, at } = held ?? { connection: current, at: newest };
+        return connection.caller.call(methods.clear, limit, at, range);
+      });
       sent();
       return cleared;
     });
@@ -132,47 +168,52 @@ export class RemoteStore implements PublicStore {
 
   readonly #sendSingle = (operations: readonly WriteOperation[]): Promise<void> => {
     const only = operations[0] as WriteOperation;
-    if (only.type === 'del') return this.#caller.call(methods.delete, only.key);
-    if (only.value.length > wholeBytesMax) return this.#putLong(only.key, only.value);
-    const body = this.#caller.begin(methods.put.number);
-    body.blob(only.key);
-    body.rest(only.value);
-    return this.#caller.write();
+    const isWhole = only.type === 'del' || only.value.length <= this.#link.wholeBytesMax;
+    if (isWhole) return this.#link.writeOne(only);
+    checkPieceBytes(only.value.length);
+    // Copied, because the caller may reuse its buffers after the call.
+    const source = new StreamSource([Uint8Array.from(only.value)]);
+    return this.#sendStream(Uint8Array.from(only.key), source);
   };
 
+  /** A longer message would end the connection. */
   readonly #sendBatch = (operations: readonly WriteOperation[]): Promise<void> => {
-    return this.#caller.call(methods.write, operations);
+    const [bytes, bytesMax] = [payloadBytes(operations), limits.transactionBytesMax];
+    if (bytes <= bytesMax) return this.#link.write(operations);
+    const message = `A batch of ${bytes} bytes exceeds the limit of ${bytesMax}; split it.`;
+    throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
   };
+
+  #sendStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
+    return this.#link.once(({ caller }) => {
+      const number = caller.newResource();
+      const written =
+        source.restoreOwner === undefined
+          ? caller.call(methods.writeValue, number, expiresMs, key)
+          : caller.call(methods.restoreValue, number, expiresMs, source.restoreOwner, key);
+      return sendChunks(caller, number, source, written);
+    });
+  }
 
   getSync(): never {
     return noSyncReads();
   }
 
-  async get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
-    return this.#reads.get(key, this.#point(snapshot) ?? (await this.#laterPoint(snapshot)));
+  get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
+    return this.#read([key], snapshot, (connection, at) => connection.get(key, at));
   }
 
-  async has(key: Uint8Array, snapshot?: number): Promise<boolean> {
-    const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
-    return this.#caller.call(methods.has, at, key);
+  has(key: Uint8Array, snapshot?: number): Promise<boolean> {
+    return this.#read([key], snapshot, ({ caller }, at) => caller.call(methods.has, at, key));
   }
 
-  async getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
-    return this.#reads.getMany(keys, this.#point(snapshot) ?? (await this.#laterPoint(snapshot)));
+  getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
+    return this.#read(keys, snapshot, (connection, at) => connection.getMany(keys, at));
   }
 
-  hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]> {
-    return Promise.all(keys.map((key) => this.has(key, snapshot)));
-  }
-
-  async #sendStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
-    const caller = this.#caller;
-    const number = caller.newResource();
-    const written =
-      source.restoreOwner === undefined
-        ? caller.call(methods.writeValue, number, expiresMs, key)
-        : caller.call(methods.restoreValue, number, expiresMs, source.restoreOwner, key);
-    return sendChunks(caller, number, source, written);
+  async hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]> {
+    const read = this.#read(keys, snapshot, (connection, at) => connection.getMany(keys, at, true));
+    return (await read).map((value) => value !== undefined);
   }
 
   async *getStream(
@@ -180,14 +221,14 @@ export class RemoteStore implements PublicStore {
     range: ByteRange,
     snapshot?: number,
   ): AsyncGenerator<Buffer, void, undefined> {
-    const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
-    const number = this.#caller.newResource();
-    const opened = this.#caller.call(methods.openValue, number, at, range, key);
-    yield* readChunks(this.#caller, number, opened);
+    yield* await this.#read([key], snapshot, async ({ caller }, at) => {
+      const number = caller.newResource();
+      return readChunks(caller, number, caller.call(methods.openValue, number, at, range, key));
+    });
   }
 
   stat(key: Uint8Array): Promise<ValueStat | undefined> {
-    return this.#reads.stat(key);
+    return this.#link.read([key], (connection) => connection.stat(key));
   }
 
   async whole(reference: BlobReference): Promise<Buffer> {
@@ -197,10 +238,9 @@ export class RemoteStore implements PublicStore {
   }
 
   iterate(range: KeyRange, snapshot?: number): StoreCursor {
-    const at = this.#point(snapshot);
-    if (at !== null) return this.#reads.iterate(range, at);
-    const opened = this.#laterPoint(snapshot).then((point) => this.#reads.iterate(range, point));
-    return new WaitingCursor(opened);
+    if (snapshot === undefined) return this.#link.iterate(range);
+    const open: ReadAt<StoreCursor> = async (connection, at) => connection.iterate(range, at);
+    return new WaitingCursor(this.#read(range, snapshot, open));
   }
 
   acquireSnapshot(): number {
@@ -212,144 +252,128 @@ export class RemoteStore implements PublicStore {
   }
 
   #hold(isBackup: boolean): number {
-    const snapshot = this.#nextSnapshot++;
-    const version = this.#reads.hold(isBackup);
-    const held: RemoteReadSnapshot = { version, at: null };
-    this.#snapshots.set(snapshot, held);
-    version.then(
-      (number) => {
-        held.at = { kind: 'held', version: number };
+    const taken = this.#link.read({}, async (connection): Promise<ConnectionHold> => {
+      return { connection, at: { kind: 'held', version: await connection.hold(isBackup) } };
+    });
+    const snapshot: RemoteReadSnapshot = { taken, held: null };
+    taken.then(
+      (held) => {
+        snapshot.held = held;
       },
       () => undefined, // Reads at the snapshot get the error.
     );
-    return snapshot;
+    this.#snapshots.set(this.#nextSnapshot, snapshot);
+    return this.#nextSnapshot++;
   }
 
   releaseSnapshot(snapshot: number): void {
-    const held = this.#snapshots.get(snapshot);
-    this.#snapshots.delete(snapshot);
-    held?.version.then(
-      (version) => this.#reads.release(version),
+    this.#snapshots.get(snapshot)?.taken.then(
+      ({ connection, at }) => connection.release(at.version),
       () => undefined, // Nothing is held.
     );
+    this.#snapshots.delete(snapshot);
   }
 
   async takeSnapshot(): Promise<void> {
-    await ask(this.#caller, 'takeSnapshot', {});
+    await this.#ask('takeSnapshot', {});
   }
 
   status(): Promise<StoreStatus> {
-    return ask(this.#caller, 'status', {});
+    return this.#ask('status', {});
   }
 
   async health(): Promise<Health> {
-    return completeHealth(await ask(this.#caller, 'health', {}));
+    return completeHealth(await this.#ask('health', {}));
   }
 
   events(query: EventQuery): Promise<ThemisEvent[]> {
-    return ask(this.#caller, 'events', query);
+    return this.#ask('events', query);
   }
 
   metrics(): Promise<string> {
-    return ask(this.#caller, 'metrics', {});
+    return this.#ask('metrics', {});
   }
 
   observe(question: SloQuestion): Promise<Measurements> {
-    return ask(this.#caller, 'observe', question);
-  }
-
-  get space(): StoreSpace {
-    return this.#reads.space;
-  }
-
-  /** The devices as they were after the last call about them. */
-  get blobs(): BlobSource {
-    const caller = this.#caller;
-    const refreshed = async <T>(result: T): Promise<T> => {
-      this.#blobs = await ask(caller, 'blobs', {});
-      return result;
-    };
-    return {
-      ...noDevices,
-      ...this.#blobs,
-      readStream: (reference) => this.#readBlob(reference),
-      repair: async (request, onChange) => refreshed(await this.#repair(request, onChange)),
-      addDevice: async (path, isSpare) =>
-        refreshed(await ask(caller, 'addDevice', { path, isSpare })),
-      replaceDevice: async (device, path) =>
-        refreshed(await ask(caller, 'replaceDevice', { device, path })),
-      removeDevice: async (device) => {
-        await refreshed(await ask(caller, 'removeDevice', { device }));
-      },
-    };
+    return this.#ask('observe', question);
   }
 
   changes(range: KeyRange): Promise<ChangeFeed> {
-    return this.#reads.changes(range);
+    return this.#link.ask((connection) => connection.changes(range));
   }
 
-  /** Watches share no feed, because the other end chooses the shard by the range of a call. */
-  #watch(range: KeyRange, since?: WatchSince): ChangeStream {
-    // Only a store with one shard has a feed of all keys.
-    const needsOneShard = since?.isOrdered === true && !isInOrderedSublevel(range);
-    const feed = () => this.changes(needsOneShard ? {} : range);
+  #watchesOf(range: KeyRange, storeId: string | null): Watches {
     const versionAt = async (snapshot?: number): Promise<number> => {
-      const held = snapshot === undefined ? undefined : this.#snapshots.get(snapshot);
-      return held?.version ?? (await feed()).version;
+      if (snapshot === undefined) {
+        return (await this.#link.read(range, (connection) => connection.changes(range))).version;
+      }
+      if (!this.#snapshots.has(snapshot)) throw positionInvalid('a closed snapshot');
+      return (await this.#snapshot(snapshot).taken).at.version;
     };
-    const { storeId } = this.watches;
-    const reads = { feed, versionAt, records: this };
+    const reads = { feed: () => this.changes(range), versionAt, records: this };
     const logs = logsOfOne({ storeId, timers: nodeTimers(), hold: holdProcess, ...reads });
-    return new Watches(logs, () => this.#isOpen).open(range, since);
+    return new Watches(logs, () => this.#isOpen);
   }
 
   async close(): Promise<void> {
     this.#isOpen = false;
-    await this.order.whenSent();
-    await this.#caller.written();
-    this.#caller.close();
-  }
-
-  #putLong(key: Uint8Array, value: Uint8Array): Promise<void> {
-    // Copied, because the caller may reuse its buffer after the call.
-    return this.#sendStream(key, new StreamSource([Uint8Array.from(value)]));
+    await Promise.all([this.order.whenSent(), this.sagaMeter.flush()]);
+    await this.#link.close();
   }
 
   async *#readBlob({ manifest }: BlobReference): AsyncGenerator<Buffer, void, undefined> {
-    const number = this.#caller.newResource();
-    yield* readChunks(this.#caller, number, this.#caller.call(methods.openBlob, number, manifest));
-  }
-
-  async #repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
-    const number = this.#caller.newResource();
-    let isOpen = true;
-    const ended = this.#caller.call(methods.repair, number, request).finally(() => {
-      isOpen = false;
-      closeResource(this.#caller, number);
+    yield* await this.#link.once(async ({ caller }) => {
+      const number = caller.newResource();
+      return readChunks(caller, number, caller.call(methods.openBlob, number, manifest));
     });
-    const follow = async (): Promise<void> => {
-      while (isOpen) {
-        const job = await this.#caller.call(methods.nextProgress, number);
-        if (job === null) return;
-        onChange(job);
-      }
+  }
+
+  /** Reads the newest version, or at the connection that holds a snapshot. */
+  #read<T>(scope: ReadScope, snapshot: number | undefined, read: ReadAt<T>): Promise<T> {
+    if (snapshot === undefined) return this.#link.read(scope, (one) => read(one, newest));
+    const readHeld = async (): Promise<T> => {
+      const { held, taken } = this.#snapshot(snapshot);
+      const { connection, at } = held ?? (await taken);
+      return read(connection, at);
     };
-    follow().catch(() => undefined); // The repair itself fails with the connection.
-    return ended;
+    return readHeld();
   }
 
-  /** The read point of a snapshot, or the newest; null while the version is not known. */
-  #point(snapshot: number | undefined): ReadPoint | null {
-    return snapshot === undefined ? newest : (this.#snapshots.get(snapshot)?.at ?? null);
+  #snapshot(number: number): RemoteReadSnapshot {
+    const snapshot = this.#snapshots.get(number);
+    if (snapshot !== undefined) return snapshot;
+    throw new ThemisError('THEMIS_CLOSED', 'The snapshot was closed; take another one.');
   }
 
-  async #laterPoint(snapshot: number | undefined): Promise<ReadPoint> {
-    const held = snapshot === undefined ? undefined : this.#snapshots.get(snapshot);
-    if (held === undefined) {
-      throw new ThemisError('THEMIS_CLOSED', 'The snapshot was closed; take another one.');
+  #ask<Name extends QuestionName>(name: Name, argument: StoreQuestions[Name]['argument']) {
+    return this.#link.ask(({ caller }) => ask(caller, name, argument));
+  }
+
+  #askOnce<Name extends QuestionName>(name: Name, argument: StoreQuestions[Name]['argument']) {
+    return this.#link.once(({ caller }) => ask(caller, name, argument));
+  }
+}
+
+function repair(
+  caller: Caller,
+  request: RepairRequest,
+  onChange: (job: RepairJob) => void,
+): Promise<RepairJob> {
+  const number = caller.newResource();
+  let isOpen = true;
+  const ended = caller.call(methods.repair, number, request).finally(() => {
+    isOpen = false;
+    closeResource(caller, number);
+  });
+  const follow = async (): Promise<void> => {
+    while (isOpen) {
+      const job = await caller.call(methods.nextProgress, number);
+      if (job === null) return;
+      onChange(job);
     }
-    return { kind: 'held', version: await held.version };
-  }
+  };
+  follow().catch(() => undefined); // The repair itself fails with the connection.
+  return ended;
 }
 
 /** A rare call: its arguments and its answer are JSON. */
@@ -359,4 +383,22 @@ export async function ask<Name extends QuestionName>(
   argument: StoreQuestions[Name]['argument'],
 ): Promise<StoreQuestions[Name]['answer']> {
   return caller.call(methods.ask, { name, argument }) as Promise<StoreQuestions[Name]['answer']>;
+}
+
+/** Closes the connection and throws THEMIS_DEADLINE_EXCEEDED if the owner does not answer. */
+export async function greetOwner(caller: Caller): Promise<Greeting> {
+  let isSilent = false;
+  const timer = new RunDeadline(nodeTimers(), limits.ownerAnswerMs, () => {
+    isSilent = true;
+    caller.close();
+  });
+  try {
+    return await ask(caller, 'greet', {});
+  } catch (error) {
+    if (!isSilent) throw error;
+    const message = 'the process that has the store open does not answer; try again in a moment';
+    throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message, error);
+  } finally {
+    timer.cancel();
+  }
 }

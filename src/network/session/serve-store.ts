@@ -1,11 +1,12 @@
 /** Answers the calls of another process with the store that this one has open. */
 
+import { addSagaCounts } from '../../protocols/saga/index.js';
 import { ThemisError, Waiters } from '../../runtime/base/index.js';
 import { checkEventQuery } from '../../runtime/events/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../../runtime/io/index.js';
 import { checkedQuestion } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
-import { BlobReference } from '../../storage/state/index.js';
+import { BlobReference, omittedValues } from '../../storage/state/index.js';
 import {
   type PublicStore,
   pinnedChunks,
@@ -15,9 +16,10 @@ import {
 import { Answerer, type Handlers, type Resource } from '../frames/index.js';
 import { handlersOf, methods } from './calls/table.js';
 import { greetCaller, removeCaller, restCaller } from './command-callers.js';
+import { countedStore, type ServedStore } from './counted-store.js';
 import { ServedCalls, type ServedShard } from './served-calls.js';
 import { ArrivingValue, ServedValue } from './served-values.js';
-import type { QuestionName, StoreQuestions } from './store-questions.js';
+import type { QuestionName, Sharing, StoreQuestions } from './store-questions.js';
 import { answerUnfinished, unfinishedOf } from './unfinished-of.js';
 
 const timers = nodeTimers();
@@ -25,9 +27,17 @@ const timers = nodeTimers();
 /**
  * Serves a connection until its caller ends it, or is silent for too long. A connection may
  * outlive its store; once `isOpen` is false, questions fail instead of showing the last state.
+ * Returns a function that ends the connection.
  */
-export function serveStore(store: PublicStore, port: FramePort, isOpen = () => true): void {
-  const shard = wholeStoreAsShard(store);
+export function serveStore(
+  store: PublicStore,
+  port: FramePort,
+  isOpen = () => true,
+  sharing?: Sharing,
+): () => void {
+  // No handle of a shared folder has the store itself, so its calls are counted here.
+  const served = sharing === undefined ? store : countedStore(store);
+  const shard = wholeStoreAsShard(served);
   const calls = new ServedCalls({
     shardOf: () => shard,
     arbiterOf: () => store.arbitration,
@@ -38,13 +48,14 @@ export function serveStore(store: PublicStore, port: FramePort, isOpen = () => t
   });
   const handlers: Handlers = {
     ...calls.handlers(),
-    ...storeHandlers(store, calls),
-    ...valueHandlers(store, calls),
+    ...storeHandlers(served, calls),
+    ...valueHandlers(served, calls),
     ...handlersOf({
+      countSagas: (counts) => addSagaCounts(store.sagaMeter, counts),
       ask: ({ name, argument }) => {
         if (!Object.hasOwn(questions, name)) refuse(methods.ask.number);
         if (isOpen() || name === 'greet' || name === 'rest') {
-          return questions[name as QuestionName](store, argument as never, port);
+          return questions[name as QuestionName](store, argument as never, { port, sharing });
         }
         const message = 'The process that had the store open has closed it.';
         throw new ThemisError('THEMIS_CLOSED', message);
@@ -59,6 +70,7 @@ export function serveStore(store: PublicStore, port: FramePort, isOpen = () => t
       removeCaller(port);
     },
   });
+  return () => answerer.close(new ThemisError('THEMIS_CLOSED', 'The owner has closed the store.'));
 }
 
 function refuse(method: number): never {
@@ -68,10 +80,13 @@ function refuse(method: number): never {
 }
 
 /** A whole store as one shard. Its reads are those of the only replica. */
-function wholeStoreAsShard(store: PublicStore): ServedShard {
+function wholeStoreAsShard(store: ServedStore): ServedShard {
   return {
     get: (key, at) => store.get(key, versionAt(at)),
-    getMany: (keys, at) => store.getMany(keys, versionAt(at)),
+    getMany: (keys, at, keysOnly) => {
+      if (keysOnly === true) return store.hasMany(keys, versionAt(at)).then(omittedValues);
+      return store.getMany(keys, versionAt(at));
+    },
     iterate: (range, at) => store.iterate(range, versionAt(at)),
     hold: async () => store.acquireSnapshot(),
     release: (version) => store.releaseSnapshot(version),
@@ -90,7 +105,7 @@ function versionAt(at: ScanPoint): number | undefined {
   return at.kind === 'held' ? at.version : undefined;
 }
 
-function storeHandlers(store: PublicStore, calls: ServedCalls): Handlers {
+function storeHandlers(store: ServedStore, calls: ServedCalls): Handlers {
   const { resources } = calls;
   return {
     [methods.put.number]: (body) => store.put(body.blob(), body.rest()),
@@ -108,7 +123,7 @@ function storeHandlers(store: PublicStore, calls: ServedCalls): Handlers {
   };
 }
 
-function valueHandlers(store: PublicStore, calls: ServedCalls): Handlers {
+function valueHandlers(store: ServedStore, calls: ServedCalls): Handlers {
   const { resources } = calls;
   const write = (number: number, key: Uint8Array, expiresMs?: number, owner?: string) => {
     const source = new StreamSource(resources.add(number, new ArrivingValue()), {}, owner);
@@ -135,13 +150,17 @@ const questions: {
   readonly [Name in QuestionName]: (
     store: PublicStore,
     argument: StoreQuestions[Name]['argument'],
-    port: FramePort,
+    connection: { readonly port: FramePort; readonly sharing: Sharing | undefined },
   ) => Promise<StoreQuestions[Name]['answer']>;
 } = {
-  greet: async ({ watches: { storeId } }, _, port) => {
-    return { version: packageVersion(), process: process.pid, storeId, ...greetCaller(port) };
+  greet: async (store, _, { port, sharing }) => {
+    const { storeId } = store.watches;
+    const own = { version: packageVersion(), process: process.pid, storeId };
+    if (sharing === undefined) return { ...own, ...greetCaller(port) };
+    const { version } = await store.changes({});
+    return { ...own, isCommand: false, ageMs: 0, sharing: { ...sharing, version } };
   },
-  rest: (_, { ms }, port) => restCaller(port, ms),
+  rest: (_, { ms }, { port }) => restCaller(port, ms),
   status: async (store) => store.status(),
   health: async (store) => store.health(),
   events: (store, query) => store.events(checkEventQuery(query)),

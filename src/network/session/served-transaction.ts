@@ -21,6 +21,7 @@ import {
   type Transactions,
 } from '../../protocols/transaction/index.js';
 import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { isWriteReceipt } from '../../storage/state/index.js';
 import type { Resource } from '../frames/index.js';
 
 /** A callback's writes; null when it threw. */
@@ -87,7 +88,8 @@ export class ServedTransaction implements Resource {
     if (operations === null) throw abandoned();
     assert(this.#begun === number, 'only the newest attempt commits');
     this.#operations = operations;
-    attempt.write(operations);
+    // A receipt does not count towards the limits of a transaction.
+    attempt.write(operations.filter(({ key }) => !isWriteReceipt(key)));
   }
 }
 

@@ -19,9 +19,19 @@ export interface Greeting {
   readonly ageMs: number;
   /** See StoreWatches; release 0.1.0b leaves it out. */
   readonly storeId?: string | null;
+  /** Absent unless the store was opened with `shared`. `version` is committed. */
+  readonly sharing?: Sharing & { readonly version: number };
 }
 
-export interface BlobsAnswer {
+/** How the owner of a shared folder has opened it. */
+export interface Sharing {
+  /** Differs for each open. */
+  readonly id: string;
+  /** The options that all processes must have in common. */
+  readonly settings: Readonly<Record<string, unknown>>;
+}
+
+interface BlobsAnswer {
   readonly inUse: boolean;
   readonly devices: readonly DeviceStatus[];
 }

@@ -23,7 +23,7 @@ export interface Attempt {
   /** Entries as of this call, including the transaction's own writes. */
   iterate(range: KeyRange): StoreCursor;
   write(operations: readonly TransactionOperation[]): void;
-  /** The keys and ranges that it has read or written, by shard; absent in another process. */
+  /** The keys and ranges that it has read or written, by shard. */
   touched?(): Map<number, Reads>;
   /** Commits `operations`, which are the buffered writes as hooks have changed them. */
   commit(operations: readonly TransactionOperation[]): Promise<void>;

@@ -78,6 +78,11 @@ const rows = {
     default: false,
     help: 'read the folder without writing to it, as on a read-only disk',
   },
+  shared: {
+    range: { kind: 'boolean' },
+    default: false,
+    help: 'let several processes and worker threads open the folder; not with replicas',
+  },
   keyEncoding: {
     range: { kind: 'encoding' },
     default: null,

@@ -70,6 +70,11 @@ export interface ThemisOptions {
    * THEMIS_READ_ONLY. Default false.
    */
   readonly readOnly?: boolean | undefined;
+  /**
+   * Lets any number of processes and worker threads open the folder, each with this option. One
+   * owns the store, and another takes over when it ends. Not with `replicas`. Default false.
+   */
+  readonly shared?: boolean | undefined;
   /** Wait for `open()` instead of opening at the next tick. Default false. */
   readonly passive?: boolean | undefined;
   /**

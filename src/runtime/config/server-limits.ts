@@ -35,7 +35,7 @@ export const rpcConnectionsMax = 16_384;
 /** Further connections, which are kept for other nodes and for operators. */
 export const rpcReserveMax = 4_096;
 /** Connections that the socket in the folder of a store serves at once. */
-export const folderConnectionsMax = 64;
+export const folderConnectionsMax = 1_024;
 /** File descriptors that a small node needs for its threads, its files and the links it makes. */
 export const ownDescriptorsMin = 192;
 /** With this many file descriptors, no bound on connections is lowered. */

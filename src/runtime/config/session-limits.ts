@@ -78,12 +78,18 @@ export const ownerListenMs = 500;
 /** How long that process waits for the answer to its first call. */
 export const ownerAnswerMs = 10_000;
 /**
- * How long a command waits for the owner of a folder to respond. The owner does not respond while
- * it opens or closes the store.
+ * How long a command or a shared handle waits for the owner of a folder to respond. The owner does
+ * not respond while it opens or closes the store.
  */
 export const folderWaitMs = 20_000;
 /** If the owner is a command younger than this, callers wait for it to exit: most do by then. */
 export const ownerCommandMs = 10_000;
+/** Longest pause between two attempts to own or to call a shared folder. */
+export const sharedRetryMsMax = 50;
+/** How often a shared handle asks for the version. It bounds the log that a takeover searches. */
+export const sharedVersionMs = 500;
+/** How long the closing owner of a shared folder goes on serving, while clears and streams run. */
+export const sharedLeaveMs = 1_000;
 
 assert(messagePartBytes * 2 <= frameBytesMax, 'a frame holds a part and what waits with it');
 

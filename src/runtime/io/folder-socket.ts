@@ -10,11 +10,13 @@
 
 import * as fs from 'node:fs';
 import { connect, Server, type Socket } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { connectionBounds } from './connection-bounds.js';
 import { unlessRefused } from './system-failure.js';
 
 const socketName = 'socket';
+/** Its name beside `bell`, until it has its mode. With `lock/` it is as long as `socketName`. */
+const draftName = 's';
 /** Private to the owner, like everything in a data folder. */
 const socketMode = 0o600;
 /** Longest address of a Unix socket on every system, in bytes; Linux takes four more. */
@@ -22,12 +24,14 @@ const addressBytesMax = 103;
 
 /**
  * Passes each connection to `answer` until the returned function is called. Does not keep the
- * process alive. Without file watches or Unix sockets, callers cannot connect.
+ * process alive. Without file watches or Unix sockets, callers cannot connect. `isExpected`: a
+ * caller is about to connect, so the socket is made at once.
  */
 export function answerCalls(
   folder: string,
   bell: string,
   answer: (connection: Socket) => void,
+  isExpected = false,
 ): () => void {
   let stopListening: (() => void) | null = null;
   const listen = (): void => {
@@ -37,12 +41,13 @@ export function answerCalls(
       stopListening = null;
     };
     // Refused if the folder is being removed, or belongs to another user: callers cannot connect.
-    stopListening ??= unlessRefused(() => listenIn(folder, answer, ended));
+    stopListening ??= unlessRefused(() => listenIn(folder, bell, answer, ended));
   };
   // Refused if the system has no watches left, or none at all.
   const watcher = unlessRefused(() => fs.watch(bell, { persistent: false }, listen));
   // The folder was removed, for example.
   watcher?.on('error', () => watcher.close());
+  if (isExpected) listen();
   return () => {
     watcher?.close();
     stopListening?.();
@@ -52,6 +57,7 @@ export function answerCalls(
 /** Listens until the last connection has ended; the returned function ends it earlier. */
 function listenIn(
   folder: string,
+  bell: string,
   answer: (connection: Socket) => void,
   onEnd: () => void,
 ): () => void {
@@ -64,8 +70,9 @@ function listenIn(
   const end = (): void => {
     if (isOver) return;
     isOver = true;
-    // Removes the socket at once, and lets connections end by themselves.
+    // Connections end by themselves.
     server.close();
+    unlessRefused(() => removeSocket(address.path));
     address.release();
     onEnd();
   };
@@ -80,13 +87,19 @@ function listenIn(
     });
     answer(connection);
   });
+  // The umask decides the first mode of a socket, so it is made in the private folder of the bell.
+  const draft = join(dirname(address.path), relative(folder, dirname(bell)), draftName);
   try {
-    removeSocket(address.path);
+    removeSocket(draft);
     // Exclusive: a worker of node:cluster would otherwise leave the socket to its parent process.
-    server.listen({ path: address.path, exclusive: true });
+    server.listen({ path: draft, exclusive: true });
     server.unref();
     // The socket exists by now, unless an error event follows.
-    if (isSocket(address.path)) fs.chmodSync(address.path, socketMode);
+    if (!isSocket(draft)) return end;
+    fs.chmodSync(draft, socketMode);
+    removeSocket(address.path);
+    if (fs.existsSync(address.path)) queueMicrotask(end);
+    else fs.renameSync(draft, address.path);
   } catch (error) {
     end();
     throw error;

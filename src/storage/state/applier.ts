@@ -44,6 +44,7 @@ import { resolveExpiries } from './expiry-list.js';
 import type { KeyValueBatch, KeyValueStore } from './key-value-store.js';
 import type { LiveSnapshots } from './live-snapshots.js';
 import { OperationGroup } from './operation-group.js';
+import { isWriteReceipt } from './reserved-keys.js';
 import { expiryKey, metaKey, toStoredKey } from './state-key.js';
 import {
   currentHeaderBytes,
@@ -196,7 +197,9 @@ export class Applier {
     group.bytes += length;
     let at = offset + commandHeaderBytes;
     for (let i = 0; i < count; i++) {
-      group.add(at, index);
+      // The tombstones of receipts would slow every scan that reaches the last key.
+      const keyBytes = operationKeyBytes(memory, at);
+      if (!isWriteReceipt(memory, at + operationHeaderBytes, keyBytes)) group.add(at, index);
       if (operationKind(memory, at) === operationKinds.blob) gathering.blobs++;
       if (operationExpiry(memory, at) !== 0) this.#format = expiringStateFormat;
       at = nextOperation(memory, at);

@@ -81,6 +81,7 @@ export {
   isUserRead,
   isUserScan,
   isUserWrite,
+  isWriteReceipt,
   leaseKeysStart,
   localKeysStart,
   type MaybeInternal,
@@ -96,6 +97,7 @@ export {
   userRange,
   userTargets,
   versionFloorKey,
+  writeReceiptsStart,
 } from './reserved-keys.js';
 export { hashState, type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
 export { gatedStores } from './space-gate.js';

@@ -52,6 +52,21 @@ export const historyKeysStart: Uint8Array = Buffer.concat([
   Buffer.from('write-history/'),
 ]);
 
+/** Prefix of the receipts of writes to a shared folder. They are only deleted, and never stored. */
+export const writeReceiptsStart: Uint8Array = Buffer.concat([
+  reservedKeysStart,
+  Buffer.from('written/'),
+]);
+
+/** Whether the key at `start` is a receipt. It allocates nothing. */
+export function isWriteReceipt(memory: Uint8Array, start = 0, keyBytes = memory.length): boolean {
+  if (keyBytes <= writeReceiptsStart.length) return false;
+  for (let at = 0; at < writeReceiptsStart.length; at++) {
+    if (memory[start + at] !== writeReceiptsStart[at]) return false;
+  }
+  return true;
+}
+
 /** Prefix of the records that belong to a running store, and not to a copy of its data. */
 export const localKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('local/')]);
 

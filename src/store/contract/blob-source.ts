@@ -15,6 +15,8 @@ export interface BlobSource {
   readStream(reference: BlobReference, range: ByteRange): AsyncIterable<Buffer>;
   stat(reference: BlobReference): Promise<ValueStat>;
   readonly devices: readonly DeviceStatus[];
+  /** Replaces `devices` where another process has the store. */
+  askDevices?(): Promise<readonly DeviceStatus[]>;
   readonly reports: readonly ShardHealthReport[];
   /** The last failure to delete unreferenced blobs, or null. */
   readonly garbageFailure: ThemisError | null;

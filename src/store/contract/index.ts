@@ -158,11 +158,13 @@ export { type StoreWatches, Watches, type WatchSince } from './watches.js';
 export {
   checkedBytes,
   checkKey,
+  checkPieceBytes,
   checkValueBytes,
   copyOf,
   inFittingBatches,
   keysOf,
   notFound,
+  payloadBytes,
   sizeOf,
   tooLarge,
   type WriteOperation,

@@ -7,16 +7,23 @@
 import {
   AttemptShell,
   defaultProtocol,
+  type KeySpan,
   nameOf,
   type ProtocolName,
+  type Reads,
   type TransactionBudget,
   type TransactionOperation,
   type Transactions,
   type TransactionWork,
   writeConflict,
 } from '../../protocols/transaction/index.js';
-import { assert, Deferred, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { Deferred, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../../storage/state/index.js';
+
+/** Returns the operations that a commit sends in place of these, or throws to cancel it. */
+type BeforeCommit = (
+  operations: readonly TransactionOperation[],
+) => Promise<readonly TransactionOperation[]>;
 
 export class RemoteTransactions implements Transactions {
   readonly #transactions: ShardTransactions;
@@ -26,8 +33,13 @@ export class RemoteTransactions implements Transactions {
     this.#transactions = transactions;
   }
 
-  async run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
-    const transaction = new OpenTransaction(this.#transactions, budget, work.protocol);
+  async run<T>(
+    work: TransactionWork<T>,
+    budget: TransactionBudget,
+    beforeCommit?: BeforeCommit,
+  ): Promise<T> {
+    const leader = this.#transactions.begin(budget, work.protocol ?? defaultProtocol);
+    const transaction = new OpenTransaction(leader, beforeCommit);
     this.#open.add(transaction);
     try {
       return await this.#runAt(transaction, work);
@@ -66,6 +78,7 @@ export class RemoteTransactions implements Transactions {
 class RemoteAttempt extends AttemptShell {
   readonly #transaction: OpenTransaction;
   readonly #number: number;
+  readonly #reads = { number: 0, keys: [] as string[], spans: [] as KeySpan[] };
   /** Whether the commit was sent to the leader. */
   isSettled = false;
 
@@ -80,6 +93,7 @@ class RemoteAttempt extends AttemptShell {
     const values = keys.map((key) => this.writes.get(nameOf(key)));
     const missing = keys.filter((_, at) => values[at] === undefined);
     if (missing.length === 0) return values.map((value) => value ?? undefined);
+    for (const key of missing) this.#reads.keys.push(nameOf(key));
     const { values: stored, expiries } = await this.#call((leader) => {
       return leader.getMany(this.#number, missing, keysOnly);
     });
@@ -93,6 +107,7 @@ class RemoteAttempt extends AttemptShell {
 
   async versionOf(key: Uint8Array): Promise<number> {
     this.checkCallback();
+    this.#reads.keys.push(nameOf(key));
     return this.#call((leader) => leader.versionOf(this.#number, key));
   }
 
@@ -100,10 +115,14 @@ class RemoteAttempt extends AttemptShell {
     this.checkCallback();
     return this.cursorOver(range, {
       open: () => this.#read(() => this.#openCursor(range)),
-      // The leader tracks and checks the reads.
-      track: () => undefined,
+      track: (span) => void this.#reads.spans.push(span),
+      // The leader checks the reads.
       check: () => undefined,
     });
+  }
+
+  touched(): Map<number, Reads> {
+    return this.withWritten([this.#reads], { shardOf: () => 0 });
   }
 
   async commit(operations: readonly TransactionOperation[]): Promise<void> {
@@ -114,12 +133,12 @@ class RemoteAttempt extends AttemptShell {
   }
 
   async #openCursor(range: KeyRange): Promise<StoreCursor> {
-    const cursor = await this.#transaction.call((leader) => leader.iterate(this.#number, range));
+    const cursor = await this.#transaction.leader.iterate(this.#number, range);
     return readBy(cursor, (count) => this.#read(() => cursor.nextv(count)));
   }
 
   #call<T>(work: (leader: LeaderTransaction) => Promise<T>): Promise<T> {
-    return this.#read(() => this.#transaction.call(work));
+    return this.#read(() => work(this.#transaction.leader));
   }
 
   async #read<T>(work: () => Promise<T>): Promise<T> {
@@ -137,28 +156,21 @@ class RemoteAttempt extends AttemptShell {
 /**
  * A transaction at a store in another process, over all of its attempts there.
  *
- * Invariants: the transaction begins at the leader once; its first failure is final.
+ * Invariant: its first failure is final.
  */
 class OpenTransaction {
+  readonly leader: LeaderTransaction;
   /** Rejects when the transaction is over without success, such as by its timeout. */
   readonly failed: Promise<never>;
-  readonly #transactions: ShardTransactions;
-  readonly #budget: TransactionBudget;
-  readonly #protocol: ProtocolName;
-  /** Null until the callback reads or writes. */
-  #opened: LeaderTransaction | null = null;
+  readonly #beforeCommit: BeforeCommit | undefined;
   #failure: ThemisError | null = null;
   readonly #failed = new Deferred<never>();
 
-  constructor(
-    transactions: ShardTransactions,
-    budget: TransactionBudget,
-    protocol: ProtocolName = defaultProtocol,
-  ) {
-    this.#transactions = transactions;
-    this.#budget = budget;
-    this.#protocol = protocol;
+  constructor(leader: LeaderTransaction, beforeCommit: BeforeCommit | undefined) {
+    this.leader = leader;
+    this.#beforeCommit = beforeCommit;
     this.failed = this.#failed.promise;
+    leader.outcome.catch((error: ThemisError) => this.fail(error));
   }
 
   get failure(): ThemisError | null {
@@ -171,16 +183,11 @@ class OpenTransaction {
     this.#failed.reject(error);
   }
 
-  /** Calls the leader; the first call begins the transaction there. */
-  async call<T>(work: (transaction: LeaderTransaction) => Promise<T>): Promise<T> {
-    return work(this.#opened ?? this.#open());
-  }
-
   /** Commits an attempt's writes; resolves to false if it has to run again. */
   async commit(attempt: number, operations: readonly TransactionOperation[]): Promise<boolean> {
-    if (this.#opened === null && operations.length === 0) return true;
-    if (await this.#end(attempt, operations)) return false;
-    await this.#opened?.outcome;
+    const prepared = operations.length === 0 ? undefined : this.#beforeCommit?.(operations);
+    if (await this.leader.end(attempt, prepared ? await prepared : operations)) return false;
+    await this.leader.outcome;
     return true;
   }
 
@@ -190,25 +197,12 @@ class OpenTransaction {
    */
   async abort(attempt: number, error: unknown): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
-    if (this.#opened === null) throw error;
-    if (await this.#end(attempt, null)) return;
-    await this.#opened?.outcome.catch((failure: unknown) => {
+    if (await this.leader.end(attempt, null)) return;
+    await this.leader.outcome.catch((failure: unknown) => {
       // THEMIS_ABORTED only echoes this error; any other failure came first.
       if (!isThemisError(failure, 'THEMIS_ABORTED')) throw failure;
     });
     throw error;
-  }
-
-  /** Resolves to whether another attempt has begun. */
-  #end(attempt: number, operations: readonly TransactionOperation[] | null): Promise<boolean> {
-    return this.call((transaction) => transaction.end(attempt, operations));
-  }
-
-  #open(): LeaderTransaction {
-    assert(this.#opened === null, 'a transaction begins once');
-    this.#opened = this.#transactions.begin(this.#budget, this.#protocol);
-    this.#opened.outcome.catch((error: ThemisError) => this.fail(error));
-    return this.#opened;
   }
 }
 

@@ -50,6 +50,7 @@ import {
   commandHeaderBytes,
   indexLapsed,
   isExpiryCommand,
+  isWriteReceipt,
   operationBytes,
   operationKinds,
   type PendingIndex,
@@ -435,7 +436,7 @@ export class Committer {
       const { type, key, expiresMs } = operation;
       const next = writeCommandOperation(memory, at, operation);
       const isExpiry = type === 'del' && expiresMs !== undefined;
-      if (!isExpiry) this.#pending.add(at, index);
+      if (!isExpiry && !isWriteReceipt(key)) this.#pending.add(at, index);
       if (!isExpiry && expiresMs !== undefined) this.#expiring(expiresMs);
       // No transaction reads the records that stay with the shard.
       if (this.recentWrites.isRecording && !staysWithShard(key)) this.recentWrites.add(key, index);

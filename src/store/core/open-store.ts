@@ -10,7 +10,7 @@
  */
 
 import { type ReplicatedLog, SingleVoter } from '../../protocols/consensus/index.js';
-import { bufferOf, must, Undo } from '../../runtime/base/index.js';
+import { bufferOf, isThemisError, must, ThemisError, Undo } from '../../runtime/base/index.js';
 import {
   checkReplicasObjective,
   limits,
@@ -150,7 +150,7 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const { backend, options, shared, undo } = opening;
   const directory = options.location;
   prepareFolder(backend, options);
-  undo.add(await backend.lock(directory));
+  undo.add(await backend.lock(directory).catch((error) => adviseSharing(error, options)));
   const { clusterId, nodeId, isNew } = openFolder(backend, options);
   const identity = { clusterId, nodeId };
   const { kernel, compression } = options;
@@ -204,6 +204,12 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const current = withoutNewer(backend, directory, survey, lastIndex);
   const found = { setting, survey: current, prepared, verdict, lastIndex };
   return { ...found, log, report, state, readHandle, marker, renewal, replicated };
+}
+
+function adviseSharing(error: unknown, { readOnly, shared }: ValidatedOptions): never {
+  if (readOnly || shared || !isThemisError(error, 'LEVEL_LOCKED')) throw error;
+  const advice = 'To use it from several processes, open it with shared: true in each.';
+  throw new ThemisError(error.code, `${error.message} ${advice}`);
 }
 
 function createRenewal(
@@ -353,6 +359,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
     state,
     backend,
     storeId: Buffer.from(recovered.setting.identity.clusterId).toString('hex'),
+    isShared: options.shared,
     confirm: async () => undefined,
     readChanges: createChangeReader(opening, recovered),
     committer,

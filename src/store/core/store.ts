@@ -86,6 +86,8 @@ import type { OperationsAt } from './write-queues.js';
 interface StoreDeps {
   /** The id of the store or cluster, in hexadecimal. */
   readonly storeId: string;
+  /** The holders of leases may outlive this process. */
+  readonly isShared?: boolean;
   readonly log: ReplicatedLog;
   readonly pending: PendingIndex;
   readonly reader: StateReader;
@@ -175,7 +177,7 @@ export class Store {
       transactions,
       clock,
       timers,
-      termOf: null,
+      termOf: deps.isShared === true ? () => this.transactionShard.term() : null,
       floorRecordOf,
     });
     deps.log.listener = {

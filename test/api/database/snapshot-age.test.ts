@@ -11,6 +11,7 @@ import { Themis } from '../../../src/api/database/themis.js';
 import { callerOver } from '../../../src/network/frames/index.js';
 import { RemoteStore } from '../../../src/network/session/remote-store.js';
 import { serveStore } from '../../../src/network/session/serve-store.js';
+import { DirectLink } from '../../../src/network/session/store-link.js';
 import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
 import {
   holdProcess,
@@ -241,7 +242,7 @@ test('a backup takes as long as it takes, also from another process', async () =
   const [near, far] = memoryFramePorts({ defer: setImmediate });
   serveStore(store, far);
   const caller = callerOver(near, { timers: nodeTimers(), hold: holdProcess });
-  const remote = new RemoteStore(caller, { inUse: false, devices: [] });
+  const remote = new RemoteStore(new DirectLink(caller));
   const snapshot = remote.acquireSnapshot();
   assert.is(await remote.get(bytes('b'), snapshot), undefined);
   await remote.put(bytes('b'), bytes('2'));

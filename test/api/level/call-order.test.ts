@@ -10,6 +10,7 @@ import { opened, RemoteThemis } from '../../../src/api/database/index.js';
 import type { Themis } from '../../../src/index.js';
 import { callerOver } from '../../../src/network/frames/index.js';
 import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
+import { DirectLink } from '../../../src/network/session/store-link.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { holdProcess, memoryFramePorts, nodeTimers } from '../../../src/runtime/io/index.js';
@@ -211,7 +212,7 @@ const forms: Record<string, () => Promise<Form>> = {
     serveStore(owner, far);
     const caller = callerOver(near, { timers: nodeTimers(), hold: holdProcess });
     return {
-      store: new RemoteStore(caller, { inUse: true, devices: [] }),
+      store: new RemoteStore(new DirectLink(caller)),
       largeBytes: 2_000,
       owner,
     };

@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { callerOver } from '../../../src/network/frames/index.js';
 import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
+import { DirectLink } from '../../../src/network/session/store-link.js';
 import { MiB } from '../../../src/runtime/base/index.js';
 import {
   holdProcess,
@@ -37,7 +38,7 @@ test('a caller that stops reading gets pages within the budget, and blocks no ot
     if (isStalled) far.send = () => false;
     serveStore(scanned as PublicStore, far);
     const caller = callerOver(near, { timers, hold: holdProcess });
-    const store = new RemoteStore(caller, { inUse: false, devices: [] });
+    const store = new RemoteStore(new DirectLink(caller));
     const pages = Array.from({ length: 50 }, () => store.iterate({}).nextv(1));
     return { far, pages: Promise.allSettled(pages) };
   };

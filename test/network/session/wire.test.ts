@@ -19,6 +19,7 @@ import {
 } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { SessionTransaction } from '../../../src/network/session/session-transaction.js';
+import { DirectLink } from '../../../src/network/session/store-link.js';
 import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
 import { asInternal, BlobReference, type StoreCursor } from '../../../src/storage/state/index.js';
 import { type ChangeFeed, StreamSource } from '../../../src/store/contract/index.js';
@@ -34,7 +35,7 @@ const node = new RemoteNode({ ...loop, number: 1, connect, lost: () => undefined
 const shard = new RemoteShard(node, 130);
 const { commits, coordinator, moves, values } = shard;
 const caller = callerOver(recorder.connect(stubbedStore(recorder)), loop);
-const store = new RemoteStore(caller, { inUse: true, devices: [] });
+const store = new RemoteStore(new DirectLink(caller));
 const policy = { clock: nodeClock(), timers } as never;
 const peer = { isLeaving: false, lossMark: () => '', isHeard: () => true };
 const fragments = new RemoteFragments({ ...peer, remote: node, policy });
@@ -243,7 +244,7 @@ const storeSteps: Steps = {
   delete: () => store.delete(b('a')),
   batch: () => store.write(operations),
   'get from a store': () => Promise.all(keys.map((key) => store.get(key))),
-  has: () => store.hasMany(keys),
+  has: () => Promise.all(keys.map((key) => store.has(key))),
   'clear a store': () => Promise.all([store.clear(range, 200), store.clear({}, 1 / 0)]),
   'at a snapshot': async () => {
     const [snapshot, backup] = [store.acquireSnapshot(), store.acquireForBackup()];
@@ -257,7 +258,10 @@ const storeSteps: Steps = {
   'restore a stream': () => store.putStream(b('a'), new StreamSource([b('one')], {}, 'owner')),
   'get a stream': () => all(store.getStream(b('a'), {})),
   'get a large value': () => store.whole(new BlobReference(b('manifest'))),
-  repair: () => store.blobs.repair({ kind: 'key', key: b('a') }, () => undefined),
+  repair: () => {
+    const repaired = store.blobs.repair({ kind: 'key', key: b('a') }, () => undefined);
+    return repaired.finally(() => store.blobs.askDevices?.());
+  },
   metrics: () => store.metrics(),
   'lease of a store': () => store.arbitration.statusOf('job'),
   transaction: async () => {

@@ -19,6 +19,7 @@ const left: ReadonlySet<string> = new Set([
   'createIfMissing',
   'errorIfExists',
   'readOnly',
+  'shared',
   'keyEncoding',
   'valueEncoding',
   'passive',

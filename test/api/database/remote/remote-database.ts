@@ -3,8 +3,9 @@
 import { RemoteThemis } from '../../../../src/api/database/remote-themis.js';
 import type { Themis, ThemisOptions } from '../../../../src/index.js';
 import { callerOver } from '../../../../src/network/frames/index.js';
-import { ask, RemoteStore } from '../../../../src/network/session/remote-store.js';
+import { RemoteStore } from '../../../../src/network/session/remote-store.js';
 import { serveStore } from '../../../../src/network/session/serve-store.js';
+import { DirectLink } from '../../../../src/network/session/store-link.js';
 import { type FramePort, holdProcess, nodeTimers } from '../../../../src/runtime/io/index.js';
 import type { OpenStore } from '../../../../src/store/contract/public-store.js';
 
@@ -22,7 +23,7 @@ export function remoteDatabase(
     const [near, far] = await connect();
     serveStore(store, far);
     const caller = callerOver(near, { timers: nodeTimers(), hold: holdProcess });
-    const remote = new RemoteStore(caller, await ask(caller, 'blobs', {}));
+    const remote = new RemoteStore(new DirectLink(caller));
     const disconnect = remote.close.bind(remote);
     remote.close = async () => {
       await disconnect();
