@@ -13,7 +13,12 @@ import { SystemError } from './system-error.js';
 export type InjectedDisk =
   | { readonly kind: 'working' | 'hung' | 'full' | 'broken' }
   /** Each write and each sync takes so much longer. */
-  | { readonly kind: 'slow'; readonly ms: number };
+  | { readonly kind: 'slow'; readonly ms: number }
+  /**
+   * Writes of the log stay in the process until their sync has taken `ms`, so a kill drops them.
+   * The folder `mark` exists while there is such a write.
+   */
+  | { readonly kind: 'cached'; readonly ms: number; readonly mark: string };
 
 export interface InjectedFaults {
   /** Added to the wall clock. */
@@ -38,6 +43,7 @@ export function injectFaults(file: string): void {
   };
   const { now } = Date;
   Date.now = () => now() + current().clockMs;
+  injectIntoLog(() => current().disk);
   injectIntoFiles(() => current().disk);
   injectIntoSpace(() => current().disk);
   syncBuiltinESMExports();
@@ -46,16 +52,68 @@ export function injectFaults(file: string): void {
   exitWithParent();
 }
 
+function block(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+function injectIntoLog(disk: () => InjectedDisk): void {
+  const { openSync, writeSync, fdatasyncSync, closeSync } = fs;
+  /** The open files of the log. With O_DSYNC, a write is its own sync. */
+  const logs = new Map<number, { readonly isDsync: boolean; readonly held: (() => void)[] }>();
+  const sync = (writes: readonly (() => void)[]): void => {
+    if (writes.length === 0) return;
+    const state = disk();
+    if (state.kind === 'cached') {
+      block(state.ms);
+      fs.rmSync(state.mark, { recursive: true, force: true });
+    }
+    for (const write of writes) write();
+  };
+  fs.openSync = (path, flags, mode) => {
+    const descriptor = openSync(path, flags, mode);
+    const isDsync = (Number(flags) & fs.constants.O_DSYNC) !== 0;
+    if (`${path}`.endsWith('.wal')) logs.set(descriptor, { isDsync, held: [] });
+    return descriptor;
+  };
+  Reflect.set(
+    fs,
+    'writeSync',
+    (descriptor: number, ...rest: [Uint8Array, number, number, number]) => {
+      const log = logs.get(descriptor);
+      if (log === undefined) return writeSync(descriptor, ...rest);
+      const state = disk();
+      if (state.kind === 'cached') fs.mkdirSync(state.mark, { recursive: true });
+      else if (log.held.length === 0) return writeSync(descriptor, ...rest);
+      const [source, offset, length, position] = rest;
+      if (log.isDsync) {
+        sync([() => writeSync(descriptor, ...rest)]);
+      } else {
+        const copy = Buffer.from(source.subarray(offset, offset + length));
+        log.held.push(() => writeSync(descriptor, copy, 0, length, position));
+      }
+      return length;
+    },
+  );
+  fs.fdatasyncSync = (descriptor) => {
+    sync(logs.get(descriptor)?.held.splice(0) ?? []);
+    fdatasyncSync(descriptor);
+  };
+  fs.closeSync = (descriptor) => {
+    sync(logs.get(descriptor)?.held ?? []);
+    logs.delete(descriptor);
+    closeSync(descriptor);
+  };
+}
+
 function injectIntoFiles(disk: () => InjectedDisk): void {
-  const sleeper = new Int32Array(new SharedArrayBuffer(4));
   for (const name of ['writeSync', 'writevSync', 'fdatasyncSync', 'fsyncSync'] as const) {
     const real = fs[name];
     Reflect.set(fs, name, (descriptor: number, ...rest: unknown[]) => {
       const isOutput = descriptor <= 2;
       if (isOutput) return Reflect.apply(real, fs, [descriptor, ...rest]);
-      while (disk().kind === 'hung') Atomics.wait(sleeper, 0, 0, rereadMs);
+      while (disk().kind === 'hung') block(rereadMs);
       const state = disk();
-      if (state.kind === 'slow') Atomics.wait(sleeper, 0, 0, state.ms);
+      if (state.kind === 'slow') block(state.ms);
       if (state.kind === 'broken') throw new SystemError('EIO', name, `descriptor ${descriptor}`);
       if (state.kind === 'full' && growsFile(descriptor, rest)) {
         throw new SystemError('ENOSPC', name, `descriptor ${descriptor}`);

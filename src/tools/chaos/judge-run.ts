@@ -1,5 +1,6 @@
 /** The end of a run: every checker judges its history, and the records become a report. */
-import { isThemisError, messageOf } from '../../runtime/base/index.js';
+import { messageOf } from '../../runtime/base/index.js';
+import { evidenceOf } from './evidence.js';
 import type { ChaosResult } from './report/page.js';
 import {
   type ChaosCheck,
@@ -48,7 +49,8 @@ export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
   const shifted = <T extends { startMs: number; endMs: number }>(one: T): T => {
     return { ...one, startMs: since(one.startMs), endMs: since(one.endMs) };
   };
-  const calls = workloadNames.flatMap((name) => callsOfWorkload(clients, name).map(shifted));
+  const all = clients.records<CallTiming>('calls').map(shifted);
+  const calls = workloadNames.flatMap((name) => all.filter(({ workload }) => workload === name));
   const errors = calls.flatMap(({ workload, fault }) => {
     const isWrong =
       fault !== undefined && ((run.isSmooth && workload === 'writes') || isDefect(fault));
@@ -73,26 +75,12 @@ async function judgeWorkload({ site, clients, place }: EndedRun, name: WorkloadN
   const ending: WorkloadEnding = {
     ...place,
     records: (source) => clients.records(source),
-    comesTrue: (holds) =>
-      site.until(name, holds).then(
-        () => true,
-        (error: unknown) => {
-          if (isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) return false;
-          throw error;
-        },
-      ),
+    comesTrue: (holds) => site.comesTrue(holds),
   };
-  const workload = allWorkloads[name];
   try {
-    const check = checkOf(name, await workload.judge(clients.records(name), ending));
-    const isIdle = callsOfWorkload(clients, name).every(({ outcome }) => outcome !== 'answered');
-    if (check.verdict === 'failed' || workload.lanes === 0 || !isIdle) return check;
-    return inconclusive(name, 'No call was answered.');
+    const violations = await allWorkloads[name].judge(clients.records(name), ending);
+    return checkOf(name, violations, evidenceOf(name, clients));
   } catch (error) {
     return inconclusive(name, messageOf(error));
   }
-}
-
-function callsOfWorkload(clients: Clients, name: WorkloadName): CallTiming[] {
-  return clients.records<CallTiming>('calls').filter(({ workload }) => workload === name);
 }

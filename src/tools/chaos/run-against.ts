@@ -1,16 +1,17 @@
 /** Runs workloads and checkers against the user's own cluster; the user injects the faults. */
 
 import { connectWithin } from '../../api/client/index.js';
-import { isThemisError, messageOf, untilAborted } from '../../runtime/base/index.js';
+import { isThemisError, messageOf, must, untilAborted } from '../../runtime/base/index.js';
 import { machineMs, within } from '../../runtime/io/index.js';
+import { evidenceOf, prolong, showViolation } from './evidence.js';
 import { judgeRun } from './judge-run.js';
 import type { ChaosResult } from './report/page.js';
 import { type ChaosCheck, checkOf, inconclusive } from './report/run-report.js';
-import { Clients, clientHosts } from './rig/clients.js';
+import { Clients } from './rig/clients.js';
 import { type ChaosDeps, chaosWaitMsMax, type Site } from './rig/site.js';
 import { beginRun, type ChaosSettings } from './run-settings.js';
 import { placeIn } from './workloads/all-workloads.js';
-import type { WorkloadContext } from './workloads/workload.js';
+import type { NodesClock, WorkloadContext } from './workloads/workload.js';
 
 export interface UserCluster {
   readonly endpoints: string;
@@ -20,6 +21,9 @@ export interface UserCluster {
 
 const dismissalMsMax = 6_000;
 const removalMsMax = 15_000;
+/** By how much the clocks of the nodes may differ, and drift from this machine's during a run. */
+const skewMsMax = 250;
+const sampleTtlMs = 3_600_000;
 
 /** Throws THEMIS_ABORTED, and the errors of `connect` and of a first write. */
 export async function runAgainst(
@@ -29,24 +33,28 @@ export async function runAgainst(
 ): Promise<ChaosResult> {
   const { seed, seconds, workloads } = settings;
   const { site, shared } = beginRun(settings, deps, '');
-  const clients = new Clients(site, { ...shared, endpoints, certificates, workloads, seed });
+  let clients: Clients | null = null;
   let place: WorkloadContext | null = null;
   try {
     const access = certificates === null ? { insecure: true } : { certificates };
     const options = { ...access, timeoutMs: chaosWaitMsMax };
+    const connectMs = machineMs();
     const db = await untilAborted(
       deps.signal,
       connectWithin<string, string>(endpoints, options, 0),
     );
     place = placeIn(db, shared);
     // Fails at once for a certificate that may not write.
-    await untilAborted(deps.signal, place.keys.del('none'));
-    await Promise.all(clientHosts.map((host) => clients.start(host)));
+    const nodesClock = await untilAborted(deps.signal, sampleClock(place, connectMs));
+    const job = { ...shared, endpoints, certificates, workloads, seed, nodesClock };
+    clients = new Clients(site, job);
+    await clients.startAll();
     const startMs = machineMs();
     await clients.work();
     deps.note(`clients work for ${seconds} s in the keys !${shared.name}!; cause your faults now`);
     site.endsAtCrash = false;
     await site.sleep(seconds * 1000);
+    await gather(site, clients, settings);
     const endMs = machineMs();
     const course = await settle(site, clients, place);
     const folder = settings.isKept ? site.folder : null;
@@ -58,10 +66,29 @@ export async function runAgainst(
     );
   } finally {
     // After Ctrl-C, no call may outlast the removal of the keys, and no saga stay unfinished.
-    await clients.dismiss(dismissalMsMax);
+    await clients?.dismiss(dismissalMsMax);
     await site.close();
     if (place !== null) await removeKeys(place, deps).finally(() => place?.db.close());
   }
+}
+
+/** A TTL counts from the nodes' clock, which the client has asked for since `connectMs`. */
+async function sampleClock({ keys }: WorkloadContext, connectMs: number): Promise<NodesClock> {
+  const putMs = machineMs();
+  await keys.put('clock', '', { ttlMs: sampleTtlMs });
+  const doneMs = machineMs();
+  const expiresMs = must((await keys.getEntry('clock'))?.expiresMs, 'the value has a time');
+  const errorMs = doneMs - connectMs + (doneMs - putMs) + skewMsMax;
+  return { offsetMs: expiresMs - sampleTtlMs - putMs, errorMs };
+}
+
+function gather(site: Site, clients: Clients, { workloads, extraSeconds }: ChaosSettings) {
+  const progress = {
+    evidence: () => workloads.flatMap((name) => evidenceOf(name, clients)),
+    isViolated: () => showViolation(workloads, clients),
+    nextRound: () => null,
+  };
+  return prolong(site, progress, extraSeconds * 1000);
 }
 
 /** An unresponsive cluster is not a violation here: the user's fault may still be active. */
@@ -73,8 +100,7 @@ async function settle(
   site.deps.note('the time is over; end your faults');
   try {
     await clients.rest();
-    const scan = () => keys.iterator({ limit: 1 }).all();
-    await site.until('every shard answers', () => scan().then(() => true));
+    await site.retried('every shard answers', () => keys.iterator({ limit: 1 }).all());
     return checkOf('scenario', []);
   } catch (error) {
     if (!isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) throw error;

@@ -1,10 +1,11 @@
 /** Plays a scenario on a cluster of its own: start, rounds of faults, recovery, verdict. */
 
 import { messageOf, untilAborted } from '../../runtime/base/index.js';
-import { machineMs } from '../../runtime/io/index.js';
+import { machineMs, nodeClock } from '../../runtime/io/index.js';
+import { commitsBetweenNodes, evidenceOf, prolong, showViolation } from './evidence.js';
 import { judgeRun } from './judge-run.js';
 import type { ChaosResult } from './report/page.js';
-import { checkOf } from './report/run-report.js';
+import { checkOf, type Evidence } from './report/run-report.js';
 import type { ThemisProgram } from './rig/child-program.js';
 import { Clients, clientHosts } from './rig/clients.js';
 import { founders, OwnCluster } from './rig/own-cluster.js';
@@ -15,6 +16,8 @@ import { placeIn } from './workloads/all-workloads.js';
 import { workloadNames } from './workloads/workload-names.js';
 
 const roundSeconds = 5;
+/** The nodes read this machine's wall clock, which has whole milliseconds. */
+const clockErrorMs = 20;
 
 /**
  * `from` starts the release that an upgrade begins with. Throws THEMIS_ABORTED, and
@@ -33,47 +36,32 @@ export async function runScenario(
   });
   let cluster: OwnCluster | null = null;
   try {
-    deps.note(`starting three nodes and three clients in ${site.folder}`);
-    cluster = await OwnCluster.prepare(site, founders.length + (scenario.moreAddresses ?? 0));
+    const first = scenario.isSpread ? [...founders, 'node-4'] : founders;
+    deps.note(`starting ${first.length} nodes and ${clientHosts.length} clients in ${site.folder}`);
+    cluster = await OwnCluster.prepare(site, first, scenario.moreAddresses ?? 0);
     const program = scenario.isUpgrade ? (from ?? undefined) : undefined;
-    await cluster.start(founders, { program, flags: scenario.flags?.(site) ?? [] });
+    await cluster.start(first, { program, flags: scenario.flags?.(site) ?? [] });
     await cluster.healthy();
     const { addresses: endpoints, certificates, events } = cluster;
-    const clients = new Clients(site, { ...shared, endpoints, certificates, workloads, seed });
+    const nodesClock = { offsetMs: nodeClock().wallMs() - machineMs(), errorMs: clockErrorMs };
+    const job = { ...shared, endpoints, certificates, workloads, seed, nodesClock };
+    const clients = new Clients(site, job);
     for (const host of clientHosts) await cluster.route(host);
-    await Promise.all(clientHosts.map((host) => clients.start(host)));
+    await clients.startAll();
     const place = placeIn(await cluster.operator(), shared);
-    const wanted = Math.max(1, Math.floor(seconds / roundSeconds));
-    const rounds = Math.min(wanted, scenario.roundsMax ?? wanted);
-    const roundMs = 1000 * Math.min(seconds / rounds, 2 * roundSeconds);
-    const stage: StageDeps = {
-      site,
-      cluster,
-      clients,
-      place,
-      seed,
-      roundMs,
-      spans: [],
-      violations: [],
-    };
+    const roundMs = 1000 * Math.min(seconds / roundsOf(scenario, seconds), 2 * roundSeconds);
+    const records = { spans: [], shots: [], violations: [] };
+    const stage: StageDeps = { site, cluster, clients, place, seed, roundMs, ...records };
     const startMs = machineMs();
-    await attempt(stage, () => play(scenario, stage, rounds, seconds * 1000));
+    await attempt(stage, () => play(scenario, stage, { ...settings, workloads }));
     const endMs = machineMs();
     site.endsAtCrash = false;
     await attempt(stage, () => settle(stage));
     const folder = settings.isKept ? site.folder : null;
     const about = { scenario: scenario.name, summary: scenario.summary, seed, seconds, folder };
-    const [isSmooth, course] = [scenario.isSmooth === true, checkOf('scenario', stage.violations)];
-    const judging = judgeRun({
-      ...stage,
-      about,
-      workloads,
-      startMs,
-      endMs,
-      events,
-      isSmooth,
-      course,
-    });
+    const course = checkOf('scenario', stage.violations, evidenceOfFaults(scenario, stage));
+    const run = { ...stage, about, workloads, startMs, endMs, events, course };
+    const judging = judgeRun({ ...run, isSmooth: scenario.isSmooth === true });
     return await untilAborted(deps.signal, judging);
   } finally {
     await cluster?.close();
@@ -81,19 +69,48 @@ export async function runScenario(
   }
 }
 
-async function play(scenario: ChaosScenario, deps: StageDeps, rounds: number, lengthMs: number) {
+function roundsOf(
+  { roundsMax = Number.POSITIVE_INFINITY }: ChaosScenario,
+  seconds: number,
+): number {
+  return Math.min(roundsMax, Math.max(1, Math.floor(seconds / roundSeconds)));
+}
+
+/** Plays the planned rounds, and further ones while evidence is missing. A violation ends both. */
+async function play(scenario: ChaosScenario, deps: StageDeps, settings: ChaosSettings) {
   const { site, cluster, clients, roundMs } = deps;
-  const startMs = machineMs();
+  const { seconds, extraSeconds, workloads } = settings;
+  const [startMs, lengthMs, rounds] = [machineMs(), seconds * 1000, roundsOf(scenario, seconds)];
   const sleepUntil = (ms: number) => site.sleep(startMs + ms - machineMs());
-  await clients.work();
-  await clients.writesGoOn();
-  for (let round = 0; round < rounds; round++) {
-    const stage = new Stage(deps, round);
-    await sleepUntil((round * lengthMs) / rounds + roundMs * (0.1 + 0.15 * stage.random.float()));
+  const isViolated = () => deps.violations.length > 0 || showViolation(workloads, clients);
+  let round = 0;
+  const playRound = async (): Promise<void> => {
+    const stage = new Stage(deps, round++);
+    const plannedMs = (Math.min(stage.round, rounds - 1) * lengthMs) / rounds;
+    await sleepUntil(plannedMs + roundMs * (0.1 + 0.15 * stage.random.float()));
     await scenario.round(stage);
     await Promise.all([cluster.healthy(), clients.writesGoOn()]);
-  }
+  };
+  await clients.work();
+  await clients.writesGoOn();
+  while (round < rounds && !isViolated()) await playRound();
+  if (isViolated()) return;
   await sleepUntil(lengthMs);
+  const evidence = () => [
+    ...workloads.flatMap((name) => evidenceOf(name, clients)),
+    ...evidenceOfFaults(scenario, deps),
+  ];
+  const nextRound = () => (round === scenario.roundsMax ? null : playRound());
+  await prolong(site, { evidence, isViolated, nextRound }, extraSeconds * 1000);
+}
+
+function evidenceOfFaults({ aim, isSpread }: ChaosScenario, deps: StageDeps): Evidence[] {
+  const { shots, clients, cluster } = deps;
+  const found = shots.filter((isHit) => isHit()).length;
+  return [
+    ...(aim === undefined ? [] : [{ ...aim, found, tries: shots.length }]),
+    ...(isSpread ? [commitsBetweenNodes(clients.records('commits'), cluster.events)] : []),
+  ];
 }
 
 async function settle({ site, cluster, clients, place }: StageDeps): Promise<void> {

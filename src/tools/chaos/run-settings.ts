@@ -10,6 +10,8 @@ export interface ChaosSettings {
   readonly seed: number;
   /** A run takes longer if the cluster needs longer to recover. */
   readonly seconds: number;
+  /** How much longer a run may go on while a check lacks evidence. */
+  readonly extraSeconds: number;
   /** Always includes `writes`, and `lists` if it includes `watch`. */
   readonly workloads: readonly WorkloadName[];
   /** Null: chosen from the seed. */

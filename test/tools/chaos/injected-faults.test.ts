@@ -1,9 +1,9 @@
 /** The faults that chaos injects do arrive: in a thread of a process, and on a link. */
 // real-time: a delayed link is measured against the clock
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -42,6 +42,31 @@ test('a thread has the disk and the clock of its process', () => {
   }
 });
 
+const killedWriter = `
+  import * as fs from 'node:fs';
+  const { O_DSYNC, O_RDWR } = fs.constants;
+  const [plain, dsync] = [0, O_DSYNC].map((flag) => fs.openSync('0.wal', O_RDWR | flag));
+  const write = (file, text, position) => fs.writeSync(file, Buffer.from(text), 0, 1, position);
+  write(plain, 'a', 0);
+  fs.fdatasyncSync(plain);
+  write(dsync, 'b', 1);
+  if (process.argv[2] === 'unsynced') write(plain, 'c', 2);
+  process.kill(process.pid, 'SIGKILL');`;
+
+test('a kill drops the writes that a cached disk has not synced, and leaves a mark then', () => {
+  for (const last of ['synced', 'unsynced']) {
+    const cwd = temporaryFolder();
+    const disk = { kind: 'cached', ms: 1, mark: join(cwd, 'mark') };
+    writeFileSync(join(cwd, 'writer.mjs'), killedWriter);
+    writeFileSync(join(cwd, '0.wal'), '...');
+    writeFileSync(join(cwd, 'faults'), JSON.stringify({ clockMs: 0, disk, detours: {} }));
+    const words = ['--import', workerUrls.faults.href, 'writer.mjs', last];
+    spawnSync(process.execPath, words, { cwd, env: { CHAOS_FAULTS: 'faults' } });
+    assert.is(readFileSync(join(cwd, '0.wal'), 'utf8'), 'ab.');
+    assert.is(existsSync(disk.mark), last === 'unsynced');
+  }
+});
+
 test('a link that is cut one way delivers its bytes late and in order', async () => {
   const server = createServer((socket) => socket.pipe(socket).write('hello'));
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -61,6 +86,26 @@ test('a link that is cut one way delivers its bytes late and in order', async ()
     assert.ok(machineMs() - sentMs >= 100);
   } finally {
     socket.destroy();
+    links.close();
+    server.close();
+  }
+});
+
+test('a hang-up closes one end at once, and the other when the link heals', async () => {
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const links = new Proxies(nodeTimers(), seededRandom(1).stream('loss'));
+  const port = await links.open('near', () => 'far', (server.address() as AddressInfo).port);
+  const near = connect(port, '127.0.0.1').resume();
+  try {
+    const [far] = (await once(server, 'connection')) as [Socket];
+    const farClosed = once(far.resume(), 'close');
+    links.hangUp(['near'], ['far']);
+    await once(near, 'close');
+    assert.not.ok(far.readableEnded);
+    links.heal();
+    await farClosed;
+  } finally {
     links.close();
     server.close();
   }

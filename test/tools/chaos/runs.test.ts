@@ -26,13 +26,22 @@ test('a client and a leader are killed in a commit, and every checker passes', a
   const { exit, out, err } = await runCli(words, { cwd, env });
   assert.is(exit, 0, out + err);
   const { faults, workloads, checks, availability }: ChaosReport = JSON.parse(out);
-  assert.equal(
-    faults.map(({ plan }) => plan),
-    ['68 ms into a commit, kill the leader of shard 4 and client-3 for 1.1 s'],
+  assert.is(
+    faults[0]?.plan,
+    '68 ms into a commit, kill the leader of shard 4 and client-3 for 1.1 s',
   );
   assert.equal(
     workloads.filter(({ answered }) => answered > 0).map(({ name }) => name),
-    ['writes', 'registers', 'lists', 'bank', 'leases'],
+    ['writes', 'registers', 'lists', 'bank', 'leases', 'commits'],
+  );
+  // Two seconds plan one kill, so the run has gone on for the second one.
+  const ofFaults = checks.find(({ name }) => name === 'scenario')?.evidence ?? [];
+  assert.equal(
+    ofFaults.map(({ what, found, needed }) => [what, found >= needed]),
+    [
+      ['kills during a commit', true],
+      ['commits between nodes', true],
+    ],
   );
   assert.ok(checks.some(({ name }) => name === 'watch'));
   assert.ok(availability > 0 && availability <= 1);
@@ -68,6 +77,12 @@ test('in a cluster of the user it touches only its own keys, and deletes them', 
     assert.is(exit, 0, out + err);
     assert.match(out, /^your cluster: passed\n {2}availability .*\n {2}longest gap /);
     assert.match(out, /^sagas +passed +[1-9]/m);
+    const short = await runCli([...words, '--extra-seconds', '0', '--workloads', 'expiry'], {
+      cwd,
+    });
+    assert.is(short.exit, 1, short.out + short.err);
+    assert.match(short.out, /^your cluster: inconclusive\n/);
+    assert.match(short.out, /^expiry: inconclusive\n.*: [01] of the 2 that a pass needs/m);
     assert.equal(await db.iterator().all(), [['bank/0', 'of the user']]);
     assert.equal(readdirSync(cwd), ['themis-chaos.html']);
   } finally {

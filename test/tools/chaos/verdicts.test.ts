@@ -40,7 +40,10 @@ test('leases: tokens rise, signals do not overlap, and old holders do not write'
     [{ kind: 'granted', token: 9, askedMs: 3, atMs: 55 }, 'token 9 was granted twice'],
     [{ kind: 'wrote', token: 9, found: 5 }, ''],
     [{ kind: 'wrote', token: 5, found: 9 }, 'token 5 wrote after token 9'],
-    [{ kind: 'late', token: 5 }, 'token 5 wrote after its release'],
+    [{ kind: 'late', token: 5, call: 'del' }, 'token 5 wrote after its release, by del'],
+    [{ kind: 'fenced', token: 5, call: 'del' }, ''],
+    [{ kind: 'committed', token: 5, atMs: 49 }, ''],
+    [{ kind: 'committed', token: 5, atMs: 70 }, 'token 5 wrote 20 ms after the next grant'],
   ];
   for (const [entry, text] of cases)
     assert.is(findLeaseViolations([...grants, entry]).join(), text);
@@ -96,6 +99,8 @@ test('gaps, availability and the page follow from the acknowledged writes', () =
     figures.faults.map(({ gapMs }) => gapMs),
     [1_200, 1_600],
   );
+  const amid = { plan: '', hosts: [], startMs: 495, endMs: 600 };
+  assert.is(figuresOf(calls, [amid], 4_000).faults[0]?.callsHit, 1);
   const checks = [inconclusive('lists', 'no answer'), checkOf('writes', ['<i>'])];
   assert.equal([worstOf([]), worstOf(checks.slice(0, 1))], ['passed', 'inconclusive']);
   const about = { scenario: 'a', summary: '', seed: 1, seconds: 4, folder: null };
@@ -129,6 +134,7 @@ test('a wrong command line is refused before anything starts', async () => {
     '--endpoints 127.0.0.1:1': '--certs is needed',
     'leader-kill --workloads banks': 'no workload "banks"',
     'leader-kill --seconds 0': 'from 1 to 1800',
+    'leader-kill --extra-seconds 2000': 'from 0 to 1800',
     'leader-kill --from .': '--from is for',
     'leader-kill --page /none/page.html': 'cannot be written',
     'leader-kill --page /work': 'no regular file',

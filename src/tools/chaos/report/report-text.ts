@@ -36,10 +36,11 @@ export function headlineOf(report: ChaosReport): (readonly [name: string, text: 
 export function tablesOf({ faults, outages, scenario, workloads, checks, errors }: ChaosReport) {
   const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
   const ofFaults = tableOf(
-    ['>at', '>lasted', '>longest gap', 'fault'],
+    ['>at', '>lasted', '>longest gap', '>calls hit', 'fault'],
     faults.map((fault) => {
-      const { startMs, endMs, gapMs } = fault;
-      return [seconds(startMs), seconds(endMs - startMs), timeText(gapMs), planText(fault)];
+      const { startMs, endMs, gapMs, callsHit } = fault;
+      const times = [seconds(startMs), seconds(endMs - startMs), timeText(gapMs)];
+      return [...times, `${callsHit}`, planText(fault)];
     }),
   );
   const ofOutages = tableOf(
@@ -55,11 +56,20 @@ export function tablesOf({ faults, outages, scenario, workloads, checks, errors 
       return [name, verdict, ...counts, ...[own.medianMs, own.p99Ms, own.slowestMs].map(timeText)];
     }),
   );
+  const ofEvidence = tableOf(
+    ['check', '>found', '>needed', 'evidence'],
+    checks.flatMap(({ name, evidence }) =>
+      evidence.map(({ what, found, needed, tries }) => {
+        const text = tries === null ? what : `${what}, in ${tries} aimed`;
+        return [name, found.toLocaleString('en-US'), `${needed}`, text];
+      }),
+    ),
+  );
   const ofErrors = tableOf(
     ['>calls', 'failed with'],
     errors.map(({ code, count }) => [`${count}`, code]),
   );
-  const tables = [scenario === null ? ofOutages : ofFaults, ofChecks, ofErrors];
+  const tables = [scenario === null ? ofOutages : ofFaults, ofChecks, ofEvidence, ofErrors];
   return tables.filter(({ rows }) => rows.length > 0);
 }
 

@@ -5,8 +5,17 @@ import { groupBy } from '../../../runtime/base/index.js';
 import type { CallTiming } from '../workloads/workload.js';
 import type { WorkloadName } from '../workloads/workload-names.js';
 
-/** `inconclusive`: no violation was found, but some checks could not finish. */
+/** `inconclusive`: no violation was found, but a check lacks evidence or could not finish. */
 export type ChaosVerdict = 'passed' | 'failed' | 'inconclusive';
+
+/** How often a check has met a situation in which it could have found a violation. */
+export interface Evidence {
+  readonly what: string;
+  readonly found: number;
+  readonly needed: number;
+  /** For an aimed fault, how often it was tried; `found` counts its hits. */
+  readonly tries: number | null;
+}
 
 export interface ChaosCheck {
   /** A workload, or `errors`, `processes`, `scenario`. */
@@ -15,6 +24,7 @@ export interface ChaosCheck {
   readonly violations: number;
   /** The first violations, or the reason for `inconclusive`. */
   readonly texts: readonly string[];
+  readonly evidence: readonly Evidence[];
 }
 
 /** Times count from the clients' first call. */
@@ -25,6 +35,8 @@ export interface ReportedFault {
   readonly endMs: number;
   /** The longest time without an acknowledged write, between this fault's start and the next's. */
   readonly gapMs: number;
+  /** The calls that were under way at its start, and that a surviving client has recorded. */
+  readonly callsHit: number;
 }
 
 export interface WorkloadFigures {
@@ -68,13 +80,27 @@ export interface WriteGap {
 export const outageMsMin = 500;
 const textsMax = 5;
 
-export function checkOf(name: string, violations: readonly string[]): ChaosCheck {
-  const verdict = violations.length === 0 ? 'passed' : 'failed';
-  return { name, verdict, violations: violations.length, texts: violations.slice(0, textsMax) };
+export function isLacking({ found, needed }: Evidence): boolean {
+  return found < needed;
+}
+
+/** A violation fails the check, whatever evidence it lacks. */
+export function checkOf(
+  name: string,
+  violations: readonly string[],
+  evidence: readonly Evidence[] = [],
+): ChaosCheck {
+  const check = { name, violations: violations.length, evidence };
+  if (violations.length > 0)
+    return { ...check, verdict: 'failed', texts: violations.slice(0, textsMax) };
+  const texts = evidence.filter(isLacking).map(({ what, found, needed }) => {
+    return `${what}: ${found} of the ${needed} that a pass needs; raise --extra-seconds`;
+  });
+  return { ...check, verdict: texts.length > 0 ? 'inconclusive' : 'passed', texts };
 }
 
 export function inconclusive(name: string, reason: string): ChaosCheck {
-  return { name, verdict: 'inconclusive', violations: 0, texts: [reason] };
+  return { name, verdict: 'inconclusive', violations: 0, texts: [reason], evidence: [] };
 }
 
 export function worstOf(parts: readonly { readonly verdict: ChaosVerdict }[]): ChaosVerdict {
@@ -85,7 +111,7 @@ export function worstOf(parts: readonly { readonly verdict: ChaosVerdict }[]): C
 /** All times count from the start of the run. */
 export function figuresOf(
   calls: readonly CallTiming[],
-  spans: readonly Omit<ReportedFault, 'gapMs'>[],
+  spans: readonly Omit<ReportedFault, 'gapMs' | 'callsHit'>[],
   durationMs: number,
 ) {
   const gaps = gapsOf(calls, durationMs);
@@ -93,7 +119,10 @@ export function figuresOf(
   const faults = spans.map((span): ReportedFault => {
     const nextMs = spans.find(({ startMs }) => startMs >= span.endMs)?.startMs ?? durationMs;
     const own = gaps.filter(({ startMs, endMs }) => endMs > span.startMs && startMs < nextMs);
-    return { ...span, gapMs: longestOf(own) };
+    const hit = calls.filter(
+      ({ startMs, endMs }) => startMs <= span.startMs && span.startMs < endMs,
+    );
+    return { ...span, gapMs: longestOf(own), callsHit: hit.length };
   });
   const failures = calls.flatMap(({ fault }) => fault ?? []);
   return {

@@ -2,12 +2,16 @@
 
 import { must } from '../../../runtime/base/index.js';
 import { readWhole, withFile, within } from '../../../runtime/io/index.js';
+import type { AimName } from '../workloads/all-workloads.js';
 import type { ClientJob, ClientOrder, ClientReply } from '../workloads/client.js';
 import type { RecordSource } from '../workloads/workload.js';
 import type { ChildProgram } from './child-program.js';
 import type { Site } from './site.js';
 
 export const clientHosts: readonly string[] = ['client-1', 'client-2', 'client-3'];
+
+/** Above the numbers of the workloads' own lanes. */
+const firstAimLane = 100_000;
 
 export type SharedJob = Omit<ClientJob, 'seat' | 'life' | 'file' | 'since'>;
 
@@ -25,10 +29,15 @@ export class Clients {
   readonly #files = new Map<string, number>();
   readonly #records = new Map<RecordSource, unknown[]>();
   #probes = 0;
+  #aims = 0;
 
   constructor(site: Site, job: SharedJob) {
     this.#site = site;
     this.#job = job;
+  }
+
+  async startAll(): Promise<void> {
+    await Promise.all(clientHosts.map((host) => this.start(host)));
   }
 
   /** Resolves when the client has connected. It starts making calls on the order `work`. */
@@ -50,20 +59,23 @@ export class Clients {
     await this.#reply(host, 'connected');
   }
 
-  /** Resolves as soon as the client has replied. */
-  order(host: string, order: ClientOrder, reply: ClientReply): Promise<void> {
-    this.#life(host).child.tell(order);
-    return this.#reply(host, reply);
-  }
-
   async work(hosts: readonly string[] = clientHosts): Promise<void> {
-    await Promise.all(hosts.map((host) => this.order(host, 'work', 'working')));
+    await Promise.all(hosts.map((host) => this.#order(host, 'work', 'working')));
   }
 
   /** Resolves when all calls have ended. Clients keep their watches, and still take over sagas. */
-  async rest(): Promise<void> {
-    const running = clientHosts.filter((host) => this.#lives.get(host)?.child.isRunning);
-    await Promise.all(running.map((host) => this.order(host, 'rest', 'resting')));
+  async rest(hosts: readonly string[] = clientHosts): Promise<void> {
+    const running = hosts.filter((host) => this.#lives.get(host)?.child.isRunning);
+    await Promise.all(running.map((host) => this.#order(host, 'rest', 'resting')));
+  }
+
+  /** Resolves as soon as the client's calls are ready for the fault. They go on until `cease`. */
+  aim(host: string, name: AimName): Promise<void> {
+    return this.#order(host, `aim ${name} ${firstAimLane + this.#aims++}`, 'aiming');
+  }
+
+  cease(host: string): void {
+    this.#lives.get(host)?.child.tell('cease' satisfies ClientOrder);
   }
 
   /** Waits up to `ms` for calls and sagas to end, even after Ctrl-C. */
@@ -107,6 +119,11 @@ export class Clients {
 
   #life(host: string): ClientLife {
     return must(this.#lives.get(host), `${host} runs`);
+  }
+
+  #order(host: string, order: ClientOrder, reply: ClientReply): Promise<void> {
+    this.#life(host).child.tell(order);
+    return this.#reply(host, reply);
   }
 
   #reply(host: string, reply: ClientReply): Promise<void> {

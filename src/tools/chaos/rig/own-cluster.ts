@@ -5,6 +5,7 @@ import type { Themis } from '../../../api/database/index.js';
 import { must, ThemisError } from '../../../runtime/base/index.js';
 import { copyFolder, machineMs, systemRandom, within } from '../../../runtime/io/index.js';
 import type { GroupStatus } from '../../../store/contract/index.js';
+import { firstShards } from '../workloads/first-shards.js';
 import type { ChildProgram, ThemisProgram } from './child-program.js';
 import { freePorts, loopback, Proxies } from './proxies.js';
 import { chaosWaitMsMax, type Site } from './site.js';
@@ -25,11 +26,9 @@ export interface NodeLaunch {
 }
 
 export const founders: readonly string[] = ['node-1', 'node-2', 'node-3'];
-/** Enough for a transaction to write three or more shards, as three-phase commit requires. */
-export const firstShards = 4;
 const engineFlags = [
   ...['--compute-threads', '1', '--segment-bytes', '32MiB', '--snapshot-log-bytes', '256MiB'],
-  ...['--shards', `${firstShards}`, '--log', 'json'],
+  ...['--shards', `${firstShards.length}`, '--log', 'json'],
 ];
 /** Limits a client's close: after Ctrl-C its calls may be waiting for dead nodes. */
 const closeMsMax = 1_000;
@@ -56,10 +55,14 @@ export class OwnCluster {
   readonly #others: OwnCluster[] = [];
   #operator: Promise<Themis> | null = null;
 
-  /** `addresses`: the total number of addresses that the nodes may use. */
-  static async prepare(site: Site, addresses: number): Promise<OwnCluster> {
+  /** `first`: the nodes that bootstrap it. `moreAddresses`: for nodes that join or move. */
+  static async prepare(
+    site: Site,
+    first: readonly string[],
+    moreAddresses: number,
+  ): Promise<OwnCluster> {
     await site.command('cert', 'init', '--certs', site.path('certs'));
-    return new OwnCluster(site, founders, await freePorts(addresses), []);
+    return new OwnCluster(site, first, await freePorts(first.length + moreAddresses), []);
   }
 
   private constructor(

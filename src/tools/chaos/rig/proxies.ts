@@ -56,7 +56,8 @@ export class Proxies {
   readonly #timers: Timers;
   readonly #random: RandomStream;
   readonly #servers: Server[] = [];
-  readonly #sockets = new Set<Socket>();
+  /** For each socket, the link that carries what it receives. */
+  readonly #sockets = new Map<Socket, string>();
   readonly #faults = new Map<string, LinkFault>();
 
   constructor(timers: Timers, random: RandomStream) {
@@ -88,9 +89,16 @@ export class Proxies {
     this.disturb(others, some, { delayMs: Number.POSITIVE_INFINITY });
   }
 
+  /** Cuts the links. `some` see their connections close; `others` see silence. */
+  hangUp(some: readonly string[], others: readonly string[]): void {
+    this.cut(some, others);
+    const links = some.flatMap((one) => others.map((other) => `${one} ${other}`));
+    for (const [socket, link] of this.#sockets) if (links.includes(link)) socket.destroy();
+  }
+
   /** Closes every connection and drops the bytes in flight. */
   reset(): void {
-    for (const socket of this.#sockets) socket.destroy();
+    for (const socket of this.#sockets.keys()) socket.destroy();
   }
 
   heal(): void {
@@ -125,7 +133,7 @@ export class Proxies {
       if (queuedBytes > queuedBytesMax) source.pause();
       if (queue.push({ bytes, sentMs: machineMs() + this.#lostMs(link) }) === 1) flush();
     };
-    this.#sockets.add(source);
+    this.#sockets.set(source, link);
     source.on('data', send).on('end', () => source.destroy());
     source.on('error', () => undefined); // `close` follows.
     source.on('close', () => {

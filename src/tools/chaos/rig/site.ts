@@ -118,9 +118,33 @@ export class Site {
    * message of THEMIS_DEADLINE_EXCEEDED.
    */
   async until(what: string, holds: () => boolean | Promise<boolean | string>): Promise<void> {
+    const state = await this.#poll(holds, chaosWaitMsMax);
+    if (state === true) return;
+    const reason = state === false ? '' : `: ${state}`;
+    const message = `Waited ${chaosWaitMsMax / 1000} s in vain until ${what}${reason}`;
+    throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+  }
+
+  /** Repeats a read until it succeeds. Throws THEMIS_DEADLINE_EXCEEDED. */
+  async retried<T>(what: string, read: () => Promise<T>): Promise<T> {
+    const values: T[] = [];
+    await this.until(what, async () => values.push(await read()) > 0);
+    return values[0] as T;
+  }
+
+  /** Polls; false when it did not come true in time. */
+  async comesTrue(holds: () => boolean | Promise<boolean>, ms = chaosWaitMsMax): Promise<boolean> {
+    return (await this.#poll(holds, ms)) === true;
+  }
+
+  /** Resolves with true, or after `ms` with the last answer. */
+  async #poll(
+    holds: () => boolean | Promise<boolean | string>,
+    ms: number,
+  ): Promise<boolean | string> {
     let state: boolean | string = false;
     let isAsking = false;
-    for (const endMs = machineMs() + chaosWaitMsMax; machineMs() < endMs; ) {
+    for (const endMs = machineMs() + ms; machineMs() < endMs; ) {
       if (!isAsking) {
         isAsking = true;
         void (async () => holds())()
@@ -130,11 +154,9 @@ export class Site {
           });
       }
       await this.sleep(pollMs);
-      if (Object.is(state, true)) return;
+      if (Object.is(state, true)) break;
     }
-    const reason = typeof state === 'string' ? `: ${state}` : '';
-    const message = `Waited ${chaosWaitMsMax / 1000} s in vain until ${what}${reason}`;
-    throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+    return state;
   }
 
   /** Throws THEMIS_ABORTED after Ctrl-C or `close`, and THEMIS_TASK_FAILED after a crash. */

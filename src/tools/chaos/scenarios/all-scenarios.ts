@@ -1,4 +1,5 @@
 /** Every scenario, in the order of `themis chaos list`. */
+import { aimedScenarios } from './aimed-faults.js';
 import { disasterScenarios } from './disasters.js';
 import { hangDisk, machineScenarios } from './machine-faults.js';
 import {
@@ -39,6 +40,7 @@ export const chaosScenarios: readonly ChaosScenario[] = [
     isSmooth: true,
   },
   ...processScenarios,
+  ...aimedScenarios,
   ...networkScenarios,
   ...machineScenarios,
   ...operationScenarios,

@@ -37,7 +37,7 @@ async function loseMajority(stage: Stage): Promise<void> {
     await cluster.end([survivor], 'SIGKILL');
     await site.command('cluster', 'recover', cluster.folderOf(survivor), '--yes');
     await cluster.start([survivor]);
-    await Promise.all(clientHosts.map((host) => clients.start(host)));
+    await clients.startAll();
     await clients.work();
     await clients.writesGoOn();
   });

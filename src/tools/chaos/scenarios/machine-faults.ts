@@ -89,6 +89,8 @@ export const machineScenarios: readonly ChaosScenario[] = [
     name: 'node-clock-steps',
     summary: 'the clocks of two nodes step apart by up to eight minutes, and back',
     round: (stage) => stepClocks(stage, founders),
+    // Values expire by the clocks of the nodes, which have to agree.
+    without: ['expiry'],
     isSmooth: true,
   },
   {

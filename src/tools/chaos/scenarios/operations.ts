@@ -1,7 +1,8 @@
 /** Scenarios in which an operator changes the cluster while clients work. */
 import { messageOf } from '../../../runtime/base/index.js';
 import type { GroupStatus } from '../../../store/contract/index.js';
-import { firstShards, founders, numberOfNode } from '../rig/own-cluster.js';
+import { founders, numberOfNode } from '../rig/own-cluster.js';
+import { firstShards } from '../workloads/first-shards.js';
 import { killNode } from './process-faults.js';
 import type { ChaosScenario, Stage } from './stage.js';
 
@@ -23,8 +24,11 @@ async function restartAll(stage: Stage, verb: string): Promise<void> {
 }
 
 /** Splits a shard, and runs `meanwhile` while its keys move. */
-export async function splitShard(stage: Stage, meanwhile?: (shard: number) => Promise<void>) {
-  const shard = 1 + stage.random.below(firstShards);
+export async function splitShard(
+  stage: Stage,
+  meanwhile?: (shard: number) => Promise<void>,
+  shard = stage.pick(firstShards),
+): Promise<void> {
   const filled = async (): Promise<number> => {
     const { groups } = await stage.deps.place.db.health();
     return groups.filter(({ slots }) => slots > 0).length;
@@ -67,7 +71,7 @@ function join(stage: Stage): Promise<void> {
 async function moveShard(stage: Stage): Promise<void> {
   const { cluster } = stage;
   await join(stage);
-  const shard = 1 + stage.random.below(firstShards);
+  const shard = stage.pick(firstShards);
   const from = numberOfNode((await stage.leader(shard)).host);
   const before = holders(await cluster.until('shards are listed', () => true), shard);
   const to = [1, 2, 3, 4].find((node) => !before.includes(node)) ?? from;
@@ -133,7 +137,8 @@ export const operationScenarios: readonly ChaosScenario[] = [
     round: (stage) => restartAll(stage, 'upgrade'),
     roundsMax: 1,
     isUpgrade: true,
-    without: ['leases'],
+    // Earlier releases lack leases, and promise less about expiries, commits and watches.
+    without: ['leases', 'commits', 'expiry', 'snapshots'],
   },
   {
     name: 'shard-split',

@@ -6,8 +6,6 @@ import type { ChaosScenario, Stage, StageTarget } from './stage.js';
 
 /** Longer than a client waits for a leader. */
 const longStopMs = 12_000;
-/** Stretches a commit over several shards to some tens of milliseconds, so that a kill lands in it. */
-const commitDelayMs = 15;
 
 /** A limit of processor time stops each node for up to this long, and for this share of the time. */
 const throttleMsMax = 400;
@@ -28,17 +26,9 @@ export function killClient(stage: Stage): Promise<void> {
   return stage.fault(`kill ${host}`, [host], () => killedClient(stage, host));
 }
 
-export function stopClient(stage: Stage, host = stage.client(), when = ''): Promise<void> {
-  return stage.fault(`stop ${host}${when}`, [host], () => {
-    stage.clients.signal(host, 'SIGSTOP');
-    return () => stage.clients.signal(host, 'SIGCONT');
-  });
-}
-
-async function stopLeaseHolder(stage: Stage): Promise<void> {
+export function stopClient(stage: Stage): Promise<void> {
   const host = stage.client();
-  await stage.clients.order(host, 'hold', 'holding');
-  await stopClient(stage, host, ', which holds the lease,');
+  return stage.fault(`stop ${host}`, [host], () => stoppedClient(stage, host));
 }
 
 /** Kills the nodes; returns a function that restarts them. */
@@ -47,9 +37,14 @@ export async function killed({ cluster }: Stage, hosts: readonly string[]) {
   return () => cluster.start(hosts);
 }
 
-async function killedClient({ clients }: Stage, host: string) {
+export async function killedClient({ clients }: Stage, host: string) {
   await clients.kill(host);
   return () => clients.start(host).then(() => clients.work([host]));
+}
+
+export function stoppedClient({ clients }: Stage, host: string) {
+  clients.signal(host, 'SIGSTOP');
+  return () => clients.signal(host, 'SIGCONT');
 }
 
 function stopped({ cluster }: Stage, hosts: readonly string[]) {
@@ -84,30 +79,6 @@ async function throttleNodes(stage: Stage): Promise<void> {
     const changes = shards.filter((one) => one === shard).length;
     stage.expect(changes <= throttledChangesMax, `Shard ${shard} had ${changes} elections.`);
   }
-}
-
-/** Kills a process some milliseconds after a client has begun to commit a transfer. */
-async function killInCommit(stage: Stage, victim: 'leader' | 'client' | 'both'): Promise<void> {
-  const { cluster, clients, site, random } = stage;
-  const [client, afterMs] = [stage.client(), commitDelayMs + random.below(6 * commitDelayMs)];
-  const leader = await stage.leader();
-  const victims = [
-    ...(victim === 'client' ? [] : [{ ...leader, kill: () => killed(stage, [leader.host]) }]),
-    ...(victim === 'leader'
-      ? []
-      : [{ role: client, host: client, kill: () => killedClient(stage, client) }]),
-  ];
-  const all = [...founders, client];
-  cluster.links.disturb(all, all, { delayMs: commitDelayMs });
-  await clients.order(client, 'commit', 'committing');
-  await site.sleep(afterMs);
-  const plan = `${afterMs} ms into a commit, kill ${victims.map(({ role }) => role).join(' and ')}`;
-  const hosts = victims.map(({ host }) => host);
-  await stage.fault(plan, hosts, async () => {
-    const restarts = await Promise.all(victims.map(({ kill }) => kill()));
-    cluster.links.heal();
-    return () => Promise.all(restarts.map((restart) => restart()));
-  });
 }
 
 /** Starts a copy of a node's folder at another address, first with the node up, then cut off. */
@@ -160,21 +131,6 @@ export const processScenarios: readonly ChaosScenario[] = [
       stage.fault('kill all nodes', founders, () => killed(stage, founders), { blocks: true }),
   },
   {
-    name: 'leader-kill-in-commit',
-    summary: 'a leader is killed in the commit of a transaction over several shards',
-    round: (stage) => killInCommit(stage, 'leader'),
-  },
-  {
-    name: 'client-kill-in-commit',
-    summary: 'a client is killed in such a commit',
-    round: (stage) => killInCommit(stage, 'client'),
-  },
-  {
-    name: 'double-kill-in-commit',
-    summary: 'a client and a leader are killed together in such a commit',
-    round: (stage) => killInCommit(stage, 'both'),
-  },
-  {
     name: 'client-kill',
     summary: 'a client is killed; others take over its sagas',
     round: killClient,
@@ -208,12 +164,6 @@ export const processScenarios: readonly ChaosScenario[] = [
     name: 'client-stop',
     summary: 'a client stands still with all that it holds, and continues',
     round: stopClient,
-  },
-  {
-    name: 'lease-holder-stop',
-    summary: 'the holder of a lease stands still while others take it, and then writes on',
-    round: stopLeaseHolder,
-    needs: 'leases',
   },
   {
     name: 'node-started-twice',

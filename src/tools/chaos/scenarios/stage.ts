@@ -6,8 +6,9 @@
 import { must } from '../../../runtime/base/index.js';
 import { machineMs, type RandomStream, seededRandom } from '../../../runtime/io/index.js';
 import { type Clients, clientHosts } from '../rig/clients.js';
-import { firstShards, founders, type OwnCluster } from '../rig/own-cluster.js';
+import { founders, type OwnCluster } from '../rig/own-cluster.js';
 import type { Site } from '../rig/site.js';
+import { firstShards } from '../workloads/first-shards.js';
 import type { WorkloadContext } from '../workloads/workload.js';
 import type { WorkloadName } from '../workloads/workload-names.js';
 
@@ -21,7 +22,11 @@ export interface ChaosScenario {
   readonly roundsMax?: number;
   /** No put may fail. Transactions and scans may fail, but only with a retryable error. */
   readonly isSmooth?: boolean;
-  /** Addresses needed besides those of the three initial nodes. */
+  /** The run needs so many rounds whose fault hit its aim; each round calls `Stage.shot`. */
+  readonly aim?: { readonly what: string; readonly needed: number };
+  /** A fourth initial node gives the shards different voters, and so different leaders. */
+  readonly isSpread?: boolean;
+  /** Addresses needed besides those of the initial nodes. */
   readonly moreAddresses?: number;
   /** The initial nodes run the release given by `--from`. */
   readonly isUpgrade?: boolean;
@@ -50,6 +55,8 @@ export interface StageDeps {
   readonly seed: number;
   readonly roundMs: number;
   readonly spans: FaultSpan[];
+  /** For each aimed fault, whether the records show that it hit. */
+  readonly shots: (() => boolean)[];
   /** Violations that a scenario finds itself. */
   readonly violations: string[];
 }
@@ -60,6 +67,9 @@ export interface StageTarget {
   /** The other initial nodes. */
   readonly peers: readonly string[];
 }
+
+/** How long an aimed fault waits for its effect before it counts as a miss. */
+const effectMsMax = 20_000;
 
 export class Stage {
   readonly deps: StageDeps;
@@ -92,7 +102,7 @@ export class Stage {
   }
 
   /** Shard 0 holds the metadata. */
-  async leader(shard = 1 + this.random.below(firstShards)): Promise<StageTarget> {
+  async leader(shard = this.pick(firstShards)): Promise<StageTarget> {
     const leaderOf = (groups: readonly { group: number; leader: number | null }[]) =>
       groups.find(({ group }) => group === shard)?.leader ?? null;
     const name = shard === 0 ? 'the metadata shard' : `shard ${shard}`;
@@ -146,6 +156,16 @@ export class Stage {
   /** Runs a command of an operator against the nodes. */
   operate(...words: readonly (string | number)[]): Promise<string> {
     return this.site.command(...words.map(String), ...this.cluster.reach());
+  }
+
+  /** Counts an aimed fault. `isHit` is asked later, when the clients have recorded more. */
+  shot(isHit: () => boolean): void {
+    this.deps.shots.push(isHit);
+  }
+
+  /** Waits for the effect of an aimed fault; false if it has none. */
+  soon(holds: () => boolean): Promise<boolean> {
+    return this.site.comesTrue(holds, effectMsMax);
   }
 
   expect(holds: boolean, violation: string): void {

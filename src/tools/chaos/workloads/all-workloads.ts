@@ -2,12 +2,15 @@
 import type { Themis } from '../../../api/database/index.js';
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
-import { leases } from './leases.js';
+import { commits, keepCommitting } from './commits.js';
+import { expiry } from './expiry.js';
+import { holdBeforeCommit, leases } from './leases.js';
 import { bank, lists, watch } from './lists-and-bank.js';
 import type { WorkloadKeys } from './reads.js';
-import { registers } from './registers.js';
+import { readRegisters, registers, writeRegisters } from './registers.js';
 import { sagas } from './sagas.js';
-import type { Workload, WorkloadContext } from './workload.js';
+import { snapshots } from './snapshots.js';
+import type { AimedCalls, Workload, WorkloadContext } from './workload.js';
 import type { WorkloadName } from './workload-names.js';
 import { writes } from './writes.js';
 
@@ -19,6 +22,27 @@ export const allWorkloads: Readonly<Record<WorkloadName, Workload<unknown>>> = {
   watch,
   sagas,
   leases,
+  commits,
+  expiry,
+  snapshots,
+};
+
+export type AimName = 'commits' | 'reads' | 'writes' | 'short-lease' | 'long-lease';
+
+/** The calls at which a fault aims, and the workload that judges them. */
+interface ChaosAim {
+  readonly workload: WorkloadName;
+  readonly calls: AimedCalls<unknown>;
+}
+
+export const allAims: Readonly<Record<AimName, ChaosAim>> = {
+  commits: { workload: 'commits', calls: keepCommitting },
+  reads: { workload: 'registers', calls: readRegisters },
+  writes: { workload: 'registers', calls: writeRegisters },
+  // Ends during a stop of its holder.
+  'short-lease': { workload: 'leases', calls: holdBeforeCommit(2_000) },
+  // Outlasts an election without a renewal.
+  'long-lease': { workload: 'leases', calls: holdBeforeCommit(30_000) },
 };
 
 export interface WorkloadSettings {

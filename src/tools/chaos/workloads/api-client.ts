@@ -281,21 +281,3 @@ function readsOf(lists: readonly string[], entries: FoundEntries): Performed {
   const torn = reads.filter(({ isTorn }) => isTorn).map(({ step }) => step.key);
   return { steps: reads.map(({ step }) => step), torn };
 }
-
-/** A transfer that writes every account. `committing` is called when the callback has ended. */
-export function transferAmongAll(
-  db: WorkloadKeys,
-  protocol: ProtocolName,
-  committing: () => void,
-): Promise<void> {
-  return db.transaction(
-    async (tx) => {
-      const balances = await tx.getMany([...accounts.keys]);
-      for (const [at, key] of accounts.keys.entries()) {
-        await tx.put(key, `${Number(balances[at] ?? 0) + (at % 2 === 0 ? -1 : 1)}`);
-      }
-      committing();
-    },
-    { ...budget, protocol },
-  );
-}

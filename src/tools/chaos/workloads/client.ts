@@ -8,15 +8,20 @@ import {
   type Timers,
   writeWhole,
 } from '../../../runtime/io/index.js';
-import { allWorkloads, placeIn, type WorkloadSettings } from './all-workloads.js';
-import { transferAmongAll } from './api-client.js';
+import {
+  type AimName,
+  allAims,
+  allWorkloads,
+  placeIn,
+  type WorkloadSettings,
+} from './all-workloads.js';
 import { watchLists } from './lists-and-bank.js';
 import { registerCounterSaga } from './sagas.js';
 import {
   type CallTiming,
+  type NodesClock,
   outcomeOfCall,
   type RecordSource,
-  timed,
   type WorkloadContext,
   type WorkloadLane,
 } from './workload.js';
@@ -27,6 +32,7 @@ export interface ClientJob extends WorkloadSettings {
   readonly certificates: string | null;
   readonly workloads: readonly WorkloadName[];
   readonly seed: number;
+  readonly nodesClock: NodesClock;
   readonly seat: number;
   /** Counts the client processes of the run. */
   readonly life: number;
@@ -37,18 +43,16 @@ export interface ClientJob extends WorkloadSettings {
 }
 
 /**
- * `commit`: one transfer among all accounts; replies when its commit begins.
- * `hold`: replies when this client next holds the lease, which it then keeps briefly.
+ * `aim`: makes those calls in a lane of that number, until `cease`; replies when they are ready.
  * `probe`: writes to every shard; replies with the same number when the writes succeed.
  */
-export type ClientOrder = 'work' | 'rest' | 'commit' | 'hold' | `probe ${number}`;
-export type ClientReply =
-  | 'connected'
-  | 'working'
-  | 'resting'
-  | 'committing'
-  | 'holding'
-  | `probed ${number}`;
+export type ClientOrder =
+  | 'work'
+  | 'rest'
+  | `aim ${AimName} ${number}`
+  | 'cease'
+  | `probe ${number}`;
+export type ClientReply = 'connected' | 'working' | 'resting' | 'aiming' | `probed ${number}`;
 
 export interface ChaosClientDeps {
   readonly fileSystem: FileSystem;
@@ -62,7 +66,6 @@ const lanesOfLife = 2;
 /** Keys are hashed to shards; this many keys reach every shard. */
 const probeKeys = 32;
 const probeRetryMs = 100;
-const holdMs = 200;
 const yieldMsMax = 1_000;
 
 /** Runs until its stream of orders ends. Rejects if the watch fails. */
@@ -90,7 +93,8 @@ class ChaosClient {
   readonly #deps: ChaosClientDeps;
   readonly #append: (bytes: Buffer) => void;
   #isWorking = false;
-  #reportsLease = false;
+  /** The lane of the aimed calls that are to go on. */
+  #aimLane: number | null = null;
 
   constructor(job: ClientJob, deps: ChaosClientDeps, place: WorkloadContext) {
     this.#job = job;
@@ -115,25 +119,39 @@ class ChaosClient {
     );
     const running: Promise<unknown>[] = [];
     for await (const order of orders) {
-      if (order === 'work') {
+      const [verb, ...words] = order.split(' ');
+      if (verb === 'work') {
         this.#isWorking = true;
         running.push(...loops.map((loop) => loop()));
         reply('working');
-      } else if (order === 'commit') {
-        const { keys, protocol } = this.place;
-        const transfer = () => transferAmongAll(keys, protocol, () => reply('committing'));
-        running.push(timed(this.#laneOf('bank', 0), transfer));
-      } else if (order === 'hold') {
-        this.#reportsLease = true;
-      } else if (order.startsWith('probe')) {
-        running.push(this.#probe(Number(order.split(' ')[1])));
+      } else if (verb === 'aim') {
+        running.push(this.#aim(words[0] as AimName, Number(words[1])));
+      } else if (verb === 'cease') {
+        this.#aimLane = null;
+      } else if (verb === 'probe') {
+        running.push(this.#probe(Number(words[0])));
       } else {
-        this.#isWorking = false;
+        this.#stop();
         await Promise.all(running.splice(0));
         reply('resting');
       }
     }
+    this.#stop();
+  }
+
+  #stop(): void {
     this.#isWorking = false;
+    this.#aimLane = null;
+  }
+
+  #aim(name: AimName, number: number): Promise<void> {
+    const { workload, calls } = allAims[name];
+    const isOver = (): boolean => this.#aimLane !== number;
+    this.#aimLane = number;
+    return calls(this.#laneOf(workload, number), {
+      ready: () => (isOver() ? undefined : this.#deps.reply('aiming')),
+      isOver,
+    });
   }
 
   async #probe(number: number): Promise<void> {
@@ -148,7 +166,8 @@ class ChaosClient {
   }
 
   #loopOf(name: WorkloadName, at: number): () => Promise<void> {
-    const [workload, lane] = [allWorkloads[name], this.#laneOf(name, at)];
+    const workload = allWorkloads[name];
+    const lane = this.#laneOf(name, this.#job.life * lanesOfLife + at);
     const step = workload.open(lane);
     return async () => {
       while (this.#isWorking) {
@@ -161,22 +180,17 @@ class ChaosClient {
     };
   }
 
-  #laneOf(workload: WorkloadName, at: number): WorkloadLane<unknown> {
-    const { seed, seat, life } = this.#job;
-    const number = life * lanesOfLife + at;
+  #laneOf(workload: WorkloadName, number: number): WorkloadLane<unknown> {
+    const { seed, seat, nodesClock } = this.#job;
     return {
       ...this.place,
       number,
       seat,
       random: seededRandom(seed).stream(`${workload} ${number}`),
+      nodesClock,
+      timers: this.#deps.timers,
       sleep: (ms) => pause(this.#deps.timers, ms),
       record: (entry) => this.record(workload, entry),
-      holding: async () => {
-        if (!this.#reportsLease) return;
-        this.#reportsLease = false;
-        this.#deps.reply('holding');
-        await pause(this.#deps.timers, holdMs);
-      },
       finished: (startMs, fault) => {
         const outcome = outcomeOfCall(fault);
         const timing: CallTiming = { workload, seat, startMs, endMs: machineMs(), outcome };

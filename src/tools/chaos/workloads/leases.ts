@@ -2,68 +2,138 @@
  * Clients compete for one lease and write under it, ignoring its abort signal. Checks that tokens
  * increase, that no two signals are live at once, and that no holder writes after the next holder.
  */
-import type { Lease } from '../../../protocols/leases/index.js';
+import type { Fence, Lease } from '../../../protocols/leases/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
-import { timed, type Workload, type WorkloadLane } from './workload.js';
+import type { WorkloadKeys } from './reads.js';
+import { type AimedCalls, timed, type Workload, type WorkloadLane } from './workload.js';
 
-type LeaseEntry = { readonly token: number } & (
+export type LeaseEntry = { readonly token: number } & (
   | { readonly kind: 'granted'; readonly askedMs: number; readonly atMs: number }
   /** The signal had not aborted at that time. */
   | { readonly kind: 'held'; readonly atMs: number }
   /** A transaction under the lease replaced the token `found` by its own. */
   | { readonly kind: 'wrote'; readonly found: number }
-  /** A put under the lease succeeded after its release. */
-  | { readonly kind: 'late' }
+  /** A transaction under the lease was committed after that time. */
+  | { readonly kind: 'committed'; readonly atMs: number }
+  /** After the release, a call under the lease succeeded (`late`) or was refused (`fenced`). */
+  | { readonly kind: 'late' | 'fenced'; readonly call: string }
 );
 
 /** Shorter than most stops and partitions, so that holders lose the lease. */
-const ttlMs = 1_000;
+const usualTtlMs = 1_000;
 const waitMs = 5_000;
 const writesOfHolder = 2;
 const holdPauseMs = 100;
-const lastHolder = 'lease/last';
+/** Longer than a fault on a slow host. */
+const holdMsMax = 60_000;
+const [lastHolder, key] = ['lease/last', 'lease/late'];
+
+const lateCalls: Record<string, (keys: WorkloadKeys, lease: Fence) => Promise<unknown>> = {
+  put: (keys, lease) => keys.put(key, 'late', { lease }),
+  del: (keys, lease) => keys.del(key, { lease }),
+  batch: (keys, lease) => keys.batch([{ type: 'put', key, value: 'late' }], { lease }),
+  update: (keys, lease) => keys.update(key, () => 'late', { lease }),
+};
 
 export const leases: Workload<LeaseEntry> = {
   lanes: 1,
   pauseMsMax: 100,
+  needs: [
+    { what: 'grants', needed: 10, counts: ({ kind }) => kind === 'granted' },
+    { what: 'transactions under the lease', needed: 10, counts: ({ kind }) => kind === 'wrote' },
+    ...Object.keys(lateCalls).map((call) => ({
+      what: `fenced calls of ${call}`,
+      needed: 2,
+      counts: (entry: LeaseEntry) => entry.kind === 'fenced' && entry.call === call,
+    })),
+  ],
   open: (lane) => async () => {
-    const askedMs = machineMs();
-    const call = await timed(lane, () => lane.db.lease(lane.name, { ttlMs, waitMs }));
-    if (call.kind !== 'done') return;
-    lane.record({ kind: 'granted', token: call.value.token, askedMs, atMs: machineMs() });
-    await lane.holding();
-    await hold(lane, call.value);
+    const lease = await take(lane, usualTtlMs);
+    if (lease === null) return;
+    for (let count = 0; count < writesOfHolder; count++) await replaceHolder(lane, lease);
+    await writeAfterRelease(lane, lease);
   },
+  findEarly: findLeaseViolations,
   judge: async (entries) => findLeaseViolations(entries),
 };
 
-async function hold(lane: WorkloadLane<LeaseEntry>, lease: Lease): Promise<void> {
+/**
+ * Takes the lease, and keeps a transaction between the check of its token and its commit. Ready
+ * when the transaction is there.
+ */
+export function holdBeforeCommit(ttlMs: number): AimedCalls<LeaseEntry> {
+  return async (lane, aim) => {
+    const { keys, protocol } = lane;
+    for (; !aim.isOver(); await lane.sleep(holdPauseMs)) {
+      const lease = await take(lane, ttlMs);
+      if (lease === null) continue;
+      const call = await timed(lane, () =>
+        keys.transaction(
+          async (tx) => {
+            aim.ready();
+            do await pauseAndLook(lane, lease);
+            while (!aim.isOver());
+            await tx.put(key, `${lease.token}`);
+            return machineMs();
+          },
+          { lease: fenceOf(lease), protocol, timeoutMs: holdMsMax },
+        ),
+      );
+      const { token } = lease;
+      if (call.kind === 'done') lane.record({ kind: 'committed', token, atMs: call.value });
+      await timed(lane, () => lease.release());
+    }
+  };
+}
+
+async function take(lane: WorkloadLane<LeaseEntry>, ttlMs: number): Promise<Lease | null> {
+  const askedMs = machineMs();
+  const call = await timed(lane, () => lane.db.lease(lane.name, { ttlMs, waitMs }));
+  if (call.kind !== 'done') return null;
+  lane.record({ kind: 'granted', token: call.value.token, askedMs, atMs: machineMs() });
+  return call.value;
+}
+
+/** A write with name and token is checked by the nodes only, not by the lease's signal. */
+function fenceOf({ name, token }: Lease): Fence {
+  return { name, token };
+}
+
+async function pauseAndLook(lane: WorkloadLane<LeaseEntry>, lease: Lease): Promise<void> {
+  await lane.sleep(lane.random.below(holdPauseMs));
+  const atMs = machineMs();
+  if (!lease.signal.aborted) lane.record({ kind: 'held', token: lease.token, atMs });
+}
+
+async function replaceHolder(lane: WorkloadLane<LeaseEntry>, lease: Lease): Promise<void> {
   const { keys, protocol, record } = lane;
   const { token } = lease;
-  for (let count = 0; count < writesOfHolder; count++) {
-    await lane.sleep(lane.random.below(holdPauseMs));
-    const atMs = machineMs();
-    if (!lease.signal.aborted) record({ kind: 'held', token, atMs });
-    const call = await timed(lane, () =>
-      keys.transaction(
-        async (tx) => {
-          const found = Number((await tx.get(lastHolder)) ?? 0);
-          await tx.put(lastHolder, `${token}`);
-          return found;
-        },
-        { lease, protocol },
-      ),
-    );
-    if (call.kind === 'done') record({ kind: 'wrote', token, found: call.value });
-  }
+  await pauseAndLook(lane, lease);
+  const call = await timed(lane, () =>
+    keys.transaction(
+      async (tx) => {
+        const found = Number((await tx.get(lastHolder)) ?? 0);
+        await tx.put(lastHolder, `${token}`);
+        return found;
+      },
+      { lease, protocol },
+    ),
+  );
+  if (call.kind === 'done') record({ kind: 'wrote', token, found: call.value });
+}
+
+async function writeAfterRelease(lane: WorkloadLane<LeaseEntry>, lease: Lease): Promise<void> {
+  const { token } = lease;
   // Releasing a lease that is already lost does not wait for the storage.
   const isLost = lease.signal.aborted;
   const release = await timed(lane, () => lease.release());
   if (isLost || release.kind !== 'done') return;
-  // Pass name and token instead of the lease object, so that the storage does the check.
-  const late = { lease: { name: lease.name, token } };
-  const put = await timed(lane, () => keys.put('lease/late', `${token}`, late));
-  if (put.kind === 'done') record({ kind: 'late', token });
+  const writes = Object.entries(lateCalls).map(async ([call, write]) => {
+    const late = await timed(lane, () => write(lane.keys, fenceOf(lease)));
+    if (late.kind === 'done') lane.record({ kind: 'late', token, call });
+    else if (late.code === 'THEMIS_FENCED') lane.record({ kind: 'fenced', token, call });
+  });
+  await Promise.all(writes);
 }
 
 export function findLeaseViolations(entries: readonly LeaseEntry[]): string[] {
@@ -79,16 +149,17 @@ export function findLeaseViolations(entries: readonly LeaseEntry[]): string[] {
     succeededMs.set(token, firstMs);
     firstMs = Math.min(firstMs, atMs);
   }
-  for (const entry of entries) {
-    const { token } = entry;
-    const overlapMs = entry.kind === 'held' ? entry.atMs - (succeededMs.get(token) ?? 0) : 0;
-    if (overlapMs > 0) {
-      violations.push(
-        `the signal of token ${token} stood ${overlapMs.toFixed(0)} ms after the next grant`,
-      );
-    } else if (entry.kind === 'wrote' && entry.found > token) {
-      violations.push(`token ${token} wrote after token ${entry.found}`);
-    } else if (entry.kind === 'late') violations.push(`token ${token} wrote after its release`);
+  const ofHolders = entries.flatMap((one) => findOfHolder(one, succeededMs.get(one.token) ?? 0));
+  return [...violations, ...ofHolders];
+}
+
+function findOfHolder(entry: LeaseEntry, succeededMs: number): string[] {
+  const { token } = entry;
+  if (entry.kind === 'late') return [`token ${token} wrote after its release, by ${entry.call}`];
+  if (entry.kind === 'wrote' && entry.found > token) {
+    return [`token ${token} wrote after token ${entry.found}`];
   }
-  return violations;
+  if ((entry.kind !== 'held' && entry.kind !== 'committed') || entry.atMs <= succeededMs) return [];
+  const act = entry.kind === 'held' ? `the signal of token ${token} stood` : `token ${token} wrote`;
+  return [`${act} ${(entry.atMs - succeededMs).toFixed(0)} ms after the next grant`];
 }

@@ -39,6 +39,11 @@ const lastReader = 1_000_000;
 export const lists: Workload<ClientRecord> = {
   lanes: 2,
   pauseMsMax: 80,
+  needs: [
+    { what: 'transactions', needed: 20, counts: isDone(/^transaction/) },
+    { what: 'reads of all lists', needed: 20, counts: isDone(/getMany|scan|snapshot/) },
+    { what: 'puts and batches', needed: 5, counts: isDone(/put|batch/) },
+  ],
   open: (lane) => stepOf(lane, (client) => client.callOnLists()),
   async judge(records, ending) {
     const all = [...records, ...(await lastReads(ending))].filter(({ kind }) => kind === 'call');
@@ -53,17 +58,20 @@ export const lists: Workload<ClientRecord> = {
 export const bank: Workload<ClientRecord> = {
   lanes: 1,
   pauseMsMax: 80,
+  needs: [
+    { what: 'transfers', needed: 20, counts: ({ kind }) => kind === 'transfer' },
+    { what: 'reads of all accounts', needed: 10, counts: ({ kind }) => kind === 'audit' },
+  ],
   open: (lane) => stepOf(lane, (client) => client.callOnBank()),
-  async judge(records, ending) {
-    const all = [...records, ...(await lastReads(ending))];
-    return textsOf(judge(all.filter(({ kind }) => kind === 'audit')));
-  },
+  findEarly: findInAudits,
+  judge: async (records, ending) => findInAudits([...records, ...(await lastReads(ending))]),
 };
 
 /** It has no lanes: the first client runs `watchLists` for as long as it lives. */
 export const watch: Workload<WatchedCommit> = {
   lanes: 0,
   pauseMsMax: 0,
+  needs: [{ what: 'watched commits', needed: 20, counts: ({ changes }) => changes.length > 0 }],
   open: () => async () => undefined,
   async judge(_, ending) {
     const calls = callsOf([...ending.records<ClientRecord>('lists'), ...(await lastReads(ending))]);
@@ -82,12 +90,11 @@ export const watch: Workload<WatchedCommit> = {
 
 /** Resolves when the watch has started; `ended` rejects with its failure. */
 export async function watchLists(
-  { db, name }: WorkloadContext,
+  { keys }: WorkloadContext,
   since: string | null,
   record: (commit: WatchedCommit) => void,
 ): Promise<{ readonly ended: Promise<void> }> {
-  const sublevel = db.sublevel(name);
-  const commits = db.watch({ ...allLists, sublevel, ...(since !== null && { since }) });
+  const commits = keys.watch({ ...allLists, ...(since !== null && { since }) });
   record({ position: await commits.started(), changes: [] });
   const follow = async (): Promise<void> => {
     for await (const { position, changes } of commits) {
@@ -98,6 +105,14 @@ export async function watchLists(
     }
   };
   return { ended: follow() };
+}
+
+function isDone(calls: RegExp): (record: ClientRecord) => boolean {
+  return (one) => one.kind === 'call' && one.outcome === 'committed' && calls.test(one.call);
+}
+
+function findInAudits(records: readonly ClientRecord[]): string[] {
+  return textsOf(judge(records.filter(({ kind }) => kind === 'audit')));
 }
 
 function stepOf(lane: WorkloadLane<ClientRecord>, call: (client: ApiClient) => Promise<void>) {

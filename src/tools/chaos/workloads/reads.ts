@@ -1,15 +1,18 @@
 /** Every way in which the public API reads several keys atomically. */
 
 import type { AbstractIteratorOptions, AbstractSnapshot } from 'abstract-level';
-import type { Themis, Transaction } from '../../../api/database/index.js';
+import type { Themis, Transaction, Watch, WatchOptions } from '../../../api/database/index.js';
+import type { Fence } from '../../../protocols/leases/index.js';
 import type { RandomStream } from '../../../runtime/io/index.js';
 import type { FoundEntries, ListWrite, PrefixRange } from '../../checker/index.js';
 
 /** A store, or a sublevel of one. */
 export interface WorkloadKeys
-  extends Pick<Themis, 'get' | 'getMany' | 'getEntry' | 'put' | 'del' | 'transaction'> {
+  extends Pick<Themis, 'get' | 'getMany' | 'getEntry' | 'put' | 'del' | 'update' | 'transaction'> {
   snapshot(): AbstractSnapshot;
+  watch(options: WatchOptions<string>): Watch<string, string>;
   batch(writes: ListWrite[]): Promise<void>;
+  batch(writes: ListWrite[], options: { readonly lease: Fence }): Promise<void>;
   iterator(
     options: AbstractIteratorOptions<string, string>,
   ): EntryPages & { all(): Promise<[string, string][]> };

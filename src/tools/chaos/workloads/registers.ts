@@ -10,7 +10,7 @@ import {
   keyValueModel,
   mergedOperationsOf,
 } from '../../checker/index.js';
-import { timed, type Workload, type WorkloadLane } from './workload.js';
+import { type AimedCalls, timed, type Workload, type WorkloadLane } from './workload.js';
 
 type RegisterEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
 type RegisterInput = Exclude<KeyValueInput, { f: 'append' }>;
@@ -20,28 +20,31 @@ const registerCount = 6;
 const generationsOfKey = 10;
 /** After an unknown outcome, a lane continues under a new process number. */
 const processesOfLane = 1_000_000;
+const processesOfRegister = Math.floor(processesOfLane / registerCount);
 
 export const registers: Workload<RegisterEvent> = {
   lanes: 1,
   pauseMsMax: 30,
+  needs: [
+    {
+      what: 'gets',
+      needed: 50,
+      counts: (one) => one.type === 'ok' && typeof one.output !== 'boolean',
+    },
+    {
+      what: 'puts, deletes and compare-and-sets',
+      needed: 40,
+      counts: (one) => one.type === 'ok' && one.output === true,
+    },
+  ],
   open(lane) {
-    const recorder = new HistoryRecorder(() => machineMs() * 1e6, lane.record);
+    const call = callerOf(lane, lane.number * processesOfLane);
     const seen = new Map<string, string | null>();
-    let process = lane.number * processesOfLane;
     let count = 0;
     return async () => {
       const input = nextInput(lane, `${lane.number}.${count++}`, seen);
-      const id = recorder.invoke(process, input);
-      const call = await timed(lane, () => perform(lane, input));
-      if (call.kind === 'done') {
-        recorder.ok(id, call.value);
-        if (typeof call.value !== 'boolean') seen.set(input.key, call.value);
-      } else if (call.kind === 'refused' || input.f === 'get') {
-        recorder.failed(id);
-      } else {
-        recorder.unknown(id);
-        process++;
-      }
+      const output = await call(input);
+      if (output !== undefined && typeof output !== 'boolean') seen.set(input.key, output);
     };
   },
   async judge(events) {
@@ -52,12 +55,57 @@ export const registers: Workload<RegisterEvent> = {
   },
 };
 
+/** Gets all registers at once. Ready when the gets are called. */
+export const readRegisters: AimedCalls<RegisterEvent> = async (lane, aim) => {
+  const gets = Array.from({ length: registerCount }, (_, at) => {
+    return callerOf(lane, lane.number * processesOfLane + at)({ f: 'get', key: keyOf(lane, at) });
+  });
+  aim.ready();
+  await Promise.all(gets);
+};
+
+/** Puts all registers at once. Ready when each has a new value. */
+export const writeRegisters: AimedCalls<RegisterEvent> = async (lane, aim) => {
+  const puts = Array.from({ length: registerCount }, async (_, at) => {
+    const call = callerOf(lane, lane.number * processesOfLane + at * processesOfRegister);
+    for (let count = 0; !aim.isOver(); count++) {
+      if (await call({ f: 'put', key: keyOf(lane, at), value: `${lane.number}.${count}` })) return;
+    }
+  });
+  await Promise.all(puts);
+  aim.ready();
+};
+
+/** Returns a function that makes and records a call. It resolves with undefined for a failure. */
+function callerOf(lane: WorkloadLane<RegisterEvent>, firstProcess: number) {
+  const recorder = new HistoryRecorder(() => machineMs() * 1e6, lane.record);
+  let process = firstProcess;
+  return async (input: RegisterInput): Promise<KeyValueOutput | undefined> => {
+    const id = recorder.invoke(process, input);
+    const call = await timed(lane, () => perform(lane, input));
+    if (call.kind === 'done') {
+      recorder.ok(id, call.value);
+    } else if (call.kind === 'refused' || input.f === 'get') {
+      recorder.failed(id);
+    } else {
+      recorder.unknown(id);
+      process++;
+    }
+    return call.kind === 'done' ? call.value : undefined;
+  };
+}
+
+function keyOf({ generation }: WorkloadLane<RegisterEvent>, register: number): string {
+  return `register/${Math.floor(generation() / generationsOfKey)}/${register}`;
+}
+
 function nextInput(
-  { random, generation }: WorkloadLane<RegisterEvent>,
+  lane: WorkloadLane<RegisterEvent>,
   value: string,
   seen: ReadonlyMap<string, string | null>,
 ): RegisterInput {
-  const key = `register/${Math.floor(generation() / generationsOfKey)}/${random.below(registerCount)}`;
+  const { random } = lane;
+  const key = keyOf(lane, random.below(registerCount));
   const choice = random.below(10);
   if (choice < 5) return { f: 'get', key };
   if (choice < 6) return { f: 'delete', key };

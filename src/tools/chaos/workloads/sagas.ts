@@ -20,7 +20,7 @@ interface SagaEntry {
 type CounterContext = SagaContext<boolean, unknown, Transaction<string, string>>;
 
 const stepNames = ['reserve', 'charge'];
-const doomedShare = 0.3;
+const doomedEvery = 3;
 
 /** Every client registers the saga, so that it can take over the sagas of a killed client. */
 export function registerCounterSaga({ db, name }: WorkloadContext): void {
@@ -42,11 +42,15 @@ export function registerCounterSaga({ db, name }: WorkloadContext): void {
 export const sagas: Workload<SagaEntry> = {
   lanes: 1,
   pauseMsMax: 600,
+  needs: [
+    { what: 'completed sagas', needed: 5, counts: ({ state }) => state === 'completed' },
+    { what: 'compensated sagas', needed: 2, counts: ({ state }) => state === 'compensated' },
+  ],
   open(lane) {
     let count = 0;
     return async () => {
       const id = `${lane.name}/${lane.number}/${count++}`;
-      const isDoomed = lane.random.chance(doomedShare);
+      const isDoomed = (count + lane.seat) % doomedEvery === 0;
       lane.record({ id, isDoomed, state: 'begun' });
       const call = await timed(lane, () => lane.db.saga(lane.name, isDoomed, { id }));
       if (call.kind === 'done') lane.record({ id, isDoomed, state: 'completed' });

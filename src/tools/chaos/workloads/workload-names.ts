@@ -7,6 +7,9 @@ export const workloadNames = [
   'watch',
   'sagas',
   'leases',
+  'commits',
+  'expiry',
+  'snapshots',
 ] as const;
 
 export type WorkloadName = (typeof workloadNames)[number];

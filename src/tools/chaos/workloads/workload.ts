@@ -3,7 +3,7 @@
 import type { Themis } from '../../../api/database/index.js';
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
 import { codeOf, errorCodes, isErrorCode, messageOf } from '../../../runtime/base/index.js';
-import { machineMs, type RandomStream } from '../../../runtime/io/index.js';
+import { machineMs, type RandomStream, type Timers } from '../../../runtime/io/index.js';
 import { isAbort } from '../../checker/index.js';
 import type { WorkloadKeys } from './reads.js';
 import type { WorkloadName } from './workload-names.js';
@@ -38,6 +38,12 @@ export interface WorkloadContext {
   readonly generation: () => number;
 }
 
+/** The wall clock of the nodes is the machine's monotonic clock plus `offsetMs`, within `errorMs`. */
+export interface NodesClock {
+  readonly offsetMs: number;
+  readonly errorMs: number;
+}
+
 /** A lane makes one call at a time. */
 export interface WorkloadLane<Entry> extends WorkloadContext {
   /** Unique in a run, also over restarts. */
@@ -45,11 +51,11 @@ export interface WorkloadLane<Entry> extends WorkloadContext {
   /** The client process, from 0; a restart keeps it. */
   readonly seat: number;
   readonly random: RandomStream;
+  readonly nodesClock: NodesClock;
+  readonly timers: Timers;
   readonly sleep: (ms: number) => Promise<void>;
   /** Keeps the entry even if the process is killed next. */
   readonly record: (entry: Entry) => void;
-  /** Called by the lease holder; resolves once any fault that targets the holder has begun. */
-  readonly holding: () => Promise<void>;
   readonly finished: (startMs: number, fault: CallFault | null) => void;
 }
 
@@ -60,13 +66,29 @@ export interface WorkloadEnding extends WorkloadContext {
   readonly comesTrue: (holds: () => boolean | Promise<boolean>) => Promise<boolean>;
 }
 
+/** Calls that bring about the state at which a fault aims, and keep it until the fault has begun. */
+export type AimedCalls<Entry> = (
+  lane: WorkloadLane<Entry>,
+  aim: { readonly ready: () => void; readonly isOver: () => boolean },
+) => Promise<void>;
+
+/** A check passes only if at least `needed` of its entries count. */
+interface EvidenceNeed<Entry> {
+  readonly what: string;
+  readonly needed: number;
+  counts(entry: Entry): boolean;
+}
+
 export interface Workload<Entry> {
   /** In each client process. */
   readonly lanes: number;
   /** The longest pause between two calls of a lane. */
   readonly pauseMsMax: number;
+  readonly needs: readonly EvidenceNeed<Entry>[];
   /** Returns the function that makes the lane's next call. */
   open(lane: WorkloadLane<Entry>): () => Promise<void>;
+  /** The violations that the entries prove while the run goes on. */
+  findEarly?(entries: readonly Entry[]): string[];
   /** One message per violation. Rejects if the check is inconclusive. */
   judge(entries: readonly Entry[], ending: WorkloadEnding): Promise<string[]>;
 }

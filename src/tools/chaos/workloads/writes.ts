@@ -17,6 +17,7 @@ const valueFor = (key: string): string => key.padEnd(100, '.');
 export const writes: Workload<WriteEntry> = {
   lanes: 1,
   pauseMsMax: 20,
+  needs: [{ what: 'acknowledged puts', needed: 200, counts: ({ outcome }) => outcome === 'done' }],
   open(lane) {
     let count = 0;
     return async () => {
@@ -25,8 +26,14 @@ export const writes: Workload<WriteEntry> = {
       if (kind !== 'unknown') lane.record({ key, outcome: kind, startMs, endMs: machineMs() });
     };
   },
-  judge: async (entries, { keys }) => findLost(entries, await written(keys)),
+  judge: (entries, { keys }) => findInStore(keys, entries),
 };
+
+/** The entries may grow meanwhile; only those from before the read count. */
+export async function findInStore(keys: WorkloadKeys, entries: readonly WriteEntry[]) {
+  const before = [...entries];
+  return findLost(before, await written(keys));
+}
 
 /** Violations in a copy of the store, which must match one point in time between the two times. */
 export async function findInCopy(

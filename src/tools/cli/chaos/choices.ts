@@ -1,7 +1,7 @@
 /** Turns the arguments and flags of `themis chaos run` into runs, validating all of them first. */
 import { join } from 'node:path';
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { must, ThemisError } from '../../../runtime/base/index.js';
 import { systemRandom } from '../../../runtime/io/index.js';
 import {
   type ChaosScenario,
@@ -62,6 +62,7 @@ export function settingsOfRun(context: CommandContext, usualSeconds: number): Ch
   return {
     seed: settings.number('seed') ?? systemRandom().stream('seed').below(seedsMax),
     seconds: settings.number('seconds') ?? usualSeconds,
+    extraSeconds: must(settings.number('extraSeconds'), 'the flag has a default'),
     workloads: workloadsOf(settings.list('workloads')),
     protocol: settings.text('protocol') as ProtocolName | null,
     parentFolder: parent === null ? environment.temporaryFolder : absolute(context, parent),

@@ -18,6 +18,14 @@ const runFlags: readonly Flag[] = [
     description: 'how long clients work, at least (default: 10, with --endpoints 60)',
   },
   {
+    key: 'extraSeconds',
+    kind: 'number',
+    min: 0,
+    max: 1_800,
+    default: 120,
+    description: 'how much longer they may work while a check lacks evidence',
+  },
+  {
     key: 'seed',
     kind: 'number',
     min: 0,
@@ -27,7 +35,9 @@ const runFlags: readonly Flag[] = [
     key: 'workloads',
     kind: 'list',
     placeholder: 'names',
-    description: 'only these of registers, lists, bank, watch, sagas and leases, beside writes',
+    description:
+      'only these, beside writes: registers, lists, bank, watch, sagas, leases, commits, ' +
+      'expiry, snapshots',
   },
   {
     key: 'protocol',
@@ -69,12 +79,12 @@ const list = command('chaos list', async () => (await import('./run.js')).list, 
 const run = command('chaos run', async () => (await import('./run.js')).run, {
   summary: 'inject faults into a cluster under load, and check what its clients saw',
   about:
-    'Starts three nodes and three client processes in a temporary folder (below --dir, if it is ' +
-    'given), injects the faults of a scenario, and checks the history of every call. Prints ' +
-    'availability, the longest gap and the verdict, and writes a page with the timeline. Ends ' +
-    'with 3 when a check fails, and with 1 when one could not be made. Needs no root. With ' +
-    '--endpoints the clients work on your cluster, in keys that they delete again, and inject ' +
-    'nothing.',
+    'Starts nodes and three client processes in a temporary folder (below --dir, if it is ' +
+    'given), injects the faults of a scenario, and checks the history of every call. Goes on ' +
+    'until each check has its evidence. Prints availability, the longest gap and the verdict, ' +
+    'and writes a page with the timeline. Exits with 3 when a check fails, and with 1 when one ' +
+    'lacks evidence or could not be made. Needs no root. With --endpoints the clients work on ' +
+    'your cluster, in keys that they delete again, and inject nothing.',
   arguments: [{ name: 'scenario', description: 'see themis chaos list', isOptional: true }],
   flags: runFlags,
   examples: [

@@ -1,0 +1,83 @@
+/** Counts the evidence of a run's checks, and prolongs the run while some of it is missing. */
+import { machineMs } from '../../runtime/io/index.js';
+import { type Evidence, isLacking } from './report/run-report.js';
+import type { Clients } from './rig/clients.js';
+import type { HostEvent } from './rig/own-cluster.js';
+import { allWorkloads } from './workloads/all-workloads.js';
+import type { CommitEntry } from './workloads/commits.js';
+import type { WorkloadName } from './workloads/workload-names.js';
+
+type ClientRecords = Pick<Clients, 'records'>;
+
+interface RunSite {
+  readonly deps: { readonly note: (line: string) => void };
+  sleep(ms: number): Promise<void>;
+}
+
+export interface RunProgress {
+  readonly evidence: () => readonly Evidence[];
+  readonly isViolated: () => boolean;
+  /** Begins a further round of faults; null if the scenario has none left. */
+  readonly nextRound: () => Promise<void> | null;
+}
+
+const commitsBetweenNodesNeeded = 20;
+const pollMs = 250;
+/** The least time without a fault between two further rounds. */
+const calmMsMin = 5_000;
+
+export function evidenceOf(name: WorkloadName, clients: ClientRecords): Evidence[] {
+  const entries = clients.records(name);
+  return allWorkloads[name].needs.map(({ what, needed, counts }) => {
+    return { what, found: entries.filter(counts).length, needed, tries: null };
+  });
+}
+
+/** The acknowledged commits over all shards that began while no single node led those shards. */
+export function commitsBetweenNodes(
+  entries: readonly CommitEntry[],
+  events: readonly HostEvent[],
+): Evidence {
+  const leaders = new Map<number, number>();
+  const elections = events.filter(({ event }) => event === 'leader elected');
+  const periods = elections.map(({ atMs, line }) => {
+    const { shard, leader } = JSON.parse(line) as { shard: number; leader: number };
+    if (shard > 0) leaders.set(shard, leader);
+    return { atMs, isSpread: new Set(leaders.values()).size > 1 };
+  });
+  const { length } = entries.filter(({ commit, startMs }) => {
+    return commit === 'done' && periods.findLast(({ atMs }) => atMs < startMs)?.isSpread;
+  });
+  const what = 'commits between nodes';
+  return { what, found: length, needed: commitsBetweenNodesNeeded, tries: null };
+}
+
+/** Whether the records so far prove a violation, whatever follows. */
+export function showViolation(workloads: readonly WorkloadName[], clients: ClientRecords): boolean {
+  return workloads.some((name) => allWorkloads[name].findEarly?.(clients.records(name)).length);
+}
+
+/**
+ * Resolves when all evidence is there, a violation is certain, or `extraMs` have passed. An aimed
+ * fault that lacks hits is repeated at once. Other faults go on too, but take half of the time at
+ * most: on a slow host, clients get little done during a round.
+ */
+export async function prolong(
+  site: RunSite,
+  run: RunProgress,
+  extraMs: number,
+  nowMs = machineMs,
+): Promise<void> {
+  const endMs = nowMs() + extraMs;
+  let calmUntilMs = nowMs() + calmMsMin;
+  for (let isFirst = true; nowMs() < endMs && !run.isViolated(); isFirst = false) {
+    const lacking = run.evidence().filter(isLacking);
+    if (lacking.length === 0) return;
+    if (isFirst) site.deps.note(`going on for evidence, such as ${lacking[0]?.what}`);
+    const [startMs, lacksHits] = [nowMs(), lacking.some(({ tries }) => tries !== null)];
+    const round = lacksHits || startMs >= calmUntilMs ? run.nextRound() : null;
+    if (round === null && lacksHits) return;
+    await (round ?? site.sleep(pollMs));
+    if (round !== null) calmUntilMs = nowMs() + Math.max(calmMsMin, nowMs() - startMs);
+  }
+}

@@ -1,0 +1,147 @@
+/**
+ * Transactions that append `T` to a new key in every shard. While one commits, a plain put writes
+ * `P` to one of its keys, and so meets its lock. In the end each transaction must have taken effect
+ * once in all shards or in none, and no put may be overwritten by a transaction that missed it.
+ */
+import { must } from '../../../runtime/base/index.js';
+import { machineMs } from '../../../runtime/io/index.js';
+import { rangeOf } from '../../checker/index.js';
+import { firstShardOf, firstShards } from './first-shards.js';
+import { shuffled } from './reads.js';
+import {
+  type AimedCalls,
+  type TimedCall,
+  timed,
+  type Workload,
+  type WorkloadLane,
+} from './workload.js';
+
+type TimedOutcome = TimedCall<unknown>['kind'];
+
+/** Recorded when the first commit begins, and again with the outcomes. */
+export interface CommitEntry {
+  readonly seat: number;
+  /** The put writes the first key. */
+  readonly keys: readonly string[];
+  readonly startMs: number;
+  readonly endMs: number | null;
+  readonly commit: TimedOutcome;
+  readonly put: TimedOutcome;
+  /** The put was called during the commit, and came after it. */
+  readonly isPutBehind: boolean;
+}
+
+/** Enough that a fault finds a commit in each of its phases. */
+const commitsAtOnce = 8;
+const staggerMs = 20;
+const putDelayMsMax = 100;
+
+export const commits: Workload<CommitEntry> = {
+  lanes: 1,
+  pauseMsMax: 200,
+  needs: [
+    { what: 'commits over all shards', needed: 20, counts: ({ commit }) => commit === 'done' },
+    { what: 'puts that met a commit of their key', needed: 5, counts: (one) => one.isPutBehind },
+  ],
+  open: (lane) => stepOf(lane, `${lane.number}`),
+  async judge(entries, { keys }) {
+    const found = new Map(await keys.iterator(rangeOf('commit/')).all());
+    return newestOf(entries).flatMap((entry) => findInCommit(entry, found));
+  },
+};
+
+/** Keeps commits under way. Ready when one begins after the first answer. */
+export const keepCommitting: AimedCalls<CommitEntry> = async (lane, aim) => {
+  let hasAnswer = false;
+  const record = (entry: CommitEntry): void => {
+    lane.record(entry);
+    if (entry.endMs !== null) hasAnswer = true;
+    else if (hasAnswer) aim.ready();
+  };
+  const loop = async (_: unknown, at: number): Promise<void> => {
+    const step = stepOf({ ...lane, record }, `${lane.number}.${at}`);
+    await lane.sleep(at * staggerMs);
+    while (!aim.isOver()) {
+      const startMs = machineMs();
+      await step();
+      // Slow commits would stay in the same phase.
+      await lane.sleep(Math.floor((lane.random.float() * (machineMs() - startMs)) / 2));
+    }
+  };
+  await Promise.all(Array.from({ length: commitsAtOnce }, loop));
+};
+
+/** The transactions that had begun to commit at that time, and had no answer. */
+export function committingAt(entries: readonly CommitEntry[], atMs: number): CommitEntry[] {
+  return newestOf(entries).filter(
+    ({ startMs, endMs }) => startMs < atMs && atMs <= (endMs ?? atMs),
+  );
+}
+
+function newestOf(entries: readonly CommitEntry[]): CommitEntry[] {
+  return [...new Map(entries.map((entry) => [entry.keys[0], entry])).values()];
+}
+
+function stepOf(lane: WorkloadLane<CommitEntry>, name: string): () => Promise<void> {
+  let [count, lastMs] = [0, 0];
+  return async () => {
+    const prefix = `commit/${name}/${count++}/`;
+    const keys = shuffled(firstShards, lane.random).map((shard) => keyIn(lane, prefix, shard));
+    // Keys are locked in the first half of a commit.
+    const delayMs = 1 + lane.random.below(Math.min(putDelayMsMax, 1 + Math.floor(lastMs / 2)));
+    lastMs = await commitBesidePut(lane, keys, delayMs);
+  };
+}
+
+function keyIn({ name }: WorkloadLane<CommitEntry>, prefix: string, shard: number): string {
+  for (let at = 0; ; at++)
+    if (firstShardOf(`!${name}!${prefix}${at}`) === shard) return prefix + at;
+}
+
+/** Resolves with the duration of the commit, in milliseconds. */
+async function commitBesidePut(lane: WorkloadLane<CommitEntry>, keys: string[], delayMs: number) {
+  const { seat, protocol, record } = lane;
+  const open = { seat, keys, commit: 'unknown', put: 'unknown', isPutBehind: false } as const;
+  const putLater = async () => {
+    await lane.sleep(delayMs);
+    const calledMs = machineMs();
+    const { kind } = await timed(lane, () => lane.keys.put(must(keys[0], 'it has keys'), 'P'));
+    return { calledMs, kind };
+  };
+  const runs: { readonly startMs: number; readonly put: ReturnType<typeof putLater> }[] = [];
+  const commit = await timed(lane, () =>
+    lane.keys.transaction(
+      async (tx) => {
+        const values = await tx.getMany(keys);
+        await tx.batch(
+          keys.map((key, at) => ({ type: 'put', key, value: `${values[at] ?? ''}T` })),
+        );
+        const startMs = machineMs();
+        if (runs.length === 0) record({ ...open, startMs, endMs: null });
+        runs.push({ startMs, put: runs[0]?.put ?? putLater() });
+      },
+      { protocol },
+    ),
+  );
+  const [first, endMs] = [runs[0], machineMs()];
+  if (first === undefined) return 0;
+  const [{ startMs }, put] = [first, await first.put];
+  const areDone = commit.kind === 'done' && put.kind === 'done';
+  const isPutBehind = areDone && runs.length === 1 && put.calledMs < endMs;
+  record({ ...open, startMs, endMs, commit: commit.kind, put: put.kind, isPutBehind });
+  return endMs - startMs;
+}
+
+function findInCommit({ keys, commit, put }: CommitEntry, found: ReadonlyMap<string, string>) {
+  const values = keys.map((key) => found.get(key) ?? '-');
+  const [ofPut = '-', state = '-', ...others] = values;
+  const text = (problem: string) => [`${keys[0]} ${problem}: its keys hold ${values.join(' ')}`];
+  if (values.some((value) => value.includes('TT'))) return text('was committed twice');
+  if (others.some((value) => value !== state)) return text('was committed in some shards only');
+  if (commit === 'done' && state !== 'T') return text('was acknowledged, and is lost');
+  if (commit === 'refused' && state !== '-') return text('was refused, and is there');
+  const withPut = state === 'T' ? ['P', 'PT'] : ['P'];
+  const allowed = { done: withPut, refused: [state], unknown: [...withPut, state] }[put];
+  if (allowed.includes(ofPut)) return [];
+  return text(ofPut === state ? 'lost an acknowledged put' : 'differs in the key of its put');
+}

@@ -1,0 +1,12 @@
+/** The shards with which the cluster of a run begins, and which of them has a key. */
+import { SlotMap, slotOf } from '../../../protocols/metadata/index.js';
+import { portableKernel } from '../../../runtime/kernel/index.js';
+
+/** Enough for a transaction to write three or more shards, as three-phase commit requires. */
+export const firstShards: readonly number[] = [1, 2, 3, 4];
+
+const firstMap = SlotMap.initial(firstShards);
+
+export function firstShardOf(key: string): number {
+  return firstMap.ownerOf(slotOf(Buffer.from(key), portableKernel));
+}
