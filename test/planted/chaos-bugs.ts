@@ -10,7 +10,7 @@ export interface ChaosBug extends Edit {
   readonly checks: readonly string[];
 }
 
-export const chaosBugs: readonly ChaosBug[] = [
+const durability: readonly ChaosBug[] = [
   {
     name: 'chaos: a leader commits alone',
     file: 'src/protocols/consensus/leadership.js',
@@ -36,29 +36,32 @@ export const chaosBugs: readonly ChaosBug[] = [
     checks: ['writes', 'registers'],
   },
   {
-    name: 'chaos: a compensation has no effect',
-    file: 'src/protocols/saga/coordinator.js',
-    find: `if (kind === 'undone' && before === undefined)`,
-    replace: `if (kind === 'undone')`,
-    words: 'leader-stop --workloads sagas',
-    checks: ['sagas'],
-  },
-  {
-    name: 'chaos: a holder counts on its lease for too long',
-    file: 'src/protocols/leases/acquire.js',
-    find: 'ttlMs * (1 - limits.leaseMarginPercent / 100)',
-    replace: 'ttlMs * 10',
-    words: 'lease-holder-stop --workloads leases',
-    checks: ['leases'],
-  },
-  {
     name: 'chaos: a delete is acknowledged and never sent',
     file: 'src/api/level/store-level.js',
     find: 'store.delete(key)',
     replace: 'Promise.resolve()',
-    words: 'no-faults --workloads registers',
+    words: 'no-faults',
     checks: ['registers'],
   },
+  {
+    name: 'chaos: the log of a node acknowledges writes that it has not synced',
+    file: 'src/cluster/replica/open-cluster-node.js',
+    find: `options.syncMode === 'auto' ? 'direct'`,
+    replace: `options.syncMode === 'auto' ? 'buffered'`,
+    words: 'power-cut',
+    checks: ['writes', 'scenario'],
+  },
+  {
+    name: 'chaos: a follower answers before its sync',
+    file: 'src/protocols/consensus/acceptor.js',
+    find: 'Math.min(this.#matched, state.durableIndex)',
+    replace: 'this.#matched',
+    words: 'power-cut',
+    checks: ['writes', 'scenario'],
+  },
+];
+
+const transactions: readonly ChaosBug[] = [
   {
     name: 'chaos: a commit validates nothing that it read',
     file: 'src/protocols/transaction/common/recent-writes.js',
@@ -76,13 +79,143 @@ export const chaosBugs: readonly ChaosBug[] = [
     checks: ['bank'],
   },
   {
+    name: 'chaos: a compensation has no effect',
+    file: 'src/protocols/saga/coordinator.js',
+    find: `if (kind === 'undone' && before === undefined)`,
+    replace: `if (kind === 'undone')`,
+    words: 'no-faults',
+    checks: ['sagas'],
+  },
+  {
+    name: 'chaos: a leader reads without confirming that it leads',
+    file: 'src/cluster/replica/shards/shard-replica.js',
+    find: 'node.readIndex(group).then(resolve, reject);',
+    replace: 'resolve(this.log.committedIndex);',
+    words: 'deposed-leader-read',
+    checks: ['registers'],
+  },
+  {
+    name: 'chaos: a plain put ignores locks',
+    file: 'src/store/core/committer.js',
+    find: 'this.#parked.mustWait(operations, number?.client)',
+    replace: 'false',
+    words: 'no-faults',
+    checks: ['commits'],
+  },
+  {
+    name: 'chaos: a new leader aborts a prepared part, whatever was decided',
+    file: 'src/protocols/transaction/participant/orphans.js',
+    find: `isCommitted: must(answers[at], 'each has an answer')`,
+    replace: 'isCommitted: false',
+    words: 'leader-kill-in-commit --protocol two-phase',
+    checks: ['commits', 'sagas'],
+  },
+];
+
+const leases: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a holder counts on its lease for too long',
+    file: 'src/protocols/leases/acquire.js',
+    find: 'ttlMs * (1 - limits.leaseMarginPercent / 100)',
+    replace: 'ttlMs * 10',
+    words: 'lease-holder-stop',
+    checks: ['leases'],
+  },
+  {
+    name: 'chaos: a lease is checked before a commit, and not by it',
+    file: 'src/protocols/leases/fenced-write.js',
+    find: 'await attempt.get(fenceKeyOf(fence.name))',
+    replace: 'fenceValueOf(fence.token)',
+    words: 'lease-holder-stop --protocol two-phase',
+    checks: ['leases'],
+  },
+  {
+    name: 'chaos: a new leader takes the lease of the former one for expired',
+    file: 'src/protocols/leases/lease-arbiter.js',
+    find: 'ageMs = nowMs - term.sinceMs;',
+    replace: 'ageMs = nowMs;',
+    words: 'lease-leader-kill',
+    checks: ['leases', 'scenario'],
+  },
+  {
+    name: 'chaos: a delete ignores its lease',
+    file: 'src/api/level/conditional-writes.js',
+    find: 'if (fencing !== undefined)',
+    replace: `if (fencing !== undefined && operations.some(({ type }) => type === 'put'))`,
+    words: 'no-faults',
+    checks: ['leases'],
+  },
+];
+
+const watch: readonly ChaosBug[] = [
+  {
     name: 'chaos: a watch gets a change twice',
     file: 'src/store/contract/subscription.js',
     find: 'changes: [change]',
     replace: 'changes: [change, change]',
-    words: 'no-faults --seconds 5 --workloads watch',
+    words: 'no-faults',
     checks: ['watch'],
   },
+  {
+    name: 'chaos: a watch since a snapshot begins at its call',
+    file: 'src/cluster/router/routed-changes.js',
+    find: 'return this.#startAt(snapshot, shown);',
+    replace: ';',
+    words: 'no-faults',
+    checks: ['snapshots'],
+  },
+  {
+    name: 'chaos: a watch gets no deletions',
+    file: 'src/store/contract/change-page.js',
+    find: `yield { kind: 'delete', key };`,
+    replace: '',
+    words: 'no-faults',
+    checks: ['snapshots', 'watch'],
+  },
+];
+
+const expiry: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a scan finds an expired value until it is deleted',
+    file: 'src/storage/state/versioned-reader.js',
+    find: 'return expiresMs !== 0 && this.#isOver(key, expiresMs, this.#wallMs());',
+    replace: 'return false;',
+    words: 'no-faults',
+    checks: ['expiry'],
+  },
+  {
+    name: 'chaos: a transaction reads an expired value',
+    file: 'src/protocols/transaction/remote-reads.js',
+    find: 'if (expiresMs === 0)',
+    replace: 'if (expiresMs <= wallMs)',
+    words: 'no-faults',
+    checks: ['expiry'],
+  },
+  {
+    name: 'chaos: a commit overlooks the expiry of a value that it read',
+    file: 'src/protocols/transaction/remote-reads.js',
+    find: 'expiresMs !== undefined && expiresMs <= shard.wallMs',
+    replace: 'false',
+    words: 'no-faults',
+    checks: ['expiry'],
+  },
+  {
+    name: 'chaos: an update drops the time of its value',
+    file: 'src/api/database/transaction.js',
+    find: '{ ...options, expiresMs: kept }',
+    replace: 'options',
+    words: 'no-faults',
+    checks: ['expiry'],
+  },
+];
+
+/** By the page of the docs whose promise each one breaks. */
+export const chaosBugs: readonly ChaosBug[] = [
+  ...durability,
+  ...transactions,
+  ...leases,
+  ...watch,
+  ...expiry,
 ];
 
 /** A seed does not repeat the timing of a run, so a bug gets several. */

@@ -102,7 +102,7 @@ function plantedParts(): Part[] {
   const kinds = [
     { kind: 'tests', bugs: testedBugs, size: 5, traits: onClock },
     { kind: 'seeds', bugs: simulatedBugs, size: 3, traits: {} },
-    { kind: 'chaos', bugs: chaosBugs, size: 2, traits: alone },
+    { kind: 'chaos', bugs: chaosBugs, size: 1, traits: alone },
   ];
   return kinds.flatMap(({ kind, bugs, size, traits }) =>
     Array.from({ length: Math.ceil(bugs.length / size) }, (_, at) => {
