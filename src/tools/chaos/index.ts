@@ -19,6 +19,6 @@ export { runAgainst } from './run-against.js';
 export { runScenario } from './run-scenario.js';
 export type { ChaosSettings } from './run-settings.js';
 export { chaosScenarios } from './scenarios/all-scenarios.js';
-export type { ChaosScenario } from './scenarios/stage.js';
+export type { ListedScenario } from './scenarios/stage.js';
 export { runChaosClient } from './workloads/client.js';
 export { type WorkloadName, workloadNames } from './workloads/workload-names.js';

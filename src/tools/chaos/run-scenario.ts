@@ -11,7 +11,13 @@ import { Clients, clientHosts } from './rig/clients.js';
 import { founders, OwnCluster } from './rig/own-cluster.js';
 import type { ChaosDeps } from './rig/site.js';
 import { beginRun, type ChaosSettings } from './run-settings.js';
-import { type ChaosScenario, Stage, type StageDeps } from './scenarios/stage.js';
+import { runShared } from './run-shared.js';
+import {
+  type ChaosScenario,
+  type ListedScenario,
+  Stage,
+  type StageDeps,
+} from './scenarios/stage.js';
 import { placeIn } from './workloads/all-workloads.js';
 import { workloadNames } from './workloads/workload-names.js';
 
@@ -24,10 +30,11 @@ const clockErrorMs = 20;
  * THEMIS_TASK_FAILED or THEMIS_DEADLINE_EXCEEDED when nodes or clients do not start.
  */
 export async function runScenario(
-  scenario: ChaosScenario,
+  scenario: ListedScenario,
   settings: ChaosSettings & { readonly from: ThemisProgram | null },
   deps: ChaosDeps,
 ): Promise<ChaosResult> {
+  if (!('round' in scenario)) return runShared(scenario, settings, deps);
   const { seed, seconds, from } = settings;
   const { site, shared } = beginRun(settings, deps, scenario.name);
   const workloads = workloadNames.filter((name) => {

@@ -11,7 +11,7 @@ import {
 } from './network-faults.js';
 import { operationScenarios, restartNode, splitShard, splitsMax } from './operations.js';
 import { killClient, killNode, processScenarios, stopClient, stopNode } from './process-faults.js';
-import type { ChaosScenario, Stage } from './stage.js';
+import type { ListedScenario, Stage } from './stage.js';
 
 const nodeFaults: readonly ((stage: Stage) => Promise<void>)[] = [
   async (stage) => killNode(stage, await stage.leader()),
@@ -31,7 +31,7 @@ async function mix(stage: Stage): Promise<void> {
   await (isSplit ? splitShard(stage, both) : both());
 }
 
-export const chaosScenarios: readonly ChaosScenario[] = [
+export const chaosScenarios: readonly ListedScenario[] = [
   {
     name: 'no-faults',
     summary: 'nothing fails: the figures to compare others with',
@@ -49,5 +49,10 @@ export const chaosScenarios: readonly ChaosScenario[] = [
     name: 'mixed',
     summary: 'faults of nodes beside faults of clients, and splits; meant for long runs',
     round: mix,
+  },
+  {
+    name: 'shared-owner-kill',
+    summary: 'clients share one folder without nodes, and its owner is killed',
+    isSmooth: true,
   },
 ];

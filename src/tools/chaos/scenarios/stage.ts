@@ -38,6 +38,9 @@ export interface ChaosScenario {
   readonly without?: readonly WorkloadName[];
 }
 
+/** A scenario without rounds on a cluster is played by run-shared.ts. */
+export type ListedScenario = ChaosScenario | Omit<ChaosScenario, 'round'>;
+
 /** A fault or an operation, on the machine's monotonic clock. */
 export interface FaultSpan {
   /** The same in every run with this seed. */

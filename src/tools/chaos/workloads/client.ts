@@ -1,5 +1,6 @@
 /** A client process of a run: it follows orders, makes calls, and writes each record at once. */
 import { connect } from '../../../api/client/index.js';
+import { open } from '../../../api/database/index.js';
 import {
   type FileSystem,
   machineMs,
@@ -30,6 +31,8 @@ import type { WorkloadName } from './workload-names.js';
 export interface ClientJob extends WorkloadSettings {
   readonly endpoints: string | readonly string[];
   readonly certificates: string | null;
+  /** A folder to open with `shared`, in place of the endpoints. */
+  readonly sharedFolder?: string;
   readonly workloads: readonly WorkloadName[];
   readonly seed: number;
   readonly nodesClock: NodesClock;
@@ -70,9 +73,11 @@ const yieldMsMax = 1_000;
 
 /** Runs until its stream of orders ends. Rejects if the watch fails. */
 export async function runChaosClient(job: ClientJob, deps: ChaosClientDeps): Promise<void> {
-  const { endpoints, certificates, workloads } = job;
+  const { endpoints, certificates, sharedFolder, workloads } = job;
   const options = certificates === null ? { insecure: true } : { certificates };
-  const db = await connect<string, string>(endpoints, options);
+  const db = await (sharedFolder === undefined
+    ? connect<string, string>(endpoints, options)
+    : open<string, string>(sharedFolder, { shared: true }));
   try {
     const client = new ChaosClient(job, deps, placeIn(db, job));
     if (workloads.includes('sagas')) registerCounterSaga(client.place);

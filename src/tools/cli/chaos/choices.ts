@@ -4,9 +4,9 @@ import type { ProtocolName } from '../../../protocols/transaction/index.js';
 import { must, ThemisError } from '../../../runtime/base/index.js';
 import { systemRandom } from '../../../runtime/io/index.js';
 import {
-  type ChaosScenario,
   type ChaosSettings,
   chaosScenarios,
+  type ListedScenario,
   type ThemisProgram,
   type WorkloadName,
   workloadNames,
@@ -22,7 +22,7 @@ const seedsMax = 1_000_000;
  * The scenarios to play; null for the cluster of `--endpoints`. A scenario on the command line wins
  * over endpoints in the environment. Throws THEMIS_USAGE.
  */
-export function scenariosOf({ words, settings }: CommandContext): readonly ChaosScenario[] | null {
+export function scenariosOf({ words, settings }: CommandContext): readonly ListedScenario[] | null {
   const [name] = words;
   const isAll = settings.isOn('all');
   const isGiven = (key: string): boolean => settings.source(key) === 'flag';
