@@ -425,6 +425,16 @@ export const reads: Topic = {
     }
   },
 
+  'so do scans of an empty range': async ({ db, range }) => {
+    await db.keys(range).all();
+    let hasTurned = false;
+    setImmediate(() => {
+      hasTurned = true;
+    });
+    for (let scans = 0; scans < 1_000 && !hasTurned; scans++) await db.keys(range).all();
+    assert.ok(hasTurned);
+  },
+
   'snapshots and iterators that are closed unread are not used up': async ({ db, keys: [a] }) => {
     await db.put(a, 'value');
     const range = { gte: a, lte: a };

@@ -88,9 +88,12 @@ export class VersionedCursor {
         this.#records = null;
       }
       if (this.#records === null) {
+        if (this.#rest === null) return [];
         const entries = this.#cached(form, count);
-        if (entries.length > 0) return budget.spend(costOfEntries(entries), entries);
-        if (this.#rest === null) return entries;
+        // An empty range costs, too: a caller may poll it in a loop.
+        if (entries.length > 0 || this.#rest === null) {
+          return budget.spend(costOfEntries(entries), entries);
+        }
         this.#records = this.#open(this.#rest);
       }
       return await this.#records.next(form, count);
