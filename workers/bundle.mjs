@@ -168,14 +168,15 @@ function copyTypes(entry) {
 
 /**
  * Code that never runs. Tools that copy only the files that an application refers to (Next.js'
- * standalone output, packers for serverless functions) find the threads and the addon by it.
+ * standalone output, packers for serverless functions) find the threads and the addons by it.
  */
 function namesForTracers() {
   const files = [
     ...threads.map((name) => `./workers/${name}.cjs`),
     ...['x64', 'arm64'].map((arch) => `../../prebuilds/linux-${arch}/themis.node`),
   ];
-  return `0 && [${files.map((file) => `require.resolve('${file}')`).join(', ')}];\n`;
+  const resolved = files.map((file) => `require.resolve('${file}')`);
+  return `0 && [${resolved.join(', ')}, require('classic-level')];\n`;
 }
 
 // Names of shared parts change with their contents.

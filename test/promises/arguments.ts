@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { open, restore, type Themis, type Transaction } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { steady } from './forms.js';
+import { lasting, steady } from './forms.js';
 import { engine } from './nodes.js';
 import { all, chunks, codeOf, hourMs, large, marked, type Topic, take, wrong } from './trial.js';
 
@@ -189,7 +189,7 @@ export const ownArguments: Topic = {
     assert.is((await db.sagas.get(prefix))?.id, prefix);
   },
 
-  'so may the options of backup and restore': marked({ forms: steady }, async ({ db, own }) => {
+  'so may the options of backup and restore': marked({ forms: lasting }, async ({ db, own }) => {
     const root = temporaryFolder();
     const [copy, target, device] = [join(root, 'copy'), join(root, 'new'), join(root, 'device')];
     const phases = new Set<string>();

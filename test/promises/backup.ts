@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { type BackupProgress, open, restore, type Themis } from '../../src/index.js';
 import { codeOf, ThemisError } from '../../src/runtime/base/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { steady } from './forms.js';
+import { lasting } from './forms.js';
 import { engine } from './nodes.js';
 import { runChild } from './run-child.js';
 import {
@@ -131,7 +131,7 @@ export const backup: Topic = {
   },
 
   'a program that waits for nothing else stays alive during long calls': marked(
-    { forms: steady },
+    { forms: lasting },
     async (trial) => assert.equal((await runChild(trial, 'long calls')).lines, ['done']),
   ),
 
@@ -166,7 +166,7 @@ export const backup: Topic = {
     await refused('THEMIS_ABORTED', db.backup(newFolder(), { signal: AbortSignal.abort() }));
   },
 
-  'it keeps sagas, finished or not': marked({ forms: steady }, async ({ db, prefix }) => {
+  'it keeps sagas, finished or not': marked({ forms: lasting }, async ({ db, prefix }) => {
     const [called, done, folder] = [gate(), gate(), newFolder()];
     const run = ({ input }: { input: unknown }) => {
       if (input !== 'waits') return null;
@@ -186,7 +186,7 @@ export const backup: Topic = {
   }),
 
   'it keeps leases, refuses their earlier tokens, and hands out higher ones': marked(
-    { forms: steady },
+    { forms: lasting },
     async ({ db, prefix }) => {
       const folder = newFolder();
       const kept = await db.lease(`${prefix}kept`, { ttlMs: 3_600_000 });
@@ -204,7 +204,7 @@ export const backup: Topic = {
   ),
 
   'versions after a restore are above all earlier ones': marked(
-    { forms: steady },
+    { forms: lasting },
     async (trial) => {
       const {
         db,

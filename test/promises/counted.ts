@@ -24,6 +24,8 @@ const rows: Readonly<Record<string, Row>> = {
   getStream: [(db, [a]) => text(db.getStream(a)), 'r'],
   put: [(db, [a]) => db.put(a, 'v'), 'w'],
   'put with a condition': [(db, [, , c]) => db.put(c, 'v', { ifAbsent: true }), 'w', 't'],
+  putVersioned: [(db, [a]) => db.putVersioned(a, 'v'), 'w', 't'],
+  batchVersioned: [(db, [a]) => db.batchVersioned([put(a)]), 'w', 't'],
   del: [(db, [a]) => db.del(a), 'w'],
   batch: [(db, [a]) => db.batch().put(a, 'v').write(), 'w'],
   'batch over shards': [(db, [a, b]) => db.batch([put(a), put(b)]), 'w', 't'],
@@ -45,6 +47,8 @@ const byOwner: Readonly<Record<string, string>> = {
   getEntry: 't',
   'getEntry of a sublevel': 't',
   'put with a condition': 't',
+  putVersioned: 't',
+  batchVersioned: 't',
   ...Object.fromEntries(['iterator', 'keys', 'values', 'count'].map((name) => [name, 's+'])),
 };
 

@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import * as assert from 'uvu/assert';
 import type { ThemisOptions, Transaction } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { type Kind, kinds, openBy } from './forms.js';
+import { type Access, kinds, openBy } from './forms.js';
 import {
   codeOf,
   fill,
@@ -15,6 +15,7 @@ import {
   KiB,
   MiB,
   outcome,
+  put,
   type Topic,
   type Trial,
   take,
@@ -25,21 +26,29 @@ export function readDoc(name: string): string {
   return readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), 'utf8');
 }
 
-/** The cells of `kinds` by the first cell of their row, as plain text. */
-export const table: ReadonlyMap<string, readonly string[]> = new Map(
-  (readDoc('REFERENCE').split('## Differences between the forms')[1]?.split('\n## ')[0] ?? '')
-    .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
-    .replaceAll('`', '')
-    .split('\n')
-    .filter((line) => line.startsWith('|'))
-    .slice(2)
-    .map((line) => line.split('|').map((cell) => cell.trim()))
-    .map(([, row = '', ...cells]) => [row, cells.slice(0, kinds.length)]),
-);
+/** The table under a heading: the other cells by the first cell of their row, as plain text. */
+function readTable(doc: string, heading: string): ReadonlyMap<string, readonly string[]> {
+  return new Map(
+    (readDoc(doc).split(`## ${heading}`)[1]?.split('\n## ')[0] ?? '')
+      .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+      .replaceAll('`', '')
+      .split('\n')
+      .filter((line) => line.startsWith('|'))
+      .slice(2)
+      .map((line) => line.split('|').map((cell) => cell.trim()))
+      .map(([, row = '', ...cells]) => [row, cells.slice(0, -1)]),
+  );
+}
 
-export function meantIn(kind: Kind): (row: string) => string {
+/** A cell for each of `kinds`. */
+export const table = readTable('REFERENCE', 'Differences between the forms');
+/** The rows in which a store in memory is not like a plain one. */
+export const memoryTable = readTable('TESTING', 'Differences from a plain store');
+
+export function meantIn(kind: Access['kind']): (row: string) => string {
   return (row) => {
     assert.ok(row in probes || readRows.includes(row), `"${row}" is no known difference`);
+    if (kind === 'memory') return (memoryTable.get(row) ?? table.get(row))?.[0] ?? '';
     return table.get(row)?.[kinds.indexOf(kind)] ?? '';
   };
 }
@@ -108,6 +117,19 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     return worksOr(async () => {
       await db.removeDevice((await db.addDevice(temporaryFolder(), { spare: true })).number);
     });
+  },
+  'batchVersioned over several shards': async ({ db, keys }) => {
+    const result = await worksOr(() => db.batchVersioned(keys.map((key) => put(key))));
+    assert.equal(new Set(await db.hasMany([...keys])), new Set([result === 'works']));
+    return result;
+  },
+  'putVersioned with a lease of another shard': async ({ db, keys: [a, b] }) => {
+    const lease = await db.lease(`{${a}}`);
+    const result = await worksOr(() => db.putVersioned(b, 'v', { lease })).finally(() =>
+      lease.release(),
+    );
+    assert.is(await db.has(b), result === 'works');
+    return result;
   },
   'Longest value in the log, by default': async ({ db, keys: [a] }) => {
     const watch = db.watch({ gte: a, lte: a });

@@ -2,7 +2,7 @@
 import * as assert from 'uvu/assert';
 import type { Transaction } from '../../src/index.js';
 import { codeOf } from '../../src/runtime/base/index.js';
-import { steady } from './forms.js';
+import { lasting, steady } from './forms.js';
 import { spreadKeys } from './keys.js';
 import { runChild } from './run-child.js';
 import {
@@ -26,7 +26,7 @@ import {
 export const durability: Topic = {
   // The suite cannot move the leaders of a store that is embedded in a child.
   'a kill keeps every acknowledged batch, and the last one whole or not at all': marked(
-    { forms: [...steady, 'connect, changing leaders'] },
+    { forms: [...lasting, 'connect, changing leaders'] },
     async (trial) => {
       const { db, lines } = await runChild(trial, 'batches', 10);
       const [round, ...others] = await db.transaction((tx) => tx.getMany([...trial.keys]));
@@ -39,7 +39,7 @@ export const durability: Topic = {
   ),
 
   'a program that never closes its store exits, and its write is kept': marked(
-    { forms: steady },
+    { forms: lasting },
     async (trial) => {
       const { db } = await runChild(trial, 'one put');
       assert.is(await db.get(trial.keys[0]), 'v');

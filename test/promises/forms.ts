@@ -1,6 +1,6 @@
 /** The forms in which a program can have a store, and one store in each of them. */
 import { setTimeout } from 'node:timers/promises';
-import { connect, open, type Themis, type ThemisOptions } from '../../src/index.js';
+import { connect, open, openMemory, type Themis, type ThemisOptions } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { moveLeader } from './internals.js';
 import { shards } from './keys.js';
@@ -9,7 +9,7 @@ import { engine, Nodes } from './nodes.js';
 /** The columns of the table of differences in docs/REFERENCE.md. */
 export const kinds = ['plain', 'replicas', 'connect', 'shared'] as const;
 export type Kind = (typeof kinds)[number];
-export type Form = Kind | 'replicas, changing leaders' | 'connect, changing leaders';
+export type Form = Kind | 'memory' | 'replicas, changing leaders' | 'connect, changing leaders';
 
 export const replicated: readonly Form[] = ['replicas', 'replicas, changing leaders'];
 export const connected: readonly Form[] = ['connect', 'connect, changing leaders'];
@@ -18,15 +18,18 @@ export const changing: readonly Form[] = [
   'connect, changing leaders',
 ];
 export const clustered: readonly Form[] = [...replicated, ...connected];
-export const steady: readonly Form[] = kinds;
-export const everywhere: readonly Form[] = ['plain', 'shared', ...clustered];
+/** The steady forms with files, for promises that are about those. */
+export const lasting: readonly Form[] = kinds;
+export const steady: readonly Form[] = [...kinds, 'memory'];
 
 /** How to open a store; it survives JSON, for child processes. */
 export type Access =
+  | { readonly kind: 'memory' }
   | { readonly kind: 'plain' | 'replicas' | 'shared'; readonly folder: string }
   | { readonly kind: 'connect'; readonly addresses: readonly string[] };
 
 export function openBy(access: Access, options: ThemisOptions = {}): Promise<Themis> {
+  if (access.kind === 'memory') return openMemory(options);
   if (access.kind === 'connect') return connect(access.addresses, { insecure: true, ...options });
   const layout = { plain: {}, replicas: { replicas: 3, shards }, shared: { shared: true } }[
     access.kind
@@ -49,6 +52,7 @@ export class Site {
   }
 
   static async start(form: Form): Promise<Site> {
+    if (form === 'memory') return new Site({ kind: form }, null, await openMemory());
     const nodes = connected.includes(form) ? await Nodes.found(3) : null;
     const access: Access =
       nodes === null
@@ -65,7 +69,7 @@ export class Site {
 
   /** Only one handle can have the store open. */
   get isExclusive(): boolean {
-    return this.access.kind === 'plain' || this.access.kind === 'replicas';
+    return ['plain', 'memory', 'replicas'].includes(this.access.kind);
   }
 
   /** Closes the handle, and opens a new one as a restarted program would. */
@@ -74,7 +78,9 @@ export class Site {
     try {
       await meanwhile?.();
     } finally {
-      this.db = await openBy(this.access);
+      // Entries in memory belong to their handle.
+      if (this.access.kind === 'memory') await this.db.open();
+      else this.db = await openBy(this.access);
     }
     return this.db;
   }

@@ -1,7 +1,7 @@
 /** The lists around the promises agree with the suite. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { probes, readRows, table } from './differences.js';
+import { memoryTable, probes, readRows, table } from './differences.js';
 
 import { knownFailures } from './known-failures.js';
 import { promises } from './topics.js';
@@ -9,6 +9,7 @@ import { promises } from './topics.js';
 test('the docs list exactly the differences that the suite measures or allows', () => {
   assert.equal([...table.keys()].sort(), [...Object.keys(probes), ...readRows].sort());
   for (const [row, cells] of table) assert.ok(new Set(cells).size > 1, `${row} is no difference`);
+  for (const [row, [cell]] of memoryTable) assert.ok((table.get(row)?.[0] ?? cell) !== cell, row);
 });
 
 test('a known failure names promises that run in its forms, and each of them once', () => {

@@ -67,11 +67,12 @@ export const patterns: Topic = {
     heard.once('closed', () => events.push('closed'));
     await batch.open();
     const chained = batch.batch();
-    await site.reopen();
-    assert.equal([idle.status, heard.status, events], ['closed', 'closed', ['closed']]);
-    await refused('LEVEL_DATABASE_NOT_OPEN', idle.get('a'));
-    await refused('LEVEL_DATABASE_NOT_OPEN', idle.open());
-    await refused('LEVEL_BATCH_NOT_OPEN', () => chained.put('a', 'v'));
+    await site.reopen(async () => {
+      assert.equal([idle.status, heard.status, events], ['closed', 'closed', ['closed']]);
+      await refused('LEVEL_DATABASE_NOT_OPEN', idle.get('a'));
+      await refused('LEVEL_DATABASE_NOT_OPEN', idle.open());
+      await refused('LEVEL_BATCH_NOT_OPEN', () => chained.put('a', 'v'));
+    });
   },
 
   'the iterators of a transaction end with it': async ({ db, prefix, keys, range }) => {
@@ -111,7 +112,7 @@ export const patterns: Topic = {
   ),
 
   'scans after deletes and puts give what a sorted set gives': marked(
-    { forms: ['plain', 'replicas'] },
+    { forms: ['plain', 'memory', 'replicas'] },
     async ({ db, prefix }) => {
       const keys = numbered(prefix, 8);
       const key = fc.constantFrom(...keys);
@@ -199,7 +200,7 @@ export const patterns: Topic = {
   },
 
   'a streamed value that fits no encoding does not end a watch': marked(
-    { forms: ['plain'] },
+    { forms: ['plain', 'memory'] },
     async ({ db, keys: [a], range, own }) => {
       const watch = own(db.watch({ ...range, valueEncoding: 'json' }));
       await db.putStream(a, chunks(Buffer.alloc(100 * KiB, 0xff)));

@@ -21,6 +21,7 @@ import { streams } from './streams.js';
 import { together } from './together.js';
 import { transactions } from './transactions.js';
 import type { Check } from './trial.js';
+import { versions } from './versions.js';
 import { watch } from './watch.js';
 
 /**
@@ -36,6 +37,7 @@ const topics = {
   together,
   differences,
   transactions,
+  versions,
   leases,
   'call order': callOrder,
   isolation,

@@ -68,6 +68,14 @@ const steps = {
     const calledMs = Date.now();
     while (((await db.info()).archive?.archivedMs ?? 0) <= calledMs) await delay(50);
   },
+  /** At nodes of an earlier release. */
+  async refuseVersions(): Promise<void> {
+    for (const options of [{}, { ifAbsent: true }]) {
+      const written = db.putVersioned('versioned', Buffer.from('v'), options);
+      await assert.rejects(written, { code: 'THEMIS_CALL_UNKNOWN', message: /Upgrade it/ });
+    }
+    assert.equal(await db.get('versioned'), undefined);
+  },
   /** Returns the token. */
   async takeLease(name: string, ttlMs: number): Promise<number> {
     lease = await db.lease(name, { ttlMs });

@@ -47,6 +47,12 @@ const everyRelease: Scenarios = {
   'client: current, at nodes of the release, insecure': async ({ release, current }, root) => {
     await useCluster(await found(release, root, 'insecure'), current);
   },
+  'client: current, asks nodes of the release for a version': async (
+    { release, current },
+    root,
+  ) => {
+    await (await (await found(release, root, 'insecure')).connect(current)).run('refuseVersions');
+  },
   'upgrade: node by node under load': upgradeNodeByNode,
 };
 

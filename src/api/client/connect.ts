@@ -1,15 +1,16 @@
 /** Opens the store of a cluster whose nodes are other processes. */
 import { type EncodingOption, limits } from '../../runtime/config/index.js';
 import { readingFrom, workingFolder } from '../../runtime/io/index.js';
-import type { StoreContents } from '../../store/contract/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
 import {
   type Decoded,
+  diskBytesOf,
   type Encodings,
+  entryBytes,
   opened,
   RemoteThemis,
   type Themis,
 } from '../database/index.js';
-import type { SignalOptions } from '../level/index.js';
 import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
 
 /**
@@ -45,9 +46,6 @@ export async function connectWithin<K, V>(
   return opened(clientOf<K, V>([...addresses], { ...options }, waitMs));
 }
 
-const firstKey = new Uint8Array(0);
-const afterAllKeys = new Uint8Array(limits.keyBytesMax).fill(0xff);
-
 /** The subclass adds no members, so that a client has the same type as a store from `open`. */
 function clientOf<K, V>(
   endpoints: readonly string[],
@@ -60,11 +58,8 @@ function clientOf<K, V>(
       return endpoints.join(',');
     }
 
-    /** `diskBytes` counts one replica of each shard. */
-    override async contents(options?: SignalOptions): Promise<StoreContents> {
-      const call = { ...options };
-      const totals = await super.contents(call);
-      return { ...totals, diskBytes: await this.approximateSize(firstKey, afterAllKeys, call) };
+    protected override [diskBytesOf](store: PublicStore): Promise<number> {
+      return entryBytes(store);
     }
   }
   const { keyEncoding, valueEncoding, registry, tracing } = options;

@@ -13,6 +13,7 @@ export type {
 } from './entry-methods.js';
 export { type LeaseList, type LeaseOptions, listLeases } from './leases.js';
 export { open, opened } from './open.js';
+export { type MemoryOptions, openMemory } from './open-memory.js';
 export type { SublevelWatchOptions, WatchOptions } from './open-watch.js';
 export type { CountOptions, RangeOptions } from './range-methods.js';
 export { RemoteThemis } from './remote-themis.js';
@@ -20,7 +21,7 @@ export type { ProgressOptions, RepairOptions } from './repair-options.js';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';
 export type { NestedSublevels, SublevelMethods, SublevelOf } from './sublevel.js';
-export { Themis } from './themis.js';
+export { diskBytesOf, entryBytes, Themis } from './themis.js';
 export type {
   Transaction,
   TransactionBatch,

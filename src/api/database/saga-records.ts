@@ -13,7 +13,7 @@ import {
   defaultBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { type Clock, holdProcess, nodeTimers, systemRandom } from '../../runtime/io/index.js';
+import { type Clock, holdProcess, systemRandom, type Timing } from '../../runtime/io/index.js';
 import { pagesOf, sagaKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import { levelOf, meantBy, type Sublevel, warnOnce } from '../level/index.js';
@@ -27,8 +27,7 @@ const keyOf = (name: string): Buffer => Buffer.concat([sagaKeysStart, Buffer.fro
 
 type ListedStore = Pick<PublicStore, 'iterate' | 'whole'>;
 
-export interface SagaHome {
-  readonly clock: Clock;
+export interface SagaHome extends Timing {
   readonly opened: () => Promise<PublicStore>;
   readonly meter: () => SagaMeter | null;
   /** No other process runs sagas of this database. */
@@ -42,7 +41,6 @@ export function sagasOf<K, V>(
   return new Sagas({
     ...home,
     database: sagaDatabase(db, home.clock, opened),
-    timers: nodeTimers(),
     runner: `${systemRandom().stream('saga').u32()}`,
     hold: holdProcess,
   });

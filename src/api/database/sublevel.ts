@@ -1,8 +1,11 @@
 /** A sublevel of a Themis database: abstract-level's, with a default time to live. */
 import type { Readable } from 'node:stream';
 import {
+  type AbstractBatchOperation,
+  type AbstractBatchOptions,
   type AbstractDeferOptions,
   type AbstractOpenOptions,
+  type AbstractPutOptions,
   type AbstractResource,
   AbstractSublevel,
   type AbstractSublevelOptions,
@@ -24,6 +27,7 @@ import {
   type PutStreamOptions,
   type RunningCalls,
   type StreamOptions,
+  versionOfWrite,
   withEncodings,
 } from '../level/index.js';
 import type { Decoded, Encodings } from './encodings.js';
@@ -55,6 +59,11 @@ export interface SublevelMethods<K, V> extends ByteMethods<K>, EntryMethods<K, V
     options?: TransactionOptions,
   ): Promise<T>;
   watch(options?: WatchOptions<K>): Watch<K, V>;
+  putVersioned(key: K, value: V, options?: AbstractPutOptions<K, V>): Promise<number>;
+  batchVersioned<OpK = K, OpV = V>(
+    operations: AbstractBatchOperation<unknown, OpK, OpV>[],
+    options?: AbstractBatchOptions<OpK, OpV>,
+  ): Promise<number>;
 }
 
 /** A sublevel as `sublevel()` returns it, at any depth. */
@@ -205,6 +214,19 @@ export class ThemisSublevel<Parent, K, V>
 
   async getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
     return this.#root.getEntry(key, this.#here(callOptions.newest.check(options)));
+  }
+
+  putVersioned(key: K, value: V, options?: AbstractPutOptions<K, V>): Promise<number> {
+    return versionOfWrite(options, (own) => this.put(key, value, own));
+  }
+
+  batchVersioned<OpK = K, OpV = V>(
+    operations: AbstractBatchOperation<unknown, OpK, OpV>[],
+    options?: AbstractBatchOptions<OpK, OpV>,
+  ): Promise<number> {
+    return versionOfWrite(options, (own) =>
+      this.batch(operations as AbstractBatchOperation<this, OpK, OpV>[], own),
+    );
   }
 
   update<T extends V | undefined>(

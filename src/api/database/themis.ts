@@ -4,14 +4,21 @@
  */
 
 import type { Readable } from 'node:stream';
-import type { AbstractLevel, AbstractSublevelOptions } from 'abstract-level';
+import type {
+  AbstractBatchOperation,
+  AbstractBatchOptions,
+  AbstractLevel,
+  AbstractPutOptions,
+  AbstractSublevelOptions,
+} from 'abstract-level';
 import { whenOpened } from '../../network/session/index.js';
 import type { Lease } from '../../protocols/leases/index.js';
 import type { Json, SagaDefinition, Sagas } from '../../protocols/saga/index.js';
-import type {
-  EncodingOption,
-  ThemisOptions,
-  ValidatedOptions,
+import {
+  type EncodingOption,
+  limits,
+  type ThemisOptions,
+  type ValidatedOptions,
 } from '../../runtime/config/index.js';
 import {
   type Clock,
@@ -19,6 +26,7 @@ import {
   nodeClock,
   nodeFileSystem,
   nodeTimers,
+  type Timers,
   wholePath,
 } from '../../runtime/io/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
@@ -68,6 +76,7 @@ import {
   type StreamOptions,
   storedKey,
   type ThemisSnapshot,
+  versionOfWrite,
 } from '../level/index.js';
 import { streamedRead, streamedWrite, timedRead } from './counted-calls.js';
 import type { Decoded } from './encodings.js';
@@ -109,6 +118,14 @@ import {
 } from './unfinished-work.js';
 import type { Watch } from './watch.js';
 
+/** Key of the method that measures `diskBytes`. */
+export const diskBytesOf = Symbol('diskBytesOf');
+
+/** `diskBytes` of a database without a folder. It counts one replica of each shard. */
+export function entryBytes({ space }: PublicStore): Promise<number> {
+  return space.approximateSize(Buffer.alloc(0), Buffer.alloc(limits.keyBytesMax, 0xff));
+}
+
 /**
  * A database. Create it with `open`, or with `new Themis(location, options)` for abstract-level's
  * deferred open. Errors carry a stable `code`: abstract-level's `LEVEL_*` or `THEMIS_*`.
@@ -120,24 +137,27 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   readonly #location: string;
   readonly #options: ValidatedOptions;
   readonly #clock: Clock;
+  readonly #timers: Timers;
   #sagas: Sagas<Transaction<K, V>> | null = null;
 
   /**
    * Unknown options go to abstract-level's hooks, as its users expect; `open` refuses them.
-   * `openWith` and `clock` let tests inject another backend.
+   * `openWith`, `clock` and `timers` let tests inject another backend.
    */
   constructor(
     location: string,
     options: ThemisOptions = {},
     openWith: OpenStore = (own) => (own.shared ? openShared(own) : openAnyStore(own)),
     clock: Clock = nodeClock(),
+    timers: Timers = nodeTimers(),
   ) {
     const validated = databaseOptions(location, options);
     const open = (flags: OpenFlags) => openWith({ ...validated, ...flags });
     const features = { ...new.target.features, ...(validated.shared && { getSync: false }) };
-    super(features, options, { location: validated.location, open, clock });
+    super(features, options, { location: validated.location, open, clock, timers });
     this.#location = validated.location;
     this.#clock = this[expiryClock];
+    this.#timers = timers;
     this.#options = validated;
   }
 
@@ -243,8 +263,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    * counts what it has written, which may lack a commit over several that was just acknowledged.
    */
   contents(options?: SignalOptions): Promise<StoreContents> {
-    return this[callStore](options, async ({ space }) => {
-      return { ...(await space.totals()), diskBytes: await folderBytes(this.#location) };
+    return this[callStore](options, async (store) => {
+      return { ...(await store.space.totals()), diskBytes: await this[diskBytesOf](store) };
     });
   }
 
@@ -347,6 +367,22 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
       (store) => timedRead(store, () => read(store)),
       callOptions.newest,
     );
+  }
+
+  /** `put` that resolves with the version of the value, for `ifVersion`. */
+  putVersioned(key: K, value: V, options?: AbstractPutOptions<K, V>): Promise<number> {
+    return versionOfWrite(options, (own) => this.put(key, value, own));
+  }
+
+  /**
+   * `batch` that resolves with the version of all its values; 0 for an empty batch. Rejects with
+   * THEMIS_ACROSS_SHARDS, and writes nothing, if its keys lie in several shards.
+   */
+  batchVersioned<OpK = K, OpV = V>(
+    operations: AbstractBatchOperation<this, OpK, OpV>[],
+    options?: AbstractBatchOptions<OpK, OpV>,
+  ): Promise<number> {
+    return versionOfWrite(options, (own) => this.batch(operations, own));
   }
 
   /**
@@ -490,9 +526,14 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     return new ThemisSublevel<this, SubK, SubV>(this, name, options, this, this[runningCalls]);
   }
 
+  protected [diskBytesOf](_store: PublicStore): Promise<number> {
+    return folderBytes(this.#location);
+  }
+
   #sagasHere(): Sagas<Transaction<K, V>> {
     this.#sagas ??= sagasOf(this, {
       clock: this.#clock,
+      timers: this.#timers,
       opened: () => this.#ready(),
       meter: () => this[currentStore]?.sagaMeter ?? null,
       // A database that cannot be created is behind a connection, and has other clients.

@@ -84,6 +84,7 @@ const write = {
   foreign: {
     ...refusing('call the method of tx', 'transaction', 'tx', 'txn', 'trx'),
     ...refusing('update keeps the TTL of a value', 'keepttl'),
+    ...refusing('putVersioned and batchVersioned return the version', 'returnversion'),
   },
 } satisfies CallRow;
 

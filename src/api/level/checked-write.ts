@@ -1,12 +1,21 @@
 /** Validates all writes: those of every method, of transactions, and of gRPC. */
 
 import { checkFence, type Fence, ownFence } from '../../protocols/leases/index.js';
-import type { TransactionOperation, VersionRead } from '../../protocols/transaction/index.js';
+import type {
+  OnVersion,
+  TransactionOperation,
+  VersionRead,
+} from '../../protocols/transaction/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
 import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/contract/index.js';
-import { expectedVersion, type WriteConditions } from './conditional-writes.js';
+import {
+  expectedVersion,
+  type VersionOptions,
+  versionReceiver,
+  type WriteConditions,
+} from './conditional-writes.js';
 import { checkSignal, type SignalOptions } from './signals.js';
 
 /** An operation with an encoded key and value, and the options of its caller. */
@@ -26,13 +35,14 @@ export interface CheckedWrite {
   readonly fences: readonly Fence[];
   /** Fires with the signal of the call or of any operation. */
   readonly signal: AbortSignal | undefined;
+  readonly onVersion: OnVersion | undefined;
 }
 
 /** Throws THEMIS_CONFIG_INVALID, THEMIS_KEY_TOO_LARGE and THEMIS_ABORTED. */
 export function checkedWrite(
   encoded: readonly EncodedOperation[],
   clock: Clock,
-  options: SignalOptions & Pick<WriteConditions, 'lease'> = {},
+  options: SignalOptions & VersionOptions & Pick<WriteConditions, 'lease'> = {},
 ): CheckedWrite {
   const conditions: VersionRead[] = [];
   let signals = withSignal(null, options);
@@ -54,7 +64,7 @@ export function checkedWrite(
   });
   const all = [...(signals ?? [])];
   const signal = all.length > 1 ? AbortSignal.any(all) : all[0];
-  return { operations, conditions, fences, signal };
+  return { operations, conditions, fences, signal, onVersion: options[versionReceiver] };
 }
 
 export const noFences: readonly Fence[] = [];

@@ -7,12 +7,14 @@ import { type Fence, type LeaseArbitration, readFence } from '../../protocols/le
 import {
   type Attempt,
   defaultBudget,
+  type OnVersion,
   type TransactionOperation,
   type Transactions,
   type TransactionWork,
   type VersionRead,
 } from '../../protocols/transaction/index.js';
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { isOptions } from './call-options.js';
 import { type BeforeSend, noSignal, sendCommit } from './signals.js';
 
 export interface WriteConditions {
@@ -52,6 +54,28 @@ export function expectedVersion({ ifVersion, ifAbsent }: WriteConditions): numbe
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
+/** abstract-level drops the results of `_put` and `_batch`, so the version returns by an option. */
+export const versionReceiver = Symbol('versionReceiver');
+
+export interface VersionOptions {
+  readonly [versionReceiver]?: OnVersion;
+}
+
+/** Calls `write` with options that ask for its version. 0 if it had nothing to write. */
+export async function versionOfWrite<Options extends object>(
+  given: Options | undefined,
+  write: (options: Options) => Promise<void>,
+): Promise<number> {
+  let version = 0;
+  const receive: OnVersion = (proposed) => {
+    version = proposed;
+  };
+  // The write refuses an argument that is no object of options.
+  const isWrong = Boolean(given) && !isOptions(given);
+  await write((isWrong ? given : { ...given, [versionReceiver]: receive }) as Options);
+  return version;
+}
+
 /** Conditions that are read at once. More would delay the leader's heartbeats. */
 const conditionsAtOnce = 2_048;
 
@@ -65,6 +89,7 @@ export function writeUnder(
   operations: readonly TransactionOperation[],
   sending: BeforeSend = noSignal,
   fencing?: Fencing,
+  onVersion?: OnVersion,
 ): Promise<void> {
   const run = async (attempt: Attempt): Promise<void> => {
     if (fencing !== undefined) await readFences(attempt, fencing);
@@ -73,7 +98,8 @@ export function writeUnder(
       await Promise.all(some.map((condition) => checkHolds(attempt, condition)));
     }
   };
-  const commit = (attempt: Attempt) => sendCommit(sending, () => attempt.commit(operations));
+  const commit = (attempt: Attempt) =>
+    sendCommit(sending, () => attempt.commit(operations, onVersion));
   return runOwnTransaction(transactions, { run, commit });
 }
 

@@ -16,6 +16,7 @@ export {
   readFences,
   runOwnTransaction,
   versionConflict,
+  versionOfWrite,
   type WriteConditions,
   writeUnder,
 } from './conditional-writes.js';

@@ -121,12 +121,17 @@ export function optionsOf<T extends object>(options: T | undefined): Partial<T> 
  */
 export function forParent(options: object): object {
   if (!ofOwnOperations.some((name) => name in options)) return options;
-  return Object.fromEntries(
-    Object.entries(options).filter(([name]) => !ofOwnOperations.includes(name)),
-  );
+  const kept = Reflect.ownKeys(options).filter((name) => !ofOwnOperations.includes(name));
+  return Object.fromEntries(kept.map((name) => [name, Reflect.get(options, name)]));
 }
 
-const ofOwnOperations = ['ifVersion', 'ifAbsent', 'ttlMs', 'expiresMs', 'sublevel'];
+const ofOwnOperations: readonly PropertyKey[] = [
+  'ifVersion',
+  'ifAbsent',
+  'ttlMs',
+  'expiresMs',
+  'sublevel',
+];
 
 /** Whether `level` is `outer`, or lies below it. */
 export function isWithin(level: AnyLevel | null, outer: AnyLevel): boolean {

@@ -15,7 +15,7 @@ import { HeldLeases } from '../../protocols/leases/index.js';
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import { optionTable, type ThemisOptions } from '../../runtime/config/index.js';
-import { type Clock, holdProcess, nodeTimers } from '../../runtime/io/index.js';
+import { type Clock, holdProcess, nodeTimers, type Timing } from '../../runtime/io/index.js';
 import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
 import { checkUserKey, ownKey, ownRange } from '../../storage/state/index.js';
 import {
@@ -29,7 +29,7 @@ import { addEncodings, withEncodings } from './built-in-encodings.js';
 import { chainedBatch } from './chained-batch.js';
 import { type CheckedWrite, checkedWrite, type EncodedOperation } from './checked-write.js';
 import { coded } from './coded-errors.js';
-import { writeUnder } from './conditional-writes.js';
+import { type VersionOptions, versionReceiver, writeUnder } from './conditional-writes.js';
 import { entryFormOf, takesStrings } from './entry-form.js';
 import { directPut, guardCalls, passedCalls, stringGets } from './guarded-calls.js';
 import { ThemisIterator } from './iterator.js';
@@ -56,7 +56,6 @@ export const heldLeases = Symbol('heldLeases');
 export const openedStore = Symbol('openedStore');
 export const runningCalls = Symbol('runningCalls');
 
-const timers = nodeTimers();
 const { read, write } = kinds;
 const noOptions = {};
 
@@ -65,10 +64,9 @@ export interface OpenFlags {
   readonly errorIfExists: boolean;
 }
 
-export interface StoreLevelDeps {
+export interface StoreLevelDeps extends Timing {
   readonly location: string;
   readonly open: (flags: OpenFlags) => Promise<PublicStore>;
-  readonly clock: Clock;
 }
 
 interface OpenedLevel {
@@ -82,7 +80,7 @@ interface OpenedLevel {
 type ValidatingLevel = AnyLevel &
   Record<'_assertValidKey' | '_assertValidValue', (data: unknown) => void>;
 
-type SingleOptions = Omit<EncodedOperation, 'type' | 'key'>;
+type SingleOptions = Omit<EncodedOperation, 'type' | 'key'> & VersionOptions;
 
 /**
  * Invariant: `#level` is set from the end of `_open` to the start of `_close`; calls outside of
@@ -93,7 +91,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     guardCalls(StoreLevel.prototype);
   }
 
-  protected readonly [runningCalls] = new RunningCalls(timers);
+  protected readonly [runningCalls] = new RunningCalls(nodeTimers());
   /** The clock by which the store expires values. */
   protected readonly [expiryClock]: Clock = {
     monotonicMs: () => this.#deps.clock.monotonicMs(),
@@ -151,7 +149,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     const store = await this.#deps.open({ createIfMissing, errorIfExists });
     this.#remoteClock = store.expiryClock;
     const { arbitration } = store;
-    const { clock } = this.#deps;
+    const { clock, timers } = this.#deps;
     const leases = new HeldLeases({ arbitration, clock, timers, hold: holdProcess });
     this.#level = {
       store,
@@ -333,11 +331,13 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   ): Promise<void> {
     const { store, calls } = this.#opened();
     const checked = checkedWrite(encoded, this[expiryClock], options);
-    const { operations, conditions, fences, signal } = checked;
+    const { operations, conditions, fences, signal, onVersion } = checked;
     const timing = store.expiryClock && untilClockIsSet(store.expiryClock, encoded);
     const beganMs = calls.begin(write);
     const written = abortable(signal, (sending) => {
-      if (conditions.length + fences.length > 0) return sendIf(store, checked, timing, sending);
+      // Only the commit of a transaction reports its version.
+      const isCommit = conditions.length + fences.length > 0 || onVersion !== undefined;
+      if (isCommit) return sendIf(store, checked, timing, sending);
       return send(store, operations, signal === undefined ? timing : withSending(timing, sending));
     });
     return calls.end(write, beganMs, written, encoded);
@@ -391,19 +391,19 @@ function isPlain(options: SingleOptions): boolean {
   const { ttlMs, expiresMs, ifVersion, ifAbsent, lease, signal } = options;
   const isTimed = ttlMs !== undefined || expiresMs !== undefined;
   const isConditional = ifVersion !== undefined || ifAbsent !== undefined || lease !== undefined;
-  return !isTimed && !isConditional && signal === undefined;
+  return !isTimed && !isConditional && signal === undefined && !(versionReceiver in options);
 }
 
 function sendIf(
   store: PublicStore,
-  { operations, conditions, fences }: CheckedWrite,
+  { operations, conditions, fences, onVersion }: CheckedWrite,
   hooks: WriteHooks | undefined,
   sending: BeforeSend,
 ): Promise<void> {
   const fencing = { fences, arbitration: store.arbitration };
   const written = store.order.writeIf({ operations, hooks }, (own) => {
     const ready = own as readonly TransactionOperation[];
-    return writeUnder(store.transactions, conditions, ready, sending, fencing);
+    return writeUnder(store.transactions, conditions, ready, sending, fencing, onVersion);
   });
   return store.bounded?.(written, 'write') ?? written;
 }

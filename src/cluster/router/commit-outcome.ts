@@ -7,10 +7,16 @@
  * while no leader can be asked, and it takes no space in the state.
  */
 
-import { receiptKey, type TrackedPoint } from '../../protocols/transaction/index.js';
+import {
+  type OnVersion,
+  receiptKey,
+  type TrackedPoint,
+  versionLost,
+} from '../../protocols/transaction/index.js';
 import { isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
+import { floorOf, versionFloorKey } from '../../storage/state/index.js';
 import type {
   NodeCoordinator,
   ShardService,
@@ -109,6 +115,22 @@ export async function askedOutcome(
   return error;
 }
 
+/** For a commit that took effect: reports the version of its receipt. Resolves like `askedOutcome`. */
+export async function askedVersion(
+  { name, point, error }: LostAnswer,
+  { leader }: Pick<Route, 'leader'>,
+  onVersion: OnVersion,
+): Promise<ThemisError | null> {
+  const readFloor = (service: ShardService) =>
+    service.getMany([versionFloorKey], { kind: 'newest' });
+  const asked = point && Promise.all([receiptIndex(leader, name, point), leader.call(readFloor)]);
+  // The caller gets the error of the lost answer, as the cause.
+  const [index, records] = (await asked?.catch(() => null)) ?? [];
+  if (!index) return versionLost(error);
+  onVersion(floorOf(records?.[0]) + index);
+  return null;
+}
+
 /** A leader that has served under a later ballot proves it, even if it is deposed by now. */
 async function isBallotOver({ calls }: Pick<Route, 'calls'>, sent: TrackedPoint): Promise<boolean> {
   return ((await calls.track(noReads)).point ?? sent).ballot > sent.ballot;
@@ -122,14 +144,24 @@ async function isLogged(
 ): Promise<boolean | null> {
   // A part that home has logged ends now. Afterwards nothing can write the receipt.
   if ((await calls.resolve(name)) === true) return true;
+  const index = await receiptIndex(leader, name, sent);
+  return index === null ? null : index > 0;
+}
+
+/** The log index of a commit's receipt; 0 for none. Null from a lagging log. */
+async function receiptIndex(
+  leader: Route['leader'],
+  name: string,
+  sent: TrackedPoint,
+): Promise<number | null> {
   // Confirmed by a majority: the log of a deposed leader may end before the receipt.
   const end = await leader.call((service) => service.confirm());
   const key = receiptKey(name);
   for (let after = sent.version; after < end; ) {
     const page = await leader.call((service) => service.history(after, { gte: key, lte: key }));
-    if (page.commands.length > 0) return true;
+    if (page.commands.length > 0) return page.commands.versionAt(0);
     if (page.upTo <= after) return null;
     after = page.upTo;
   }
-  return false;
+  return 0;
 }

@@ -102,6 +102,7 @@ async function commitAtHome(
         ticket: first.ticket ?? undefined,
         expiresMs: first.reads.expiresMs,
         held: deadlines?.held.get(first.shard),
+        onVersion: transaction.onVersion,
       };
       return commits.write(ballot, options, (numbered) => shard.writeChecked(operations, numbered));
     });

@@ -26,10 +26,11 @@ import type { Route } from './shard-route.js';
 /** Commits from this process if `error` says that the home node coordinates no commit; else null. */
 export function commitFromClient(
   error: unknown,
-  { name, protocol, parts }: TransactionCommit,
+  { name, protocol, parts, onVersion }: TransactionCommit,
   routeTo: (shard: number) => Route,
 ): Promise<void> | null {
   if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) return null;
+  if (onVersion !== undefined) throw cannotReturnVersion();
   if (parts.some(({ operations }) => operations[0]?.type === 'blob')) throw cannotRestore();
   const [home, ...others] = parts.map((part) => partAt(part, routeTo));
   const commit = { name, home: must(home, 'a commit has a part'), others };
@@ -43,6 +44,13 @@ export function orWithoutBallot<T>(bound: Promise<T>, unbound: () => Promise<T>)
     if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
     return unbound();
   });
+}
+
+function cannotReturnVersion(): ThemisError {
+  const message =
+    'A node runs an earlier Themis, which cannot return the version of a write; nothing was ' +
+    'written. Upgrade it, or use put and getEntry.';
+  return new ThemisError('THEMIS_CALL_UNKNOWN', message);
 }
 
 function cannotRestore(): ThemisError {

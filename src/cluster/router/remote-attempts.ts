@@ -8,7 +8,13 @@ import type {
   ShardService,
   TransactionCommit,
 } from '../../store/contract/index.js';
-import { askedOutcome, isUnknown, RecentPoints, withReceipt } from './commit-outcome.js';
+import {
+  askedOutcome,
+  askedVersion,
+  isUnknown,
+  RecentPoints,
+  withReceipt,
+} from './commit-outcome.js';
 import { unlessDone } from './coordinated-commit.js';
 import { HeldVersion } from './held-shard.js';
 import { commitFromClient, orWithoutBallot } from './legacy.js';
@@ -126,7 +132,7 @@ async function sendAt(
   { transaction, home, sent }: OutgoingCommit,
   point: TrackedPoint | null,
 ): CommitAnswer {
-  const { name, parts } = transaction;
+  const { name, parts, onVersion } = transaction;
   const coordinator = must(service.coordinator ?? own, 'a node coordinates');
   const sentMs = clock.monotonicMs();
   const answered = coordinator.commit(point === null ? transaction : withReceipt(transaction));
@@ -143,6 +149,7 @@ async function sendAt(
   if (!isUnknown(failure)) return failure;
   const lost = { coordinator, name, sentMs, point, hasEnded, error: failure };
   failure = await askedOutcome(lost, home, clock);
+  if (failure === null && onVersion !== undefined) return askedVersion(lost, home, onVersion);
   if (point !== null || parts.length === 1 || !isUnknown(failure)) return failure;
   await unlessDone(failure, () => home.calls.areCommitted([name]));
   return null;

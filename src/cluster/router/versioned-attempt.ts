@@ -20,6 +20,8 @@ import {
   keyOf,
   MergedCursor,
   nameOf,
+  noSingleVersion,
+  type OnVersion,
   type Reads,
   type RunningAttempt,
   type ShardCommits,
@@ -43,6 +45,8 @@ import type { HeldVersion } from './held-shard.js';
 import { isLeaderLost } from './shard-leader.js';
 import { ShardLedger } from './shard-ledger.js';
 
+type UnnamedCommit = Omit<TransactionCommit, 'name'>;
+
 /** The shards of a cluster, as an attempt calls them. */
 export interface RemoteShards {
   shardOf(key: Uint8Array): number;
@@ -52,7 +56,7 @@ export interface RemoteShards {
   /** The newest version at the shard's leader. */
   hold(shard: number): Promise<HeldVersion>;
   /** Calls `sent` when later reads would see the commit; only for a commit within one shard. */
-  commit(transaction: Omit<TransactionCommit, 'name'>, sent: () => void): Promise<void>;
+  commit(transaction: UnnamedCommit, sent: () => void): Promise<void>;
 }
 
 /** A read, with one call to each shard in `keys`. */
@@ -175,7 +179,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     this.#release(this.#held);
   }
 
-  async commit(operations: readonly TransactionOperation[]): Promise<void> {
+  async commit(operations: readonly TransactionOperation[], onVersion?: OnVersion): Promise<void> {
     this.checkOpen();
     this.committed = operations;
     if (operations.length === 0) return this.#commitReads();
@@ -196,7 +200,8 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       const reads = expiresMs === undefined ? unchanged : { ...unchanged, expiresMs };
       return { shard, reads, operations: own, ticket: tickets.get(shard) ?? null };
     });
-    const transaction = { protocol: protocol.name, parts };
+    const commit = { protocol: protocol.name, parts };
+    const transaction = onVersion ? withVersion(commit, onVersion) : commit;
     try {
       if (deadlines.held.size === 0) await this.#shards.commit(transaction, proposed);
       // The turn must last until the leaders have validated the commit.
@@ -367,6 +372,13 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   #byShard(keys: readonly Uint8Array[]): Map<number, Uint8Array[]> {
     return groupBy(keys, (key) => this.#shards.shardOf(key));
   }
+}
+
+/** Throws THEMIS_ACROSS_SHARDS. */
+function withVersion(commit: UnnamedCommit, onVersion: OnVersion): UnnamedCommit {
+  const [only, other] = commit.parts;
+  if (only === undefined || other !== undefined) throw noSingleVersion();
+  return { ...commit, onVersion: (version) => onVersion(shownVersion(only.shard, version)) };
 }
 
 /** Adds a read of a key to the earlier reads, which may lack its version or the bytes of its value. */

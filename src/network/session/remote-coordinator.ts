@@ -2,7 +2,7 @@
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import { type KeyRange, readBy } from '../../storage/state/index.js';
-import type { Cut, NodeCoordinator } from '../../store/contract/index.js';
+import type { Cut, NodeCoordinator, TransactionCommit } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
 import { type Answered, atShard, closeResource, methods } from './calls/table.js';
 import { RemoteCursor } from './remote-cursor.js';
@@ -12,12 +12,20 @@ export function remoteCoordinator(connect: () => Caller, answered: Answered): No
   return {
     cut: (range) => remoteCut(connect(), answered, range),
     commit: (transaction) => {
+      if (transaction.onVersion !== undefined) return commitForVersion(answered, transaction);
       const method = transaction.ballot === undefined ? methods.commit : methods.commitUnderBallot;
       return answered((caller) => caller.call(method, transaction));
     },
     outcomeOf: (name) => answered((caller) => caller.call(methods.commitOutcome, name)),
     arbiterOf: (shard) => remoteArbiter(answered, shard),
   };
+}
+
+async function commitForVersion(answered: Answered, transaction: TransactionCommit) {
+  const answer = await answered((caller) => caller.call(methods.commitForVersion, transaction));
+  if (typeof answer !== 'number') return answer;
+  transaction.onVersion?.(answer);
+  return null;
 }
 
 export function remoteArbiter(answered: Answered, shard: number): LeaseArbitration {

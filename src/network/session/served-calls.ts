@@ -209,6 +209,13 @@ export class ServedCalls {
         this.addCursor(cursor, running.iterate(range), range, this.holder('transaction'));
       },
       endAttempt: (number, attempt, operations) => transactionAt(number).end(attempt, operations),
+      endAttemptForVersion: async (number, attempt, operations) => {
+        let version = 0;
+        const isAgain = await transactionAt(number).end(attempt, operations, (proposed) => {
+          version = proposed;
+        });
+        return isAgain ? null : version;
+      },
     });
   }
 }

@@ -13,6 +13,13 @@ export function coordinatorHandlers(
   return handlersOf({
     commit: (transaction) => coordinator().commit(transaction),
     commitUnderBallot: (transaction) => coordinator().commit(transaction),
+    commitForVersion: async (transaction) => {
+      let version = 0;
+      const onVersion = (proposed: number): void => {
+        version = proposed;
+      };
+      return (await coordinator().commit({ ...transaction, onVersion })) ?? version;
+    },
     commitOutcome: (name) => coordinator().outcomeOf(name),
     openCut: (number, range) => {
       const cut = coordinator().cut(range);

@@ -15,6 +15,7 @@
 import {
   type Attempt,
   endedError,
+  type OnVersion,
   type ProtocolName,
   type TransactionBudget,
   type TransactionOperation,
@@ -40,13 +41,14 @@ export class ServedTransaction implements Resource {
   #running: ServedAttempt | null = null;
   #begun = 0;
   #operations: readonly TransactionOperation[] = [];
+  #onVersion: OnVersion | undefined;
   #isOver = false;
   /** Calls that wait for the next attempt, or for the end. */
   readonly #waiting = new Waiters();
 
   constructor(transactions: Transactions, budget: TransactionBudget, protocol: ProtocolName) {
     const run = (attempt: Attempt): Promise<void> => this.#run(attempt);
-    const commit = (attempt: Attempt): Promise<void> => attempt.commit(this.#operations);
+    const commit = (attempt: Attempt) => attempt.commit(this.#operations, this.#onVersion);
     this.outcome = transactions.run({ run, commit, protocol }, budget).finally(() => {
       this.#isOver = true;
       this.#running = null;
@@ -62,8 +64,9 @@ export class ServedTransaction implements Resource {
   }
 
   /** Ends an attempt; resolves to whether another one runs. */
-  async end(number: number, end: AttemptEnd): Promise<boolean> {
+  async end(number: number, end: AttemptEnd, onVersion?: OnVersion): Promise<boolean> {
     await this.attempt(number);
+    this.#onVersion = onVersion;
     this.#running?.end(end);
     while (!this.#isOver && this.#begun === number) await this.#waiting.wait();
     return !this.#isOver;

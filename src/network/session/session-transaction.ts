@@ -57,6 +57,19 @@ export class SessionTransaction implements LeaderTransaction {
     return this.#explained(isAgain);
   }
 
+  endForVersion(
+    attempt: number,
+    operations: readonly TransactionOperation[],
+  ): Promise<number | null> {
+    const version = this.#caller.call(
+      methods.endAttemptForVersion,
+      this.#number,
+      attempt,
+      operations,
+    );
+    return this.#explained(version);
+  }
+
   async #explained<T>(answered: Promise<T>): Promise<T> {
     try {
       return await answered;

@@ -77,6 +77,19 @@ export function writeConflict(cause?: unknown): ThemisError {
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
 }
 
+/** Shards log their parts of a commit after it is acknowledged, each at an index of its own. */
+export function noSingleVersion(): ThemisError {
+  const message =
+    'A write over several shards has no single version; nothing was written. Use a sublevel ' +
+    'whose name is in braces, and name a lease with the same braces; or do not ask for the version.';
+  return new ThemisError('THEMIS_ACROSS_SHARDS', message);
+}
+
+export function versionLost(cause: unknown): ThemisError {
+  const message = 'The write is committed, but its version was lost with the answer; read the key.';
+  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, cause);
+}
+
 /** The keys that snapshot isolation validates at the commit: only the written keys. */
 export function writtenKeys(operations: readonly TransactionOperation[]): Reads {
   return { keys: operations.map(({ key }) => nameOf(key)), spans: [] };

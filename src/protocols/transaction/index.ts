@@ -31,7 +31,9 @@ export { AttemptShell, type Deadlines, endedError } from './attempt-shell.js';
 export {
   type AttemptDeps,
   type Attempts,
+  noSingleVersion,
   type RunningAttempt,
+  versionLost,
   writeConflict,
   writesByShard,
   writtenKeys,
@@ -87,7 +89,7 @@ export {
 } from './common/unfinished-transactions.js';
 export type { VotingAnswer, VotingMessage } from './common/voting-messages.js';
 export { votingAnswer, votingMessage } from './common/voting-wire.js';
-export type { HeldExpiries, WriteCheck } from './common/write-check.js';
+export type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.js';
 export { commitInOneRound } from './coordinator/percolator.js';
 export { localAttempts } from './local-attempts.js';
 export { likelyShare, MergedCursor } from './merged-cursor.js';

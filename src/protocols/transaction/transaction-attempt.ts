@@ -13,6 +13,7 @@ import { far, type KeyRange, type StoreCursor } from '../../storage/state/index.
 import { AttemptShell, noDeadlines } from './attempt-shell.js';
 import {
   type AttemptDeps,
+  noSingleVersion,
   type RunningAttempt,
   writeConflict,
   writesByShard,
@@ -21,7 +22,7 @@ import {
 import { allEnded, isRefused } from './common/cross-shard-commit.js';
 import { nameOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
-import type { HeldExpiries } from './common/write-check.js';
+import type { HeldExpiries, OnVersion } from './common/write-check.js';
 import { LocalPart } from './local-part.js';
 import { MergedCursor } from './merged-cursor.js';
 import { ShardReads } from './shard-reads.js';
@@ -39,6 +40,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   readonly #deps: AttemptDeps;
   #readBytes = 0;
   #deadlines = noDeadlines;
+  #onVersion: OnVersion | undefined;
   /** Values count as expired by this time: when the callback last began to read a shard. */
   #wallMs = 0;
   /** Resolves when the conflicting locks are released. */
@@ -140,8 +142,9 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
    * Commits `operations`: those of `write`, possibly changed by hooks. They become one record of
    * the log, or one in each shard, if nothing that was read has changed.
    */
-  commit(operations: readonly TransactionOperation[]): Promise<void> {
+  commit(operations: readonly TransactionOperation[], onVersion?: OnVersion): Promise<void> {
     this.checkOpen();
+    this.#onVersion = onVersion;
     this.committed = operations;
     if (Number.isFinite(this.firstExpiryMs) && operations.length > 0) {
       const guarded = this.#isSerializable ? this.#begun : [writtenKeys(operations)];
@@ -190,7 +193,8 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
       };
       const ticket = this.#deps.tickets.get(number);
       const { beforeMs, held } = this.#deadlines;
-      const options = { check, ticket, expiresMs: beforeMs, held: held.get(number) };
+      const onVersion = this.#onVersion;
+      const options = { check, ticket, expiresMs: beforeMs, held: held.get(number), onVersion };
       await this.#shards.write(number, reads.shard, operations, options);
     } catch (error) {
       const mayRepeat = isRefused(error) || (!isProposed && this.#isLeaderLost(error));
@@ -202,6 +206,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     written: ReadonlyMap<number, TransactionOperation[]>,
     readOnly: readonly ShardReads[],
   ): Promise<void> {
+    if (this.#onVersion !== undefined) throw noSingleVersion();
     let isDecided = false;
     const check = (): void => {
       isDecided = true;

@@ -3,6 +3,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { far, KeyRange, StoreCursor } from '../../storage/state/index.js';
 import type { ProtocolName } from './common/cross-shard-commit.js';
 import type { Reads } from './common/recent-writes.js';
+import type { OnVersion } from './common/write-check.js';
 import type { TransactionOperation } from './write-set.js';
 
 /** One run of a transaction's callback, with its reads and its buffered writes. */
@@ -25,8 +26,11 @@ export interface Attempt {
   write(operations: readonly TransactionOperation[]): void;
   /** The keys and ranges that it has read or written, by shard. */
   touched?(): Map<number, Reads>;
-  /** Commits `operations`, which are the buffered writes as hooks have changed them. */
-  commit(operations: readonly TransactionOperation[]): Promise<void>;
+  /**
+   * Commits `operations`, which are the buffered writes as hooks have changed them. With
+   * `onVersion`, a commit over several shards rejects with THEMIS_ACROSS_SHARDS.
+   */
+  commit(operations: readonly TransactionOperation[], onVersion?: OnVersion): Promise<void>;
 }
 
 export interface TransactionBudget {

@@ -39,7 +39,7 @@ const registry = {
   LEVEL_INVALID_VALUE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A value is null or undefined.
   LEVEL_LOCKED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another process or handle has the folder, or a device, open.
   THEMIS_ABORTED: { retryable: false, status: 'CANCELLED' }, // The caller's AbortSignal fired before the work was done.
-  THEMIS_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // A watch that is `ordered`, or goes through another process's store, spans several shards; watch a sublevel whose name is in braces.
+  THEMIS_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // A write that returns its version, or a watch that is `ordered` or goes through another process's store, spans several shards; use a sublevel whose name is in braces.
   THEMIS_ARCHIVE_CORRUPT: { retryable: false, status: 'DATA_LOSS' }, // An object of the archive is missing, cut or altered; the message names it.
   THEMIS_ARCHIVE_FENCED: { retryable: false, status: 'FAILED_PRECONDITION' }, // The archive was restored into another store, or has the history of another copy of this one.
   THEMIS_ARCHIVE_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The location holds no archive, or that of another store.

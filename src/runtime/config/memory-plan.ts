@@ -20,7 +20,7 @@ export interface MemoryPlan {
   readonly scansBytes: number;
 }
 
-interface MemoryOptions {
+interface MemorySizes {
   readonly memoryBytes?: number | undefined;
   readonly cacheBytes?: number | undefined;
   readonly ringBytes: number;
@@ -32,7 +32,7 @@ export function cacheBytesWithin(memoryBytes: number): number {
 }
 
 /** `nodes` share the process. Without `memoryBytes` the cache takes nothing from the others. */
-export function planMemory(options: MemoryOptions, nodes = 1): MemoryPlan {
+export function planMemory(options: MemorySizes, nodes = 1): MemoryPlan {
   const { memoryBytes, cacheBytes = limits.stateCacheBytes, ringBytes } = options;
   const rest =
     memoryBytes === undefined

@@ -93,6 +93,10 @@ export const bufferedSyncMs = 100;
 
 /** Log that is kept for watches, and the most between two snapshots. */
 export const snapshotLogBytes = 1 * GiB;
+/** The same in a store in memory. */
+export const volatileLogBytes = 32 * MiB;
+/** A file of fragments in memory. Small, because only compaction frees deleted values. */
+export const volatileVolumeBytes = 8 * MiB;
 /** Bytes of one snapshot chunk before its checksum. */
 export const snapshotChunkBytes = 1 * MiB;
 /** Copied snapshots that are kept; the log reaches back to the oldest. */

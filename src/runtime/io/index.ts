@@ -2,10 +2,10 @@
  * io: every side effect behind an interface.
  *
  *   interface        real                 in memory
- *   FileSystem       nodeFileSystem       test/doubles
+ *   FileSystem       nodeFileSystem       volatileFileSystem, test/doubles
  *   BackgroundFiles  nodeBackgroundFiles  backgroundFilesOver (any FileSystem)
- *   Clock            nodeClock            test/doubles
- *   Timers           nodeTimers           test/doubles
+ *   Clock            nodeClock            globalTiming, test/doubles
+ *   Timers           nodeTimers           globalTiming, test/doubles
  *   Random           systemRandom         seededRandom
  *   Transport        (gRPC)               MemoryNetwork
  *   FramePort        socketFramePort      memoryFramePorts
@@ -53,12 +53,14 @@ export { type FileLinks, hardLinks, symbolicLinks } from './file-links.js';
 export { type FileLockCall, isLockedHere, lockFile } from './file-lock.js';
 export type { FileHandle, FileSystem, OpenOptions, Space } from './file-system.js';
 export { nodeFileSystem } from './file-system-node.js';
+export { volatileFileSystem } from './file-system-volatile.js';
 export { copyFolder, makeTemporaryFolder, removeFolder, shadowFolder } from './folder-copy.js';
 export { folderBytes } from './folder-size.js';
 export { answerCalls, callOwner } from './folder-socket.js';
 export { type FrameListener, type FramePort, noListener } from './frame-port.js';
 export { memoryFramePorts } from './frame-port-memory.js';
 export { socketFramePort } from './frame-port-socket.js';
+export { eagerDefer, globalTiming } from './global-time.js';
 export {
   type DiskSpace,
   type HostMeter,

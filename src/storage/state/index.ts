@@ -50,7 +50,9 @@ export type {
   KeyValueStore,
   KeyValueStores,
 } from './key-value-store.js';
+export { classicLevel } from './key-value-store-classic.js';
 export { levelStores, openLevelStore } from './key-value-store-leveldb.js';
+export { volatileStores } from './key-value-store-volatile.js';
 export { type AuditResult, auditLevelDb, repairLevelDb } from './leveldb-audit.js';
 export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
 export { removeUnusedTables, tablesIn } from './leveldb-unused.js';

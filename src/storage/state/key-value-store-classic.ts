@@ -53,13 +53,14 @@ export interface LevelSettings {
   readonly compression: boolean;
 }
 
+/** Loaded on use, with its own addon: Themis' addon and `openMemory` need neither. */
+export function classicLevel(): typeof ClassicLevel {
+  return createRequire(import.meta.url)('classic-level').ClassicLevel;
+}
+
 /** Opens or creates a LevelDB folder. */
 export async function openClassic(path: string, settings: LevelSettings): Promise<KeyValueStore> {
-  // Loaded on use: a thread that has the addon starts faster without it.
-  const classic: { ClassicLevel: typeof ClassicLevel } = createRequire(import.meta.url)(
-    'classic-level',
-  );
-  const level = new classic.ClassicLevel<Buffer, Buffer>(path, encodings);
+  const level = new (classicLevel())<Buffer, Buffer>(path, encodings);
   await level.open({
     multithreading: true,
     compression: settings.compression,

@@ -61,6 +61,8 @@ export interface VersionedReaderDeps {
   /** Runs a task at the end of this tick; the simulator injects its own. */
   readonly endOfTurn?: (task: () => void) => void;
   readonly clock?: Clock;
+  /** Runs a task in a later turn of the event loop. Absent where a read of the store takes one. */
+  readonly defer?: ((task: () => void) => void) | undefined;
 }
 
 /** Sentinel for a value that is not in memory and must be read from the store. */
@@ -81,7 +83,7 @@ export class VersionedReader {
   readonly #ranges: RangeCache | null;
   readonly #failed: (error: unknown) => void;
   readonly #wallMs: () => number;
-  readonly #budget = new LoopBudget(() => this.#batch.get(metaKey));
+  readonly #budget: LoopBudget;
 
   constructor(deps: VersionedReaderDeps) {
     this.#store = deps.store;
@@ -89,6 +91,10 @@ export class VersionedReader {
     this.#pending = deps.pending;
     this.#memory = deps.memory;
     this.#live = deps.liveSnapshots;
+    const { defer } = deps;
+    this.#budget = new LoopBudget(() =>
+      defer ? new Promise<void>(defer) : this.#batch.get(metaKey),
+    );
     this.#batch = new ReadBatch({ ...deps, answered: () => this.#budget.turned() });
     this.#cache = deps.cache?.values ?? null;
     this.#ranges = deps.cache?.ranges ?? null;

@@ -11,5 +11,7 @@ export function caveatsOf(kernel: string, subject: string): string[] {
   ];
 }
 
+export const inMemoryOnly = 'This store is in memory: its entries end with the process.';
+
 export const neverSurveyed =
   'With readOnly, large values are not surveyed: more may lack fragments than is shown.';

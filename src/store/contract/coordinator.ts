@@ -4,7 +4,12 @@
  */
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
-import type { Deadlines, ProtocolName, ShardPart } from '../../protocols/transaction/index.js';
+import type {
+  Deadlines,
+  OnVersion,
+  ProtocolName,
+  ShardPart,
+} from '../../protocols/transaction/index.js';
 import type { ThemisError } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
 
@@ -42,6 +47,8 @@ export interface TransactionCommit {
   readonly protocol: ProtocolName;
   /** The commit is refused under any other ballot of its home shard. */
   readonly ballot?: number;
+  /** Only for a commit of one part. The version lacks the offset of `shownVersion`. */
+  readonly onVersion?: OnVersion;
   /** The first part is at the home shard, which logs the decision. */
   readonly parts: readonly (ShardPart & { readonly shard: number })[];
   /**

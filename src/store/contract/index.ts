@@ -6,7 +6,7 @@
 export { ArchiveBinding, type ArchiveStatus, type RunningArchive } from './archive-status.js';
 export type { BlobSource } from './blob-source.js';
 export { BoundedMerge } from './bounded-merge.js';
-export { caveatsOf, neverSurveyed } from './caveats.js';
+export { caveatsOf, inMemoryOnly, neverSurveyed } from './caveats.js';
 export type {
   ChangeFeed,
   ChangeFollower,

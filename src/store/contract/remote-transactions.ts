@@ -9,6 +9,7 @@ import {
   defaultProtocol,
   type KeySpan,
   nameOf,
+  type OnVersion,
   type ProtocolName,
   type Reads,
   type TransactionBudget,
@@ -23,6 +24,7 @@ import { type KeyRange, readBy, type StoreCursor } from '../../storage/state/ind
 /** Returns the operations that a commit sends in place of these, or throws to cancel it. */
 type BeforeCommit = (
   operations: readonly TransactionOperation[],
+  onVersion: OnVersion | undefined,
 ) => Promise<readonly TransactionOperation[]>;
 
 export class RemoteTransactions implements Transactions {
@@ -125,10 +127,10 @@ class RemoteAttempt extends AttemptShell {
     return this.withWritten([this.#reads], { shardOf: () => 0 });
   }
 
-  async commit(operations: readonly TransactionOperation[]): Promise<void> {
+  async commit(operations: readonly TransactionOperation[], onVersion?: OnVersion): Promise<void> {
     this.checkOpen();
     this.isSettled = true;
-    if (await this.#transaction.commit(this.#number, operations)) return;
+    if (await this.#transaction.commit(this.#number, operations, onVersion)) return;
     throw this.conflicted(writeConflict());
   }
 
@@ -184,9 +186,19 @@ class OpenTransaction {
   }
 
   /** Commits an attempt's writes; resolves to false if it has to run again. */
-  async commit(attempt: number, operations: readonly TransactionOperation[]): Promise<boolean> {
-    const prepared = operations.length === 0 ? undefined : this.#beforeCommit?.(operations);
-    if (await this.leader.end(attempt, prepared ? await prepared : operations)) return false;
+  async commit(
+    attempt: number,
+    operations: readonly TransactionOperation[],
+    onVersion?: OnVersion,
+  ): Promise<boolean> {
+    const prepared =
+      operations.length === 0 ? undefined : this.#beforeCommit?.(operations, onVersion);
+    const sent = prepared ? await prepared : operations;
+    if (onVersion !== undefined) {
+      const version = await this.leader.endForVersion(attempt, sent);
+      if (version === null) return false;
+      onVersion(version);
+    } else if (await this.leader.end(attempt, sent)) return false;
     await this.leader.outcome;
     return true;
   }
@@ -221,6 +233,11 @@ export interface LeaderTransaction {
   iterate(attempt: number, range: KeyRange): Promise<StoreCursor>;
   /** Commits the attempt, or aborts it (null). Resolves to whether another attempt has begun. */
   end(attempt: number, operations: readonly TransactionOperation[] | null): Promise<boolean>;
+  /** Commits the attempt. Resolves with its version, or null if another attempt has begun. */
+  endForVersion(
+    attempt: number,
+    operations: readonly TransactionOperation[],
+  ): Promise<number | null>;
 }
 
 /** Transactions that the leader of a shard tracks, while their callbacks run at the caller. */

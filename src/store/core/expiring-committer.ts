@@ -16,7 +16,7 @@ import { ExpirySweeper } from './expiry-sweeper.js';
 
 export interface ExpiringCommitterDeps
   extends Omit<CommitterOptions, 'expiring' | 'timers' | 'isStalled'> {
-  readonly backend: Pick<Backend, 'expiryClock' | 'timers' | 'kernel'>;
+  readonly backend: Pick<Backend, 'expiryClock' | 'callTiming' | 'timers' | 'kernel'>;
   readonly state: Pick<StateClient, 'whenApplied' | 'isStalled'>;
   /** The applied state. */
   readonly store: KeyValueStore;
@@ -37,7 +37,7 @@ export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
   });
   const expiries: ExpirySweeper = new ExpirySweeper({
     clock: backend.expiryClock,
-    timers: backend.timers,
+    timers: (backend.callTiming ?? backend).timers,
     earliest: async (count, after) => {
       await committer.whenCommitted(log.proposedIndex);
       await state.whenApplied(log.committedIndex);

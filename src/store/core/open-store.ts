@@ -338,7 +338,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   const checkpoint = createCheckpoint(opening, recovered);
   const audit = createAudit(opening, recovered, checkpoint);
   watchDisk(opening, recovered, checkpoint, committer);
-  const pins = createPins(backend, options, metrics);
+  const pins = createPins({ ...backend, ...backend.callTiming }, options, metrics);
   const parts = { pending, liveSnapshots, pins, checkpoint, blobs };
   const observation = createObservation(opening, recovered, parts, committer);
   undo.add(() => observation.close());
@@ -492,6 +492,7 @@ function createReader(opening: StoreOpening, recovered: Recovered, pending: Pend
     },
     wallMs: () => backend.expiryClock.wallMs(),
     endOfTurn: (task) => backend.endOfTurn(task),
+    defer: backend.isVolatile === true ? (task) => backend.timers.defer(task) : undefined,
     clock: backend.clock,
   });
   return createStateReader(opening, recovered, versioned, pending);

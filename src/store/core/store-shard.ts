@@ -266,6 +266,7 @@ export class StoreShard implements TransactionShard {
   }
 
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {
+    if (check.onVersion !== undefined) return this.#writeVersioned(operations, check);
     try {
       return this.#deps.writer.writeChecked(operations, this.#beforeExpiries(check));
     } catch (error) {
@@ -296,6 +297,19 @@ export class StoreShard implements TransactionShard {
       this.raiseHorizon(version, firstMs);
     };
     return { ...options, check };
+  }
+
+  /** Reads the floor first: the write may succeed although this replica fails right after it. */
+  async #writeVersioned(
+    operations: readonly TransactionOperation[],
+    { onVersion, ...options }: WriteCheck,
+  ): Promise<void> {
+    const floor = await this.#versionFloor();
+    const check = (): void => {
+      options.check();
+      onVersion?.(floor + this.proposedVersion + 1);
+    };
+    return this.writeChecked(operations, { ...options, check });
   }
 
   /** Counts an error in the metrics and returns it. A transaction runs again after a conflict. */

@@ -49,6 +49,7 @@ import {
   type EncodedValue,
   type Health,
   HoldingCursor,
+  inMemoryOnly,
   judge,
   logsOfOne,
   neverSurveyed,
@@ -104,7 +105,10 @@ interface StoreDeps {
   /** Null in a replica, which is measured with its node. */
   readonly measured: Metrics | null;
   readonly metrics: EngineMetrics;
-  readonly backend: Pick<Backend, 'timers' | 'endOfTurn' | 'hold' | 'clock' | 'events'>;
+  readonly backend: Pick<
+    Backend,
+    'timers' | 'endOfTurn' | 'hold' | 'clock' | 'events' | 'callTiming' | 'isVolatile'
+  >;
   /** Resolves when this replica has confirmed its leadership. */
   readonly confirm: () => Promise<unknown>;
   readonly readChanges: ReadChanges;
@@ -169,8 +173,9 @@ export class Store {
     const { conflicted } = deps.metrics.transactions.percolator;
     const attempts = localAttempts(shards);
     const groups = new ResultGroups(deps.backend.endOfTurn);
-    this.transactions = new TransactionRunner({ ...deps.backend, attempts, conflicted, groups });
-    const { clock, timers } = deps.backend;
+    const { clock, timers } = deps.backend.callTiming ?? deps.backend;
+    const runner = { ...deps.backend, clock, timers };
+    this.transactions = new TransactionRunner({ ...runner, attempts, conflicted, groups });
     const { transactions } = this;
     const floorRecordOf = () => this.get(versionFloorKey);
     this.arbitration = new LeaseArbiter({
@@ -566,7 +571,8 @@ function isList(what: object): what is readonly Uint8Array[] {
 function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   const findings: string[] = [];
   if (failure !== null) findings.push(failure.message);
-  const threads = whyNoThreads();
+  const { isVolatile = false } = deps.backend;
+  const threads = isVolatile ? null : whyNoThreads();
   if (threads !== null) findings.push(threads);
   const { interruption } = deps.state;
   if (interruption !== null) findings.push(interruption.message);
@@ -582,7 +588,7 @@ function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   if (garbageFailure !== null) {
     findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);
   }
-  const caveats = caveatsOf(kernel.name, 'This store');
+  const caveats = isVolatile ? [inMemoryOnly] : caveatsOf(kernel.name, 'This store');
   if (deps.blobs.isReadOnly === true && values.length > 0) caveats.push(neverSurveyed);
   const isFailed = failure !== null || isFull;
   return judge({

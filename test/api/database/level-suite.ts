@@ -14,7 +14,7 @@ interface TapeTest {
   teardown(task: () => Promise<void>): void;
 }
 
-/** `create` makes a database that is opened by itself, in a folder of its own. */
+/** `create` makes a database that is opened by itself, and may use the folder. */
 export function runLevelSuite(
   create: (folder: string, options: ThemisOptions | undefined) => Themis,
 ): void {

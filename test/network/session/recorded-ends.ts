@@ -5,6 +5,7 @@
 import { RefusedCalls } from '../../../src/network/frames/index.js';
 import { headBytes, kinds } from '../../../src/network/frames/message.js';
 import { noGuard, ServedNode, serveStore } from '../../../src/network/session/index.js';
+import type { Attempt, OnVersion } from '../../../src/protocols/transaction/index.js';
 import { bufferOf, ThemisError } from '../../../src/runtime/base/index.js';
 import {
   type FramePort,
@@ -224,7 +225,10 @@ function coordinator(recorder: Recorder): never {
   };
   return recorder.stub('coordinator', {
     cut: () => recorder.stub('cut', cut),
-    commit: async ({ name }: { name: string }) => (name === 'a' ? null : conflict),
+    commit: async ({ name, onVersion }: { name: string; onVersion?: OnVersion }) => {
+      onVersion?.(300);
+      return name === 'a' ? null : conflict;
+    },
     outcomeOf: async (name: string) => ({ failure: name === 'a' ? null : conflict, knownMs: 8 }),
     arbiterOf: () => arbiter(recorder),
   });
@@ -289,7 +293,7 @@ interface StubbedWork {
 
 /** A whole store, whose transactions need two attempts. */
 export function stubbedStore(recorder: Recorder): (port: FramePort) => void {
-  const attempt = recorder.stub('attempt', {
+  const stub: Attempt = recorder.stub('attempt', {
     getMany: valuesOf,
     expiryOf: (key: Buffer) => valueAt(key) && 5_000,
     versionOf: gives(300),
@@ -297,6 +301,11 @@ export function stubbedStore(recorder: Recorder): (port: FramePort) => void {
     write: ignores,
     commit: gives(),
   });
+  const commit: Attempt['commit'] = (operations, onVersion) => {
+    onVersion?.(300);
+    return stub.commit(operations);
+  };
+  const attempt = { ...stub, commit } as never;
   const run = async (work: StubbedWork): Promise<void> => {
     await work.run(attempt).catch(ignores);
     await work.run(attempt);

@@ -307,6 +307,26 @@ const expirySteps: Steps = {
   },
 };
 
+const versionSteps: Steps = {
+  'commit for the version': async () => {
+    const answers: unknown[] = [];
+    const onVersion = (version: number) => answers.push(version);
+    const commit = { protocol: 'two-phase', parts: [{ ...part, shard: 1 }], onVersion } as const;
+    answers.push(await coordinator.commit({ ...commit, name: 'a', ballot: 300 }));
+    answers.push(await coordinator.commit({ ...commit, name: 'b' }));
+    return answers;
+  },
+  'end an attempt for the version': async () => {
+    const leader = new SessionTransaction(
+      caller,
+      0,
+      { timeoutMs: 2_000, attemptsMax: 3 },
+      'two-phase',
+    );
+    return [await leader.endForVersion(1, operations), await leader.endForVersion(2, operations)];
+  },
+};
+
 test('every call and its answer have the recorded bytes, and arrive as sent', async () => {
   const lines: string[] = [];
   const steps = {
@@ -316,6 +336,7 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     ...storeSteps,
     ...rangesSteps,
     ...expirySteps,
+    ...versionSteps,
   };
   const release = holdProcess();
   try {

@@ -15,6 +15,11 @@ const keysOf = (name: string) => Array.from({ length: 6 }, (_, at) => `${name}${
 /** Each sets its keys to `count`. One that took effect twice, or not at all, finds other values. */
 const commits: Record<string, (db: Themis, name: string, count: number) => Promise<unknown>> = {
   conditional: (db, name, count) => db.put(`${name} ${count}`, '', { ifAbsent: true }),
+  versioned: async (db, name, count) => {
+    const version = await db.putVersioned(name, `${count}`);
+    const next = await db.putVersioned(name, `${count}`, { ifVersion: version });
+    assert.equal(next, (await db.getEntry(name))?.version);
+  },
   batch: async (db, name, count) => {
     const keys = keysOf(name);
     await db.batch(keys.map((key) => ({ type: 'put', key, value: `${count}` })));

@@ -16,7 +16,7 @@ import {
   type ValueRead,
   type VersionedReads,
 } from '../../../protocols/transaction/index.js';
-import { must } from '../../../runtime/base/index.js';
+import { must, type ThemisError } from '../../../runtime/base/index.js';
 import {
   type BodyReader,
   type BodyWriter,
@@ -154,14 +154,14 @@ const deadlines: Codec<Deadlines> = {
  * of a restore, whose only operation has the manifest of a staged value. Earlier feature levels
  * read nothing after that flag.
  */
-const commitCodec = (hasBallot: boolean): Codec<TransactionCommit> => ({
+const commitCodec = (ballotCodec: Codec<number | null>): Codec<TransactionCommit> => ({
   write: (body, commit) => {
     const shards = commit.parts.map(({ shard }) => shard);
     shardList.write(body, shards);
     for (const one of commit.parts) part.write(body, one);
     transactionName.write(body, commit.name);
     protocol.write(body, commit.protocol);
-    if (hasBallot) body.varint(must(commit.ballot, 'the commit has a ballot'));
+    ballotCodec.write(body, commit.ballot ?? null);
     const hasManifest = commit.parts[0]?.operations[0]?.type === 'blob';
     (commit.deadlines === undefined ? trailingFlag : flag).write(body, hasManifest);
     if (commit.deadlines !== undefined) deadlines.write(body, commit.deadlines);
@@ -169,14 +169,19 @@ const commitCodec = (hasBallot: boolean): Codec<TransactionCommit> => ({
   read: (body) => {
     const parts = shardList.read(body).map((shard) => ({ shard, ...part.read(body) }));
     const commit = { name: transactionName.read(body), protocol: protocol.read(body), parts };
-    const bound = hasBallot ? { ...commit, ballot: body.varint() } : commit;
+    const ballot = ballotCodec.read(body);
     if (trailingFlag.read(body)) parts[0] = withManifest(parts[0]);
+    const bound = ballot === null ? commit : { ...commit, ballot };
     return body.left === 0 ? bound : { ...bound, deadlines: deadlines.read(body) };
   },
 });
 
-export const transactionCommit = commitCodec(false);
-export const commitUnderBallot = commitCodec(true);
+export const transactionCommit = commitCodec(absent(null));
+export const commitUnderBallot = commitCodec({
+  write: (body, ballot) => body.varint(must(ballot, 'the commit has a ballot')),
+  read: varint.read,
+});
+export const commitForVersion = commitCodec(varintOrNull);
 
 function withManifest<Part extends ShardPart>(one: Part | undefined): Part {
   const [only, ...others] = one?.operations ?? [];
@@ -188,6 +193,16 @@ function withManifest<Part extends ShardPart>(one: Part | undefined): Part {
 
 /** Null for a transaction that has committed. */
 export const commitFailure = orDone(null, answerOf({ write: writeError, read: readError }));
+
+/** The version of a commit, or the reason why it failed. */
+export const commitVersion = answerOf<number | ThemisError, number | ThemisError>({
+  write: (body, answer) => {
+    const isVersion = typeof answer === 'number';
+    varintOrNull.write(body, isVersion ? answer : null);
+    if (!isVersion) writeError(body, answer);
+  },
+  read: (body) => varintOrNull.read(body) ?? readError(body),
+});
 
 const failedOutcome = answerOf<CommitOutcome, CommitOutcome>({
   write: (body, { knownMs, failure }) => {

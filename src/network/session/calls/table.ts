@@ -154,6 +154,11 @@ export const methods = {
   endAttempt: row(25, both, [resource, attempt, orNull(c.operations)], c.yesOrNo, {
     isWrite: ([, , operations]) => Array.isArray(operations) && operations.length > 0,
   }),
+  /** Commits like `endAttempt`. The answer is the version, or null if another attempt runs. */
+  endAttemptForVersion: row(162, owner, [resource, attempt, c.operations], aNumberOrNull, {
+    ...isWrite,
+    since: 2,
+  }),
 
   // Leases. Every request is safe to repeat.
   lease: row(170, both, [shard, json<LeaseRequest>()], jsonAnswer<LeaseAnswer>(), since1),
@@ -222,6 +227,11 @@ export const methods = {
     changes: 'shards',
   }),
   commitUnderBallot: row(139, both, [t.commitUnderBallot], t.commitFailure, {
+    ...isWrite,
+    since: 2,
+    changes: 'shards',
+  }),
+  commitForVersion: row(161, both, [t.commitForVersion], t.commitVersion, {
     ...isWrite,
     since: 2,
     changes: 'shards',

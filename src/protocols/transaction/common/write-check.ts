@@ -9,6 +9,12 @@ export interface HeldExpiries {
   readonly expiresMs: number;
 }
 
+/**
+ * Receives the version of a write, as `getEntry` shows it. The version counts only if the write
+ * then succeeds; a repeated write reports another one.
+ */
+export type OnVersion = (version: number) => void;
+
 /** The validation and the ordering of a transaction's write, applied when it is proposed. */
 export interface WriteCheck {
   /** Called right before the write is proposed; throwing refuses the write. */
@@ -27,4 +33,5 @@ export interface WriteCheck {
   readonly expiresMs?: number | undefined;
   /** The write also depends on these values; the shard refuses it once they were found expired. */
   readonly held?: HeldExpiries | undefined;
+  readonly onVersion?: OnVersion | undefined;
 }

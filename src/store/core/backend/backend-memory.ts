@@ -1,7 +1,7 @@
 /**
  * A backend that runs in one thread over injected files and states. Tests and the simulator use it
- * in memory, where a seed repeats the same steps in the same order. Read-only stores use parts of
- * it (read-only-backend.ts).
+ * in memory, where a seed repeats the same steps in the same order. So does `openMemory`
+ * (volatile-backend.ts), and read-only stores use parts of it (read-only-backend.ts).
  *
  * No timer drives the log: `tick` does the idle work of its thread (marks, spare segments, checks
  * for space on a full disk).

@@ -36,7 +36,7 @@ import {
   workerUrls,
 } from '../../../runtime/pool/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device/index.js';
-import { openLevelStore, tableFiles } from '../../../storage/state/index.js';
+import { classicLevel, openLevelStore, tableFiles } from '../../../storage/state/index.js';
 import { createPreparationPool, logDirectory } from '../../../storage/wal/index.js';
 import type { Backend, StateMemory } from './backend.js';
 import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
@@ -98,6 +98,8 @@ const computePools = new Map<number, ThreadPool>();
 
 export function createNodeBackend(options: NodeBackendOptions): Backend {
   const { kernel, shared: threads } = options;
+  // Node unloads an addon with the last thread that loaded it, while LevelDB's own thread runs on.
+  if (tableFiles(kernel) === null) classicLevel();
   const isAlone = threads === undefined;
   const compute = threads?.compute ?? shareOfCompute(options.computeThreads);
   const preparation = createPreparationPool();

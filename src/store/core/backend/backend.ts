@@ -6,7 +6,7 @@
 import type { ThemisError } from '../../../runtime/base/index.js';
 import type { MemoryPlan } from '../../../runtime/config/index.js';
 import type { EventLog } from '../../../runtime/events/index.js';
-import type { Clock, FileSystem, HostMeter, Runtime } from '../../../runtime/io/index.js';
+import type { Clock, FileSystem, HostMeter, Runtime, Timing } from '../../../runtime/io/index.js';
 import type {
   FragmentReads,
   LoadedCodingKernel,
@@ -27,6 +27,13 @@ export interface Backend extends Runtime {
   readonly fileSystem: FileSystem;
   /** Values expire by the wall time of this clock. */
   readonly expiryClock: Clock;
+  /**
+   * The time that callers can observe: expiries, leases, and the limits of transactions and
+   * snapshots. Absent where it is that of `clock` and `timers`.
+   */
+  readonly callTiming?: Timing;
+  /** The files are in memory and end with the process, by the caller's choice. */
+  readonly isVolatile?: boolean;
   /** The event log of the store or node. */
   readonly events: EventLog;
   readonly kernel: LoadedKernel;

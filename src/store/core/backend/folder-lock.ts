@@ -15,7 +15,7 @@
  * while that is claimed. An existing LOCK decides alone: any user can make a claim, and a fork
  * prolongs one.
  */
-import { ClassicLevel } from 'classic-level';
+import type { ClassicLevel } from 'classic-level';
 import {
   codeOf,
   isThemisError,
@@ -25,6 +25,7 @@ import {
 } from '../../../runtime/base/index.js';
 import { claimFolder, isLockedHere, lockFile, nodeFileSystem } from '../../../runtime/io/index.js';
 import { loadFileLock } from '../../../runtime/kernel/index.js';
+import { classicLevel } from '../../../storage/state/index.js';
 
 export interface FolderLock {
   release(): Promise<void>;
@@ -172,18 +173,20 @@ async function takeByLevel(path: string): Promise<FolderLock | null> {
  * Opens the database, or recreates a damaged one: LevelDB got LOCK, so no other process uses it.
  */
 async function openOrReplace(path: string): Promise<ClassicLevel> {
+  // Outside of the `try`: a package that fails to load is no damaged database.
+  const Level = classicLevel();
   try {
-    return await hold(path);
+    return await hold(Level, path);
   } catch (error) {
     if (codeOf(error) === 'LEVEL_LOCKED') throw error;
   }
   removeLevel(path);
-  return hold(path);
+  return hold(Level, path);
 }
 
 /** Opens the database; throws LevelDB's own error, without abstract-level's wrapping. */
-async function hold(path: string): Promise<ClassicLevel> {
-  const level = new ClassicLevel(path, { compression: false, cacheSize: 0 });
+async function hold(Level: typeof ClassicLevel, path: string): Promise<ClassicLevel> {
+  const level = new Level(path, { compression: false, cacheSize: 0 });
   try {
     await level.open();
   } catch (error) {

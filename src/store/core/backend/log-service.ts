@@ -56,8 +56,8 @@ export interface LogStart {
   readonly newSegmentBytes?: number | undefined;
   /** See SegmentStoreDeps. */
   readonly historyBytes?: number;
-  /** Least size of the file that keeps space for the next open. Default 0. */
-  readonly reserveBytes?: number;
+  /** Least size of the file that keeps space for the next open; null for no file. Default 0. */
+  readonly reserveBytes?: number | null;
   readonly acceptLoss: boolean;
   /** Records after this index go into the backlog. */
   readonly appliedIndex: number;
@@ -272,10 +272,11 @@ function spaceKeeping(
   { reserveBytes = 0, journals, historyBytes }: LogStart,
   segmentBytes: number,
 ) {
+  // Room for a few whole segments: any record may need one, and votes queue behind it.
+  const reserveBytesMax = limits.nodeReserveParts * segmentBytes;
   return {
     ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
-    // Room for a few whole segments: any record may need one, and votes queue behind it.
-    reserveBytes: Math.min(reserveBytes, limits.nodeReserveParts * segmentBytes),
+    ...(reserveBytes !== null && { reserveBytes: Math.min(reserveBytes, reserveBytesMax) }),
     // A node gives nearly all of its reserve to segments, because it cannot vote without its log.
     keptShare: journals === undefined ? undefined : 1 / limits.nodeReserveParts,
     historyBytes,

@@ -36,6 +36,14 @@ async function both(
   }
 }
 
+test('a write returns the version that the owner reads', async () => {
+  await both(temporaryFolder(), async (owner, caller) => {
+    const first = await caller.putVersioned('a', 'one');
+    const second = await caller.putVersioned('a', 'two', { ifVersion: first });
+    assert.is((await owner.getEntry('a'))?.version, second);
+  });
+});
+
 test('reads and writes are those of the owner, whatever their size', async () => {
   await both(temporaryFolder(), async (owner, caller) => {
     const large = 'large '.repeat(500_000);

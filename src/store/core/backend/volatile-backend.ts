@@ -1,0 +1,57 @@
+/**
+ * The backend of `openMemory`: that of the simulator, over files and states that model no crash.
+ * Its checksums and coding are in TypeScript, so it loads no addon.
+ */
+import { limits, planMemory, type ValidatedOptions } from '../../../runtime/config/index.js';
+import {
+  eagerDefer,
+  holdProcess,
+  nodeClock,
+  nodeTimers,
+  systemRandom,
+  type Timing,
+  volatileFileSystem,
+} from '../../../runtime/io/index.js';
+import { loadCodingKernel, loadKernel } from '../../../runtime/kernel/index.js';
+import { volatileStores } from '../../../storage/state/index.js';
+import type { Backend } from './backend.js';
+import { createMemoryBackend, type RepairableStores } from './backend-memory.js';
+
+/** Returns a function that makes the backend of each open, over the same files. */
+export function volatileBackends(callTiming: Timing): (options: ValidatedOptions) => Backend {
+  const random = systemRandom();
+  const defer = eagerDefer();
+  const fileSystem = volatileFileSystem();
+  const stores: RepairableStores = {
+    ...volatileStores({ random: random.stream('state'), defer }),
+    repair: (path) =>
+      stores.exists(path) ? { kind: 'sound', files: 0, bytes: 0 } : { kind: 'absent' },
+  };
+  return ({ cacheBytes = limits.plainCacheBytes, ringBytes }) => {
+    const inline = createMemoryBackend({
+      fileSystem,
+      stores,
+      random,
+      // Periodic work stays on real time. On a fake clock it would run for every second skipped.
+      clock: nodeClock(),
+      timers: { ...nodeTimers(), defer: callTiming.timers.defer },
+      defer,
+      kernel: loadKernel({ force: 'portable' }),
+      coding: loadCodingKernel({ force: 'portable' }),
+      volumeBytes: limits.volatileVolumeBytes,
+    });
+    return {
+      ...inline,
+      // Memory has no direct I/O, and no other program takes its space.
+      startLog: (start, shared) =>
+        inline.startLog({ ...start, syncMode: 'fdatasync', reserveBytes: null }, shared),
+      isVolatile: true,
+      callTiming,
+      expiryClock: callTiming.clock,
+      hold: holdProcess,
+      cacheBytes,
+      memory: planMemory({ cacheBytes, ringBytes }),
+      discard: () => undefined,
+    };
+  };
+}

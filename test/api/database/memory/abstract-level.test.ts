@@ -1,0 +1,5 @@
+/** abstract-level's compliance suite on a database in memory. */
+import { MemoryThemis } from '../../../../src/api/database/open-memory.js';
+import { runLevelSuite } from '../level-suite.js';
+
+runLevelSuite((_, options) => new MemoryThemis(options));

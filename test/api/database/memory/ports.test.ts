@@ -1,0 +1,32 @@
+/** The files, states and timers of `openMemory` keep the contracts of the real ones. */
+import { test } from 'uvu';
+import {
+  globalTiming,
+  holdProcess,
+  seededRandom,
+  volatileFileSystem,
+} from '../../../../src/runtime/io/index.js';
+import { volatileStores } from '../../../../src/storage/state/index.js';
+import { fileSystemContract } from '../../../contract/file-system.js';
+import { keyValueStoreContract } from '../../../contract/key-value-store.js';
+import { timersContract } from '../../../contract/timers.js';
+
+fileSystemContract(test, 'volatile', () => {
+  const files = volatileFileSystem();
+  files.makeDirectory('/db');
+  return { files, root: '/db', direct: false, afterPowerCut: () => null };
+});
+
+keyValueStoreContract(test, 'volatile', () => {
+  let folders = 0;
+  return {
+    stores: volatileStores({ random: seededRandom(1).stream('rank'), defer: queueMicrotask }),
+    path: () => `/${folders++}`,
+  };
+});
+
+timersContract(test, 'global', () => {
+  return { ...globalTiming(), passUntil: (done) => done.finally(holdProcess()) };
+});
+
+test.run();
