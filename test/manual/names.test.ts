@@ -106,9 +106,11 @@ const sourceWords = source.match(/\w+/g) ?? [];
 const chartValues =
   readFileSync(join(root, 'deploy/helm/values.schema.json'), 'utf8').match(/\w+/g) ?? [];
 
-/** Options and methods of Kubernetes, Next.js, prom-client and lmdb. */
+/** Options and methods of Kubernetes, Next.js, prom-client, lmdb and the recipes. */
 const foreignNames = [
   'allowVolumeExpansion',
+  'claimMs',
+  'resetMs',
   'serverExternalPackages',
   'collectDefaultMetrics',
   'doesExist',

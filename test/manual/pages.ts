@@ -5,13 +5,19 @@ import { fileURLToPath } from 'node:url';
 
 export const root = fileURLToPath(new URL('../../..', import.meta.url));
 
-const docs = readdirSync(join(root, 'docs')).filter((name) => name.endsWith('.md'));
+const files = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' });
+const docs = files.filter((name) => name.endsWith('.md'));
 
 export const pages: ReadonlyMap<string, string> = new Map(
   ['README.md', 'CHANGELOG.md', 'deploy/README.md', ...docs.map((name) => `docs/${name}`)].map(
     (path) => [path, readFileSync(join(root, path), 'utf8')],
   ),
 );
+
+/** The programs of these pages have several files; scenario/learn.test.ts runs them. */
+export function isLesson(path: string): boolean {
+  return path.startsWith('docs/learn/');
+}
 
 /** The fenced blocks of a page in these languages. */
 export function blocksOf(text: string, ...languages: readonly string[]): string[] {

@@ -1,11 +1,11 @@
-/** Every JavaScript example of the manual runs as it stands there. */
+/** Every JavaScript example outside docs/learn runs as it stands there. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { blocksOf, pages, root } from '../manual/pages.js';
+import { blocksOf, isLesson, pages, root } from '../manual/pages.js';
 
 const readme = pages.get('README.md') ?? '';
 
@@ -44,9 +44,11 @@ function withNode(example: string): string {
     await node.stop();`;
 }
 
-const examples = [...pages].flatMap(([page, text]) =>
-  blocksOf(text, 'js', 'mjs', 'cjs', 'javascript').map((code, at) => ({ page, code, at })),
-);
+const examples = [...pages]
+  .filter(([page]) => !isLesson(page))
+  .flatMap(([page, text]) =>
+    blocksOf(text, 'js', 'mjs', 'cjs', 'javascript').map((code, at) => ({ page, code, at })),
+  );
 
 test('the examples are found', () => assert.ok(examples.length >= 18));
 

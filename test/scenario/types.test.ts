@@ -1,13 +1,11 @@
 /** The declarations, as TypeScript's users meet them: strict, from ES modules and from CommonJS. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-
-const root = fileURLToPath(new URL('../../..', import.meta.url));
+import { isLesson, pages as manual, root } from '../manual/pages.js';
 
 /** Diagnostics of the compiler for the files. */
 function compile(files: Readonly<Record<string, string>>, ...flags: string[]): string {
@@ -36,11 +34,11 @@ function compile(files: Readonly<Record<string, string>>, ...flags: string[]): s
 function examplesOf(page: string, language: 'js' | 'ts'): Record<string, string> {
   const text = readFileSync(join(root, page), 'utf8');
   const blocks = [...text.matchAll(new RegExp(`\`\`\`${language}\\n([\\s\\S]*?)\`\`\``, 'g'))];
-  const nameOf = (at: number): string => `${page.replace('/', '-')}-${at}.mts`;
+  const nameOf = (at: number): string => `${page.replaceAll('/', '-')}-${at}.mts`;
   return Object.fromEntries(blocks.map(([, code = ''], at) => [nameOf(at), code]));
 }
 
-const pages = readdirSync(join(root, 'docs')).map((name) => `docs/${name}`);
+const pages = [...manual.keys()].filter((page) => page.startsWith('docs/'));
 
 test('the README and the examples in TypeScript compile as they stand there', () => {
   const typed = pages.map((page) => examplesOf(page, 'ts'));
@@ -50,7 +48,8 @@ test('the README and the examples in TypeScript compile as they stand there', ()
 });
 
 test('the examples in JavaScript fit the types, apart from values that may be missing', () => {
-  const files = Object.assign({}, ...pages.map((page) => examplesOf(page, 'js')));
+  const scripts = pages.filter((page) => !isLesson(page)).map((page) => examplesOf(page, 'js'));
+  const files = Object.assign({}, ...scripts);
   assert.ok(Object.keys(files).length > 5);
   assert.is(compile(files, '--strictNullChecks', 'false'), '');
 });

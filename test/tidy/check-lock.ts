@@ -52,6 +52,7 @@ const versionCopies: Readonly<Record<string, RegExp>> = {
   'deploy/helm/Chart.yaml': /^(?:version|appVersion): (.+)/gm,
   'deploy/helm/values.yaml': /\bthemis:(\d\S*)/g,
   'docs/INSTALL.md': /themis-engine-(\d\S*)\.tgz/g,
+  'docs/learn/GETTING-STARTED.md': /themis-engine-(\d\S*)\.tgz/g,
   'package-lock.json': /"themis-engine",\s+"version": "(.+)"/g,
 };
 

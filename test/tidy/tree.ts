@@ -14,7 +14,18 @@ export interface SourceFile extends Masked {
 
 export type Tree = ReadonlyMap<string, SourceFile>;
 
-const folders = ['src', 'workers', 'protos', 'bench', 'test', 'native', 'docs', 'deploy', '.ci'];
+const folders = [
+  'src',
+  'workers',
+  'protos',
+  'bench',
+  'test',
+  'native',
+  'docs',
+  'deploy',
+  'examples',
+  '.ci',
+];
 const skipped = new Set(['node_modules', 'build', 'results', 'generated']);
 
 export function readTree(root: string): Tree {
