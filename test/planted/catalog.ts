@@ -1,4 +1,5 @@
 /** The planted bugs that a test or the simulator must catch; chaos-bugs.ts has the others. */
+import { archiveBugs } from './archive-bugs.js';
 import { plantedBugs } from './bugs.js';
 import { consensusBugs } from './consensus-bugs.js';
 import { engineBugs } from './engine-bugs.js';
@@ -27,4 +28,10 @@ export const testedBugs = [
   ...expiryBugs,
 ];
 
-export const simulatedBugs = [...consensusBugs, ...engineBugs, ...nodeBugs, ...valueBugs];
+export const simulatedBugs = [
+  ...consensusBugs,
+  ...engineBugs,
+  ...nodeBugs,
+  ...valueBugs,
+  ...archiveBugs,
+];

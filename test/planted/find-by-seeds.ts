@@ -8,6 +8,7 @@ import { type Edit, Plantation } from './run-planted.js';
 /** They begin with the seeds of `npm test`. */
 const budgets: Readonly<Partial<Record<Profile, SeedBudget>>> = {
   values: { from: 1, seeds: 100 },
+  archive: { from: 1, seeds: 100 },
   reads: { from: 1, seeds: 40 },
   nodes: { from: 1_001, seeds: 41 }, // Seed 1042 fails without a bug.
 };

@@ -62,6 +62,7 @@ const seedsOf: Readonly<Record<Profile, readonly [seeds: number, parts: number]>
   values: [200, 1],
   sagas: [40, 1],
   transactions: [40, 1],
+  archive: [20, 1],
   nodes: [15, 6],
   reads: [15, 1],
   five: [4, 1],

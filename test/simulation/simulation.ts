@@ -11,6 +11,7 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
 } from '../../src/tools/checker/index.js';
+import { ArchiveSimulation } from './archive/archive-simulation.js';
 import { checkHistory } from './check-history.js';
 import { Cluster } from './cluster.js';
 import { withoutMachine } from './determinism-guard.js';
@@ -143,6 +144,7 @@ export function simulate(options: SimulationOptions): SimulationResult {
       return new NodesSimulation(options, loaded).run();
     }
     if (options.profile === 'values') return new ValuesSimulation(options, loaded).run();
+    if (options.profile === 'archive') return new ArchiveSimulation(options, loaded).run();
     if (options.profile === 'sagas') return simulateSagas(options, loaded);
     if (options.profile === 'transactions') return simulateTransactions(options, loaded);
     return new Simulation(options, loaded.kernel).run();

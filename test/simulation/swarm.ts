@@ -44,8 +44,9 @@ export interface Swarm extends NetworkFaults {
 /**
  * Some are simulations of their own: `engine`, a process with a whole cluster in it (engine/),
  * `percolator`, the same with transactions of that protocol, `sagas` and `transactions`, which such
- * a process runs (sagas/, transactions/), `values`, large values on devices (values/), and `nodes`,
- * `reads`, `five` and `two-away`, where each node and client is a process (nodes/).
+ * a process runs (sagas/, transactions/), `values`, large values on devices (values/), `archive`
+ * (archive/), and `nodes`, `reads`, `five` and `two-away`, where each node and client is a process
+ * (nodes/).
  */
 export const profiles = [
   'swarm',
@@ -59,6 +60,7 @@ export const profiles = [
   'values',
   'sagas',
   'transactions',
+  'archive',
   'nodes',
   'reads',
   'five',

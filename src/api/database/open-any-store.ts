@@ -8,7 +8,9 @@ import {
   refuseInlineCommit,
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
+import { type EventRecorder, isAtLeast } from '../../runtime/events/index.js';
 import {
+  holdProcess,
   nodeClock,
   nodeFileSystem,
   nodeTimers,
@@ -42,7 +44,12 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
     const message = 'archive is given with readOnly; only a store that is written has an archive.';
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
-  const deps = { clock: nodeClock(), timers: nodeTimers(), random: systemRandom() };
+  const deps = {
+    clock: nodeClock(),
+    timers: nodeTimers(),
+    random: systemRandom(),
+    hold: holdProcess,
+  };
   const archiver = await Archiver.of(location, options, deps);
   let store: EmbeddedStore | null = null;
   try {
@@ -50,8 +57,8 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
     store = opened;
     if (archiver === null || opened.archive === undefined) return opened;
     opened.archive.running = archiver;
-    archiver.start({ events: opened.archive.events, store: () => opened, term: () => 0 });
-    await archiver.whenBegun();
+    const { events } = opened.archive;
+    await archiver.startFor(opened, options.onEvent === undefined ? warning(events) : events);
     return opened;
   } catch (error) {
     await archiver?.abort();
@@ -59,6 +66,16 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
     throw error;
   }
 };
+
+/** A program that listens to no events must still learn that its writes are not archived. */
+function warning(events: EventRecorder): EventRecorder {
+  return {
+    record(level, event, message, details) {
+      events.record(level, event, message, details);
+      if (isAtLeast(level, 'warn')) process.emitWarning(message, { type: 'ThemisWarning' });
+    },
+  };
+}
 
 /** A read-only store has no archive. */
 type EmbeddedStore = PublicStore & { readonly archive?: ArchiveBinding };

@@ -106,6 +106,8 @@ export interface SourceRestoreOptions extends RestoreOptions {
   /** Makes only these keys equal to those of the source, in a database that is in use. */
   readonly range?: KeyRange;
   readonly beforeFinish?: BeforeFinish;
+  /** Checks the source and the target, and counts the changes without making them. */
+  readonly isDryRun?: boolean;
 }
 
 export async function restoreFrom<K, V>(
@@ -114,8 +116,14 @@ export async function restoreFrom<K, V>(
   options: SourceRestoreOptions,
 ): Promise<Omit<RestoreReport, 'findings'>> {
   checkTarget(target, options);
-  const { store = {}, range = null, onLost, beforeFinish } = options;
-  const source = onLost === undefined ? whole : withoutLost(whole, onLost);
+  const { store = {}, range = null, onLost, isDryRun = false } = options;
+  const lost: Buffer[] = [];
+  const leaveOut = (key: Buffer): void => {
+    lost.push(Buffer.from(key));
+    onLost?.(key);
+  };
+  const source = onLost === undefined ? whole : withoutLost(whole, leaveOut);
+  const beforeFinish: BeforeFinish = async (restored) => options.beforeFinish?.(restored, lost);
   const [clock, timers] = [nodeClock(), nodeTimers()];
   const beganMs = clock.monotonicMs();
   const pace = new Pace({ clock, timers }, options);
@@ -127,14 +135,14 @@ export async function restoreFrom<K, V>(
       const progress = await restoreToFolder(
         ports,
         source,
-        { folder, options: store, beforeFinish },
+        { folder, options: store, beforeFinish, isDryRun },
         pace,
       );
       return { ...progress, folder, durationMs: clock.monotonicMs() - beganMs };
     }
     if (target.status === 'opening') await target.open({ passive: true });
     const { location } = target;
-    const filled = { store: target[openedStore](), location, range, beforeFinish };
+    const filled = { store: target[openedStore](), location, range, beforeFinish, isDryRun };
     const progress = await fillStore({ clock, timers, source, pace, ...filled });
     return { ...progress, folder: location, durationMs: clock.monotonicMs() - beganMs };
   } finally {

@@ -60,6 +60,7 @@ export async function startWithSockets(
     clock,
     timers,
     random: systemRandom(),
+    hold: holdProcess,
   });
   const events = new EventLog(clock);
   if (options.onEvent !== undefined) events.subscribe(options.onEvent);

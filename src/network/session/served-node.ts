@@ -114,7 +114,7 @@ export class ServedNode {
     });
     const handlers: Handlers = {
       ...calls.handlers(),
-      ...shardHandlers((group) => this.#replicaOf(group).service, calls),
+      ...shardHandlers((group) => this.#replicaOf(group).service, calls, client),
       ...coordinatorHandlers(coordinator, calls),
       ...clusterValueHandlers(() => engine().largeValues.values, calls.resources),
       ...fragmentHandlers(() => engine().largeValues.fragments),

@@ -23,7 +23,7 @@ import type { ServedCalls, ServedShard } from './served-calls.js';
 
 type ServiceAt = (shard: number) => ShardService;
 
-export function shardHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
+export function shardHandlers(serviceAt: ServiceAt, calls: ServedCalls, caller: string): Handlers {
   return {
     ...commitHandlers((shard) => serviceAt(shard).commits),
     ...scanHandlers(serviceAt, calls),
@@ -34,7 +34,7 @@ export function shardHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handler
       },
       mark: (shard) => serviceAt(shard).mark(),
       confirm: (shard) => serviceAt(shard).confirm(),
-      clearUpTo: (shard, upTo, what) => serviceAt(shard).clear(upTo, what),
+      clearUpTo: (shard, upTo, what) => serviceAt(shard).clear(upTo, what, caller),
       unnamedValues: (shard, values) => serviceAt(shard).unnamedValues(values),
       repairValues: (shard, step, at) => serviceAt(shard).repairValues(step, at),
       history: (shard, after, range) => serviceAt(shard).history(after, range),

@@ -3,13 +3,25 @@ import { GiB, MiB } from '../base/index.js';
 
 /** Interval between two moments that can be restored. */
 export const archiveCutMs = 1_000;
-/** An idle store extends the span of its archive this often. */
+/** An idle store extends the span of its archive this often at first, and at least that often. */
 export const archiveIdleMs = 5_000;
+export const archiveIdleMsMax = 120_000;
+/** A longer interval with writes and without a moment is a gap. Clocks may differ by this much. */
+export const archiveGapMs = 5_000;
+/** Gaps that a span lists; beyond that the oldest two are joined. */
+export const archiveGapsMax = 64;
+/** Restores to earlier times that may follow each other without a new base. */
+export const archiveSkipsMax = 16;
+/** A restored store that runs this long writes a base of its own. */
+export const archiveInheritedMs = 600_000;
 /** Lag from which `health` reports the archive. */
 export const archiveLagMsMax = 15_000;
-/** How long `open` waits for the first answer of the archive, and `close` for the last. */
+/** How long `open` waits for the archive, and how long if the store is empty. */
 export const archiveOpenMs = 2_000;
+export const archiveBlankOpenMs = 30_000;
+/** How long `close` waits for each answer, plus the time to send pending objects at this rate. */
 export const archiveCloseMs = 5_000;
+export const archiveCloseBytesPerMs = 256;
 export const archiveRetentionSeconds = 7 * 24 * 3_600;
 /** Age at which a base is renewed, unless half of the retention is less. */
 export const archiveBaseMsMax = 24 * 3_600_000;
@@ -23,12 +35,14 @@ export const archiveScrubBytes = 1 * GiB;
 export const archiveRecordMs = 2_000;
 /** Starts of chains that a store remembers, in case the first segment of one arrives late. */
 export const archiveStartsKept = 16;
-/** A writer that has added no segment for this long has stopped. */
-export const archiveSilenceMs = 15_000;
-/** Interval at which the writer lists its newest base and segments. */
+/** A writer whose next segment is this late has stopped: for a copy of its store, for a restore. */
+export const archiveSilenceMs = 10_000;
+export const archiveOverdueMs = 60_000;
+/** Interval at which the writer checks its newest segment, and lists them if the log has grown. */
 export const archiveLookMs = 10_000;
 /** A full check of the chain waits one such interval for each this many names that it lists. */
 export const archiveLookNames = 1_000;
+/** The longest interval of full checks, and the interval of lists while the store is idle. */
 export const archiveLookAllMsMax = 600_000;
 /** Size at which an object is written. A longer command is not split. */
 export const archiveObjectBytes = 4 * MiB;

@@ -247,7 +247,7 @@ const rows = {
   archiveRetentionSeconds: {
     range: { kind: 'integer', min: 10, max: 3_660 * 24 * 3_600 },
     default: null,
-    help: `how far back the archive restores (${limits.archiveRetentionSeconds}, a week, when absent)`,
+    help: `how far back the archive restores (when absent: as before, or ${limits.archiveRetentionSeconds}, a week)`,
   },
   metricsPort: {
     range: { kind: 'integer', min: 0, max: 65_535 },

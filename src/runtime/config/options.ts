@@ -155,7 +155,7 @@ export interface ThemisOptions {
   readonly archive?: string | undefined;
   /** A file with 32 bytes or more, which encrypts the archive. Default: no encryption. */
   readonly archiveKeyFile?: string | undefined;
-  /** How far back the archive can restore, in seconds. Default: a week. */
+  /** How far back the archive can restore, in seconds. Default: as before, or a week. */
   readonly archiveRetentionSeconds?: number | undefined;
   /** Port that serves metrics; 0 takes a free one. Default: none is served. */
   readonly metricsPort?: number | undefined;

@@ -83,8 +83,11 @@ export { deadLink, makeFolder, makeWithParents, parentOf } from './make-folder.j
 export { claimFolder } from './name-lock.js';
 export { type NameLookup, systemNames } from './name-lookup.js';
 export { isNullDevice } from './null-device.js';
+export { BucketObjects } from './object-bucket.js';
 export { objectFolder, partialFolder } from './object-folder.js';
+export { spooledObjects } from './object-spool.js';
 export type { ObjectStore } from './object-store.js';
+export { WatchedObjects } from './object-watch.js';
 export { packageFolder, packageVersion } from './package-folder.js';
 export { acceptsConnections } from './port-probe.js';
 export type { Random, RandomStream } from './random.js';

@@ -16,7 +16,9 @@ import {
 import {
   type BlobReference,
   belongsToData,
+  filtered,
   floorAbove,
+  type KeyRange,
   versionFloorKey,
 } from '../../storage/state/index.js';
 import { isShortOfSpace } from '../../storage/wal/index.js';
@@ -31,7 +33,7 @@ import {
   writeVersionFloor,
 } from '../contract/index.js';
 import { givingUp, workFolderOf } from '../core/index.js';
-import { BackupFolder } from './backup-folder.js';
+import { BackupFolder, checkFolder } from './backup-folder.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { digestOf, EntryDigest, isCopyOf, Mirror } from './mirror.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
@@ -41,6 +43,7 @@ import {
   type CopiedStore,
   checkSource,
   dataRange,
+  hasExpired,
   type RestoreProgress,
   type RestoreSource,
   sourceOfStore,
@@ -116,15 +119,35 @@ async function backUpOnce(
   }
 }
 
-/** Checks the whole source, then makes a store of it in a new or empty folder. */
+/** Checks the whole source, unless it is streamed, and makes a store of it in a new or empty folder. */
 export async function restoreToFolder(
   ports: BackupPorts,
   source: RestoreSource,
-  target: BackupTarget,
+  target: BackupTarget & { readonly isDryRun: boolean },
   pace: Pace,
 ): Promise<RestoreProgress> {
-  const { expired } = await checkSource(source, dataRange, pace, ports.clock.wallMs());
-  const progress = await copyTo(ports, { source, target, pace, isBackup: false }, () => undefined);
+  const { fileSystem, clock } = ports;
+  const nowMs = clock.wallMs();
+  const copy = (from: RestoreSource) => {
+    return copyTo(ports, { source: from, target, pace, isBackup: false }, () => undefined);
+  };
+  if (target.isDryRun) {
+    checkFolder({ fileSystem, source: source.location, folder: target.folder, replaces: false });
+    const checked = await checkSource(source, dataRange, pace, nowMs);
+    return { ...checked, written: checked.entries, deleted: 0 };
+  }
+  if (source.isStreamed !== true) {
+    const { expired } = await checkSource(source, dataRange, pace, nowMs);
+    return { ...(await copy(source)), expired };
+  }
+  let expired = 0;
+  const iterate = (range: KeyRange) => {
+    return filtered(source.iterate(range), (entry) => {
+      if (hasExpired(entry, nowMs)) expired++;
+      return true;
+    });
+  };
+  const progress = await copy({ ...source, iterate });
   return { ...progress, expired };
 }
 
@@ -237,7 +260,7 @@ class Copy {
         throw new ThemisError('THEMIS_STATE_CORRUPT', message);
       }
       await scrubLarge(target);
-      await this.#target.beforeFinish?.(target.watches.storeId);
+      await this.#target.beforeFinish?.(target);
       copied.complete((await target.status()).committedIndex);
     });
   }

@@ -133,7 +133,8 @@ function gapBytesOf(name: string): number {
   return name.endsWith('.volume') ? limits.fragmentBytesMax + MiB : Infinity;
 }
 
-function checkFolder({ fileSystem, source, folder, replaces }: BackupFolderOptions): void {
+/** Throws THEMIS_FOLDER_INVALID. */
+export function checkFolder({ fileSystem, source, folder, replaces }: BackupFolderOptions): void {
   if (isWithin(source, folder)) throw invalid(folder, `is in the folder of the store, ${source}`);
   if (isWithin(folder, source)) throw invalid(folder, `holds the store, ${source}`);
   const parent = dirname(folder);

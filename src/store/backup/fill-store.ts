@@ -8,7 +8,8 @@
  *   5  copy    write the differences; after a lost leader, resume at the last key known to be equal
  *   6  finish  delete the record
  *
- * The restore of a range skips 1 and 4, and refuses no clients.
+ * The restore of a range skips 1 and 4, and refuses no clients. A dry run only counts the
+ * differences after 2.
  */
 import { randomUUID } from 'node:crypto';
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
@@ -49,6 +50,7 @@ export interface FillDeps extends Timing {
   /** Null for the whole store. */
   readonly range: KeyRange | null;
   readonly pace: Pace;
+  readonly isDryRun?: boolean;
   readonly beforeFinish?: BeforeFinish | undefined;
 }
 
@@ -79,6 +81,17 @@ class Fill {
     await repeated(this.#outages, () => this.#admit());
     const nowMs = (store.expiryClock ?? clock).wallMs();
     const { entries, expired } = await checkSource(source, keys, pace, nowMs);
+    // A range is restored into a live store, whose watches would see an expired value as a put.
+    const copy = () => this.#copy(range === null ? source : withoutExpired(source, nowMs), keys);
+    const progress = () => {
+      return {
+        ...this.#counts,
+        entries,
+        expired,
+        written: Math.min(entries, this.#counts.written),
+      };
+    };
+    if (this.#deps.isDryRun === true) return copy().then(progress);
     const wasWhole = await repeated(this.#outages, async () => {
       const found = await this.#admit();
       await this.#claim.take(found, async () => this.#outages.check());
@@ -88,16 +101,15 @@ class Fill {
     try {
       if (range === null) await repeated(this.#outages, () => this.#raiseFloor());
       isUntouched = false;
-      // A range is restored into a live store, whose watches would see an expired value as a put.
-      await this.#copy(range === null ? source : withoutExpired(source, nowMs), keys);
-      await beforeFinish?.(store.watches.storeId);
+      await copy();
+      await repeated(this.#outages, async () => beforeFinish?.(store));
       await repeated(this.#outages, () => this.#claim.finish());
     } catch (error) {
       // If this fails, too, the next restore waits for the claim to lapse.
       await (isUntouched ? this.#claim.finish() : this.#claim.leave()).catch(() => undefined);
       throw isUntouched ? error : unfinished(error);
     }
-    return { ...this.#counts, entries, expired, written: Math.min(entries, this.#counts.written) };
+    return progress();
   }
 
   /**
@@ -126,7 +138,7 @@ class Fill {
   }
 
   #copy(source: RestoreSource, keys: KeyRange): Promise<void> {
-    const { store: target, pace } = this.#deps;
+    const { store: target, pace, isDryRun } = this.#deps;
     let range = keys;
     let mirror: Mirror;
     const hasAdvanced = (): boolean => {
@@ -144,7 +156,7 @@ class Fill {
         copy: null,
         counts: this.#counts,
         ...pace.in('copy'),
-        writeBatch: (operations) => this.#claim.write(operations),
+        writeBatch: isDryRun === true ? null : (operations) => this.#claim.write(operations),
         restoreOwner: this.#owner,
       });
       return mirror.run();

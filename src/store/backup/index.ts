@@ -12,11 +12,13 @@
 export { type ArchiveObjects, descriptorName } from './archive/archive-objects.js';
 export { openArchive, type RestorePoint, restorePointAt } from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';
-export { type TimeSpan, wholeTimes } from './archive/holes.js';
+export { wholeTimes } from './archive/holes.js';
 export { keysText, lackingKeys } from './archive/lacking-values.js';
 export { releaseArchive } from './archive/ownership.js';
 export { rehearse } from './archive/rehearsal.js';
-export { parseTime, readContents, restoredMsOf, timeText } from './archive/spans.js';
+export { restoreWriter } from './archive/segments.js';
+export { parseTime, readContents, timeText } from './archive/spans.js';
+export type { TimeSpan } from './archive/timeline.js';
 export { type BackupReport, backUp, HeldSource, restoreToFolder } from './back-up.js';
 export { refuseUrl } from './backup-folder.js';
 export { EntryReader } from './entry-reader.js';

@@ -28,7 +28,8 @@ export interface MirrorOptions {
   /** Resolves when this many more bytes may be read; rejects to abort. */
   readonly pace: (bytes: number) => Promise<void>;
   readonly onProgress: (progress: MirrorProgress) => void;
-  readonly writeBatch: WriteBatch;
+  /** With null, the differences are only counted. */
+  readonly writeBatch: WriteBatch | null;
   /** The id of the restore, which fences its large writes: see StreamSource. */
   readonly restoreOwner?: string;
 }
@@ -40,7 +41,7 @@ export class Mirror {
 
   constructor(options: MirrorOptions) {
     this.#options = options;
-    this.#writer = new BatchWriter(options.target, options.writeBatch);
+    this.#writer = new BatchWriter(options.target, options.writeBatch ?? (async () => undefined));
   }
 
   /** After `run` has failed: the target equals the source up to this key. Null if that is unknown. */
@@ -118,6 +119,7 @@ export class Mirror {
 
   #put([key, value, expiresMs]: BackupEntry): Promise<void> | null {
     if (!isReserved(key)) this.#options.counts.written++;
+    if (this.#options.writeBatch === null) return null;
     if (value instanceof BlobReference) return this.#putLarge(key, value, expiresMs);
     return this.#writer.add({ type: 'put', key, value, expiresMs });
   }

@@ -26,6 +26,8 @@ import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 export interface RestoreSource {
   /** Its folder or URL. */
   readonly location: string;
+  /** Each pass downloads it again, so a restore into a folder checks it while it copies. */
+  readonly isStreamed?: boolean;
   /** In ascending order, reserved keys included. */
   iterate(range: KeyRange): StoreCursor;
   readLarge(reference: BlobReference): AsyncIterable<Buffer>;
@@ -42,9 +44,10 @@ export type CopiedStore = Pick<
 >;
 
 /**
- * Called with the restored store's id after the last write, before the restore is marked complete.
+ * Called with the restored store after the last write, before the restore is marked complete.
+ * `lost` are the keys that were left out.
  */
-export type BeforeFinish = (storeId: string | null) => Promise<void>;
+export type BeforeFinish = (store: PublicStore, lost?: readonly Uint8Array[]) => Promise<void>;
 
 /** Includes every key that `belongsToData`. */
 export const dataRange: KeyRange = { lt: transactionKeysStart };
@@ -163,6 +166,11 @@ export interface RestoreProgress extends MirrorProgress {
   readonly expired: number;
 }
 
+/** Whether it counts among the expired entries of a report. */
+export function hasExpired([key, , expiresMs]: Readonly<StoreEntry>, nowMs: number): boolean {
+  return expiresMs !== undefined && expiresMs <= nowMs && !isReserved(key);
+}
+
 /**
  * Reads every value, which verifies its checksums, and counts the entries. Lost fragments are
  * tolerated while enough remain.
@@ -172,7 +180,7 @@ export async function checkSource(
   range: KeyRange,
   pace: Pace,
   nowMs: number,
-): Promise<Pick<RestoreProgress, 'entries' | 'expired'>> {
+): Promise<Pick<RestoreProgress, 'entries' | 'bytes' | 'expired'>> {
   let expired = 0;
   const { pace: take, onProgress } = pace.in('check');
   const progress = { entries: 0, bytes: 0, written: 0, deleted: 0 };
@@ -183,9 +191,7 @@ export async function checkSource(
   };
   const reader = new EntryReader(dataOf(source.iterate(range)), async (entries, size) => {
     progress.entries += size.entries;
-    for (const [key, , expiresMs] of entries) {
-      if (expiresMs !== undefined && expiresMs <= nowMs && !isReserved(key)) expired++;
-    }
+    for (const entry of entries) if (hasExpired(entry, nowMs)) expired++;
     await count(size.bytes);
     const large = entries.flatMap(([key, value]) =>
       value instanceof BlobReference ? [{ key, value }] : [],
@@ -197,7 +203,7 @@ export async function checkSource(
     });
   });
   await reader.readAll();
-  return { entries: progress.entries, expired };
+  return { entries: progress.entries, bytes: progress.bytes, expired };
 }
 
 /** Reads every value, and counts the entries that can be read. */

@@ -29,7 +29,7 @@ export interface RunningArchive {
   metricsText(): Promise<string>;
   /** The metrics, sampled now. */
   metrics(): MetricsArena;
-  /** Ships the newest writes first, within a bounded time. */
+  /** Ships the newest writes first, for as long as the archive makes progress. */
   close(): Promise<void>;
 }
 

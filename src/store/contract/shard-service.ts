@@ -160,9 +160,9 @@ export interface ShardService {
   mark(): Promise<number>;
   /**
    * Deletes those keys, of a range or of a list, that were not written after the version `upTo`;
-   * resolves with how many.
+   * resolves with how many. The node that serves the call names its `client`, for the event.
    */
-  clear(upTo: number, what: KeyRange | readonly Uint8Array[]): Promise<number>;
+  clear(upTo: number, what: KeyRange | readonly Uint8Array[], client?: string): Promise<number>;
   stat(key: Uint8Array): Promise<ValueStat | undefined>;
   /** Large values at the node. A write names them by their manifests. */
   readonly values: ValueService;

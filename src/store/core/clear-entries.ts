@@ -99,14 +99,21 @@ async function tryToDelete(
   }
 }
 
+interface RecordedClear {
+  /** Null in a store without replicas. */
+  readonly shard: number | null;
+  readonly what: KeyRange | readonly Uint8Array[];
+  /** The name and address of a caller in another process. */
+  readonly client?: string | undefined;
+}
+
 /**
  * Runs a clear and records it as an event. The event has the start time, which is the point to
- * restore to if the clear was a mistake. `shard`: null in a store without replicas. `clear`
- * resolves with the number of deleted keys.
+ * restore to if the clear was a mistake. `clear` resolves with the number of deleted keys.
  */
 export async function recordedClear(
   { events, clock }: Pick<Backend, 'events' | 'clock'>,
-  { shard, what }: { shard: number | null; what: KeyRange | readonly Uint8Array[] },
+  { shard, what, client }: RecordedClear,
   clear: () => Promise<number>,
 ): Promise<number> {
   const began = new Date(clock.wallMs()).toISOString();
@@ -114,8 +121,9 @@ export async function recordedClear(
   const [from, to] = [keyText(range.gte ?? range.gt), keyText(range.lte ?? range.lt)];
   const place = shard === null ? '' : ` in shard ${shard}`;
   const bounds = (from === null ? '' : ` from "${from}"`) + (to === null ? '' : ` to "${to}"`);
-  const subject = `A clear${bounds}${place}, begun at ${began},`;
-  const details = { shard, from, to, began };
+  const by = client === undefined ? '' : ` by ${client}`;
+  const subject = `A clear${bounds}${place}, begun at ${began}${by},`;
+  const details = { shard, from, to, began, ...(client !== undefined && { client }) };
   try {
     const keys = await clear();
     const message = `${subject} deleted ${keys === 1 ? '1 key' : `${keys} keys`}.`;

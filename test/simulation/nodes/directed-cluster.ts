@@ -34,10 +34,11 @@ export class DirectedCluster {
     seed: number,
     script: (cluster: DirectedCluster) => void,
     engine: MachineDeps['engine'] = {},
+    more: Pick<MachineDeps, 'isObserved' | 'archiverFor'> = {},
   ): Promise<void> {
     const run = new SimulationRun({ seed, profile: 'nodes' });
     const simulate = (): void => {
-      const cluster = new DirectedCluster(run, engine);
+      const cluster = new DirectedCluster(run, { engine, ...more });
       script(cluster);
       for (const machine of cluster.machines) machine.end('killed');
     };
@@ -45,7 +46,7 @@ export class DirectedCluster {
     if (run.failure !== null) throw new Error(`seed ${seed}: ${run.failure}`);
   }
 
-  private constructor(run: SimulationRun, engine: NonNullable<MachineDeps['engine']>) {
+  private constructor(run: SimulationRun, chosen: Partial<MachineDeps>) {
     const { random, scheduler, trace, note, fail, seed } = run;
     const swarm = { ...nodesSwarmOf(random.stream('swarm')), ...healthy };
     this.run = run;
@@ -53,7 +54,7 @@ export class DirectedCluster {
     const shared = { scheduler, land: this.land, note, fail };
     const ended = (_: SimMachine, error: unknown) => (error === null ? undefined : fail(error));
     const times = random.stream('times');
-    const deps = { ...shared, swarm, kernel, seed, random, ended, times, engine };
+    const deps = { ...shared, swarm, kernel, seed, random, ended, times, ...chosen };
     this.machines = [1, 2, 3].map((number) => new SimMachine(number, deps));
     for (const machine of this.machines) machine.start();
     const places = this.machines.map(({ address }) => address);

@@ -14,11 +14,13 @@ import {
   type Random,
   seededRandom,
 } from '../../../src/runtime/io/index.js';
+import type { Archiver } from '../../../src/store/backup/index.js';
 import type { FaultRule } from '../../doubles/index.js';
 import { EngineDisk, location } from '../engine/engine-disk.js';
 import { HealingOracle, type Repair } from '../engine/healing-oracle.js';
 import { NodeDrive } from '../engine/node-drive.js';
 import { type BackendsAround, SimBackends } from '../engine/sim-backends.js';
+import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 import type { NodesSwarm } from './nodes-swarm.js';
 import type { SimLand } from './sim-land.js';
@@ -31,6 +33,7 @@ export interface MachineDeps extends Omit<BackendsAround, 'clock' | 'swarm' | 'r
   /** Its nodes collect each other's reports, as those of a server do. */
   readonly isObserved?: boolean;
   readonly engine?: NodeStoreOptions;
+  readonly archiverFor?: (life: SimLife, scheduler: Scheduler) => Promise<Archiver>;
   readonly note: (what: string) => void;
   /** The process of a node ended: null when it was asked to. */
   readonly ended: (machine: SimMachine, error: unknown) => void;
@@ -182,6 +185,8 @@ export class SimMachine {
       serve: land.serveOf(life),
     });
     this.#countPackets(links);
+    const { archiverFor, scheduler } = this.#deps;
+    const archiver = archiverFor === undefined ? null : await archiverFor(life, scheduler);
     const peers = Array.from({ length: swarm.nodes }, (_, at) => addressOf(at + 1));
     const random = seededRandom(seed * 1_000_000 + this.number * 1_000 + this.#starts++);
     const node = await startNodeOn(
@@ -200,6 +205,7 @@ export class SimMachine {
         clock,
         timers,
         random,
+        archiver,
         events: running.events,
         nodeLostMs: swarm.nodeLostMs,
         loop: { percent: 0, isBusy: swarm.areBusy, sample: () => undefined },

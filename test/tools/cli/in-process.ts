@@ -52,6 +52,7 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: readonly string[];
   readonly tty?: number;
+  readonly isInteractive?: boolean;
   readonly clock?: Clock;
   readonly commands?: readonly Command[];
   readonly signal?: AbortSignal;
@@ -116,6 +117,7 @@ export class Machine {
           yield* chunks;
         })(),
         hasInput: () => options.stdin !== undefined,
+        isInteractive: () => options.isInteractive === true,
         env,
         openStore: async (folder, engine) => {
           const store = await this.#open(folder, engine);

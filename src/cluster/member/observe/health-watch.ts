@@ -22,6 +22,8 @@ export interface HealthWatchDeps {
   readonly report: () => NodeReport;
   /** Called with each report as it arrives, this node's included. */
   readonly received: (report: NodeReport) => void;
+  /** Called with the reports of each round that is judged. */
+  readonly collected: (reports: readonly NodeReport[]) => void;
 }
 
 const levels = { healthy: 'info', degraded: 'warn', failed: 'error' } as const;
@@ -121,6 +123,7 @@ export class HealthWatch {
         ...(answers.find(({ node }) => node === record.node) ?? { report: report() }),
       };
     });
+    this.#deps.collected(nodes.flatMap(({ report }) => report ?? []));
     this.latest = judge({ kind: 'cluster', nodes, shards: placedShards(known) });
     this.#record(this.latest, self);
     return this.latest;

@@ -89,6 +89,7 @@ export class NodeObserver {
       peers,
       directory: () => (record.current?.revision === 0 ? null : record.current),
       report: () => this.report(),
+      collected: (reports) => environment.archiver?.observe(reports),
       received: ({ groups }) => {
         for (const { group, role, commit } of groups) {
           if (role === 'leader') this.#sample(group, commit);

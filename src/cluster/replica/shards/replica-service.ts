@@ -257,11 +257,11 @@ export class ReplicaService implements ShardService {
     });
   }
 
-  clear(upTo: number, what: KeyRange | readonly Uint8Array[]): Promise<number> {
+  clear(upTo: number, what: KeyRange | readonly Uint8Array[], client?: string): Promise<number> {
     const { backend, group: shard } = this.#host;
     return this.#readOwned((store) => {
       const clear = () => store.clearUpTo(what, upTo);
-      return this.#calls.cleared(recordedClear(backend, { shard, what }, clear));
+      return this.#calls.cleared(recordedClear(backend, { shard, what, client }, clear));
     });
   }
 

@@ -2,29 +2,38 @@
  * The objects of one archive, sealed and checked. Its descriptor is the only object without an
  * envelope:
  *
- *   themis-archive.json   { format: 1, id, keyCheck, sha256 }
+ *   themis-archive.json   { format, id, keyCheck, sha256 }
  *
  * `id` is random. `keyCheck` is null without encryption, or else derived from the key file like
  * the archive's key. `sha256` covers the other fields.
+ *
+ * Format 2 has envelopes of version 2. Format 1 is that of 0.1.0c, which refuses those: it gets one
+ * only for an object that 0.1.0c would misread.
  */
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
-import { setMaxListeners } from 'node:events';
 import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import type { ArchiveLocation } from '../../../runtime/config/index.js';
 import {
+  BucketObjects,
   nodeBackgroundFiles,
   type ObjectStore,
   objectFolder,
   partialFolder,
+  type Runtime,
+  WatchedObjects,
 } from '../../../runtime/io/index.js';
-import { type BucketDeps, BucketObjects } from './bucket-objects.js';
 import { fingerprintOf, ObjectEnvelope } from './envelope.js';
 import type { ReusedBytes } from './reused-bytes.js';
 
 export const descriptorName = 'themis-archive.json';
 export const replacedText = 'another archive is in its place; restart the store to go on in that';
-const format = 1;
+const newestFormat = 2;
 const [secretBytesMin, secretBytesMax] = [32, 4_096];
+
+export interface AccessDeps extends Runtime {
+  /** Replaces the folder or the bucket. */
+  readonly objects?: ObjectStore;
+}
 
 /** An archive before it is opened. */
 export interface ArchiveAccess {
@@ -63,30 +72,19 @@ export async function readSecret(keyFile: string | undefined): Promise<Buffer | 
 export function accessTo(
   place: ArchiveLocation,
   secret: Buffer | null,
-  deps: BucketDeps,
-): ArchiveAccess {
+  { timers, random, objects: given }: AccessDeps,
+  signal: AbortSignal,
+): ArchiveAccess & { readonly objects: WatchedObjects } {
   const { location } = place;
-  const { signal } = deps;
-  setMaxListeners(0, signal);
-  const store = place.kind === 'folder' ? objectFolder(location) : new BucketObjects(place, deps);
-  const guarded = <T>(call: () => Promise<T>): Promise<T> => {
-    return new Promise((resolve, reject) => {
-      const abort = (): void => reject(new ThemisError('THEMIS_ABORTED', 'It was aborted.'));
-      if (signal.aborted) return abort();
-      signal.addEventListener('abort', abort);
-      void call()
-        .then(resolve, (error) => reject(archiveAway(location, messageOf(error), error)))
-        .finally(() => signal.removeEventListener('abort', abort));
-    });
-  };
-  const objects: ObjectStore = {
-    get: (name) => guarded(() => store.get(name)),
-    has: (name) => guarded(() => store.has(name)),
-    create: (name, bytes) => guarded(() => store.create(name, bytes)),
-    list: (folder) => guarded(() => store.list(folder)),
-    remove: (name) => guarded(() => store.remove(name)),
-  };
-  return { location, objects, secret, isFolder: place.kind === 'folder' };
+  const store =
+    place.kind === 'folder'
+      ? objectFolder(location)
+      : new BucketObjects(place, { timers, random: random.stream('archive'), signal });
+  const advice = place.kind === 'folder' ? '; check the folder that the setting archive names' : '';
+  const objects = new WatchedObjects(given ?? store, signal, (request, error) => {
+    return archiveAway(location, `${request} failed: ${messageOf(error)}${advice}`, error);
+  });
+  return { location, objects, secret, isFolder: place.kind === 'folder' && given === undefined };
 }
 
 /**
@@ -105,7 +103,13 @@ function whileMounted({ location, objects }: ArchiveAccess, descriptor: Buffer):
     await requireOwn();
     return isNew;
   };
-  return { ...objects, create, remove: (name) => requireOwn().then(() => objects.remove(name)) };
+  return {
+    get: (name) => objects.get(name),
+    has: (name) => objects.has(name),
+    list: (folder) => objects.list(folder),
+    create,
+    remove: (name) => requireOwn().then(() => objects.remove(name)),
+  };
 }
 
 export class ArchiveObjects {
@@ -113,13 +117,21 @@ export class ArchiveObjects {
   readonly id: string;
   readonly isEncrypted: boolean;
   readonly store: ObjectStore;
+  readonly isFolder: boolean;
+  /** A view of this archive that reaches its objects through another store. */
+  readonly through: (objects: ObjectStore) => ArchiveObjects;
+  readonly #format: number;
   readonly #envelope: ObjectEnvelope;
 
-  constructor({ location, objects, secret }: ArchiveAccess, id: string) {
+  constructor(access: ArchiveAccess, id: string, format: number) {
+    const { location, objects, secret } = access;
     this.location = location;
     this.id = id;
     this.isEncrypted = secret !== null;
     this.store = objects;
+    this.isFolder = access.isFolder === true;
+    this.through = (other) => new ArchiveObjects({ ...access, objects: other }, id, format);
+    this.#format = format;
     this.#envelope = new ObjectEnvelope(id, secret === null ? null : derived(secret, id, 'key'));
   }
 
@@ -137,10 +149,10 @@ export class ArchiveObjects {
       }
       if (bytes === null) throw noArchive(location, `has "${names[0]}", and is no archive`);
     }
-    const { id, keyCheck } = descriptorOf(location, bytes);
+    const { format, id, keyCheck } = descriptorOf(location, bytes);
     if (keyCheck === keyCheckOf(secret, id)) {
       const own = access.isFolder === true ? whileMounted(access, bytes) : objects;
-      return new ArchiveObjects({ ...access, objects: own }, id);
+      return new ArchiveObjects({ ...access, objects: own }, id, format);
     }
     const wrong =
       secret === null
@@ -156,7 +168,7 @@ export class ArchiveObjects {
     const found = await ArchiveObjects.find(access);
     if (found !== null) return found;
     const id = randomBytes(16).toString('hex');
-    const fields = { format, id, keyCheck: keyCheckOf(access.secret, id) };
+    const fields = { format: newestFormat, id, keyCheck: keyCheckOf(access.secret, id) };
     const text = JSON.stringify({ ...fields, sha256: checksumOf(fields) });
     await access.objects.create(descriptorName, Buffer.from(`${text}\n`));
     const created = await ArchiveObjects.find(access);
@@ -186,18 +198,19 @@ export class ArchiveObjects {
   async read(name: string): Promise<{ contents: Buffer; fingerprint: string }> {
     const sealed = await this.store.get(name);
     if (sealed === null) throw missing(this.location, name);
-    const contents = this.#envelope.open(name, sealed);
+    const contents = await this.#envelope.open(name, sealed);
     if (contents !== null) return { contents, fingerprint: fingerprintOf(sealed) };
     throw archiveCorrupt(this.location, `${name} is cut, altered or of another archive`);
   }
 
-  /** Returns the fingerprint, or null if another object has the name. */
+  /** Returns the fingerprint, or null if another object has the name. 0.1.0c refuses if `isNew`. */
   async write(
     name: string,
     contents: readonly Uint8Array[],
-    room?: ReusedBytes,
+    { room, isNew = false }: { room?: ReusedBytes | undefined; isNew?: boolean } = {},
   ): Promise<string | null> {
-    const sealed = this.#envelope.seal(name, contents, room);
+    const version = isNew || this.#format > 1 ? 2 : 1;
+    const sealed = await this.#envelope.seal(name, contents, version, room);
     // After a lost answer, the retry finds its own object.
     const isOwn =
       (await this.store.create(name, sealed)) || (await this.store.get(name))?.equals(sealed);
@@ -213,12 +226,12 @@ function descriptorOf(location: string, bytes: Buffer): ArchiveDescriptor {
     read = null;
   }
   const { sha256, ...fields } = read ?? {};
-  const { id, keyCheck = null } = fields;
+  const { format, id, keyCheck = null } = fields;
   if (sha256 !== checksumOf(fields) || typeof id !== 'string') {
     throw archiveCorrupt(location, `${descriptorName} is cut or altered`);
   }
-  if (fields.format === format) return { format, id, keyCheck };
-  const message = `The archive ${location} has format ${fields.format}; upgrade Themis to use it.`;
+  if (format === 1 || format === newestFormat) return { format, id, keyCheck };
+  const message = `The archive ${location} has format ${format}; upgrade Themis to use it.`;
   throw new ThemisError('THEMIS_FORMAT_NEWER', message);
 }
 
@@ -249,7 +262,12 @@ export function newBaseAdvice(location: string): string {
   );
 }
 
-export function missing(location: string, name: string): ThemisError {
+export function nullIfCorrupt(error: unknown): null {
+  if (isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return null;
+  throw error;
+}
+
+function missing(location: string, name: string): ThemisError {
   return archiveCorrupt(location, `${name} is missing`);
 }
 

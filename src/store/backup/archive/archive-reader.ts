@@ -1,13 +1,20 @@
 /** An archive as restores and commands read it. */
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { archiveLocationOf } from '../../../runtime/config/index.js';
-import { nodeTimers, systemRandom } from '../../../runtime/io/index.js';
+import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
+import {
+  holdProcess,
+  nodeClock,
+  nodeTimers,
+  spooledObjects,
+  systemRandom,
+} from '../../../runtime/io/index.js';
 import type { KeyRange } from '../../../storage/state/index.js';
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
+import { listNotes } from './large-values.js';
 import { ArchiveMoment } from './moment.js';
-import { handOver } from './ownership.js';
-import { readContents, restoredMsOf, spanAt } from './spans.js';
+import { handOver, seemsRunning } from './ownership.js';
+import { readContents, restoredMsOf, spanAt, timeText } from './spans.js';
 
 export interface ArchiveReading {
   readonly keyFile?: string | undefined;
@@ -20,8 +27,14 @@ export async function openArchive(
   { keyFile, signal = new AbortController().signal }: ArchiveReading = {},
 ): Promise<ArchiveObjects> {
   const place = archiveLocationOf(location);
-  const deps = { timers: nodeTimers(), random: systemRandom().stream('archive'), signal };
-  const archive = await ArchiveObjects.find(accessTo(place, await readSecret(keyFile), deps));
+  const deps = {
+    clock: nodeClock(),
+    timers: nodeTimers(),
+    random: systemRandom(),
+    hold: holdProcess,
+  };
+  const access = accessTo(place, await readSecret(keyFile), deps, signal);
+  const archive = await ArchiveObjects.find(access);
   if (archive === null) throw noArchive(place.location, 'has no archive');
   return archive;
 }
@@ -31,6 +44,10 @@ export interface RestorePoint {
   readonly source: RestoreSource;
   /** Ids of the store that owns the archive, and of the one that wrote this moment. */
   readonly owners: readonly [string, string];
+  /** Sentences on how the moment may differ from the chosen time. */
+  readonly warnings: readonly string[];
+  /** When the owner wrote its newest moment, if it seems to be running. */
+  readonly runningAtMs: number | null;
   /** Gives the archive to the restored store, if that was chosen. */
   readonly beforeFinish: BeforeFinish;
   close(): Promise<void>;
@@ -43,6 +60,10 @@ export interface RestoreChoice {
   readonly range: KeyRange | null;
   /** Whether the restored store becomes the archive's owner. */
   readonly takesOver: boolean;
+  /** Whether a time in a gap stands for the last moment before it. */
+  readonly allowsGap?: boolean;
+  /** Whether the source is read only once. Otherwise downloads are kept in temporary files. */
+  readonly readsOnce?: boolean;
   readonly sortBytes?: number;
 }
 
@@ -57,38 +78,61 @@ async function requireWritable(archive: ArchiveObjects): Promise<void> {
 /** The last moment at or before a time. Throws THEMIS_ARCHIVE_SPAN and _CORRUPT. */
 export async function restorePointAt(
   archive: ArchiveObjects,
-  { atMs: chosenMs, takesOver, ...choice }: RestoreChoice,
+  { atMs: chosenMs, takesOver, allowsGap = false, readsOnce = false, ...choice }: RestoreChoice,
+  clock = nodeClock(),
 ): Promise<RestorePoint> {
   const contents = await readContents(archive);
-  const { head } = contents;
-  const atMs = chosenMs ?? (contents.isEndDamaged ? null : restoredMsOf(contents));
-  const span = spanAt(archive.location, contents, atMs);
-  if (takesOver && contents.damage !== null && head?.number !== contents.newest) {
+  const wantedMs = chosenMs ?? (contents.isEndDamaged ? null : restoredMsOf(contents));
+  const span = spanAt(archive.location, contents, wantedMs, allowsGap);
+  const head = must(contents.head, 'a span has segments');
+  if (takesOver && contents.damage !== null && head.number !== contents.newest) {
     const advice = 'Restore with --copy, and give the restored store a new archive.';
     const message = `${contents.damage.message} So it cannot be taken over. ${advice}`;
     throw new ThemisError('THEMIS_ARCHIVE_CORRUPT', message);
   }
   if (takesOver) await requireWritable(archive);
-  const base = must(
-    span.bases.findLast(({ timeMs }) => timeMs <= (atMs ?? span.toMs)),
-    'a span begins with a base',
+  const atMs = Math.min(wantedMs ?? span.toMs, span.toMs);
+  const route = must(
+    span.routes.findLast(({ fromMs }) => fromMs <= atMs),
+    'a span begins with a route',
   );
-  const moment = await ArchiveMoment.read(archive, {
-    ...choice,
-    base,
-    atMs: atMs ?? span.toMs,
-    lastSegment: span.last.number,
-  });
-  const { owner, floor } = must(head, 'a span has segments').header;
+  // With lacking values, `requireWhole` is another pass over the base.
+  const isStreamed = !archive.isFolder && readsOnce && (await listNotes(archive)).length === 0;
+  const spool =
+    archive.isFolder || isStreamed ? null : spooledObjects(archive.store, /^(parts|values)/);
+  const from = spool === null ? archive : archive.through(spool);
+  const later = contents.spans.slice(contents.spans.indexOf(span) + 1).map(({ fromMs }) => fromMs);
+  const around = { known: head, later: [...later, clock.wallMs()] };
+  const moment = await ArchiveMoment.read(from, { ...choice, ...around, span, route, atMs });
+  const close = () => moment.close().finally(() => spool?.close());
+  const warnings: string[] = [];
+  if (moment.gapEndMs !== null || (wantedMs ?? atMs) - atMs > limits.archiveGapMs) {
+    const until = moment.gapEndMs === null ? '' : ` until ${timeText(moment.gapEndMs)}`;
+    const gap =
+      `The archive ${archive.location} has no moment after ${timeText(moment.timeMs)}${until}, ` +
+      `so it may lack writes from before ${timeText(wantedMs ?? atMs)}.`;
+    warnings.push(gap);
+    if (!allowsGap) {
+      await close();
+      const advice = 'Choose another time, or accept that moment with --allow-gap.';
+      throw new ThemisError('THEMIS_ARCHIVE_SPAN', `${gap} ${advice}`);
+    }
+  }
+  const alike = contents.spans.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
+  if (chosenMs !== null && alike.length > 1) {
+    warnings.push('A clock was set back, so the archive has this time twice; this is the later.');
+  }
   return {
     timeMs: moment.timeMs,
-    owners: [owner, span.last.header.owner],
+    owners: [head.header.owner, span.last.header.owner],
     // The newest floor is above the versions of all stores that have written the archive.
-    source: moment.source(floor),
-    beforeFinish: async (heir) => {
-      if (!takesOver) return;
-      await handOver(archive, owner, must(heir, 'a restored store has an id'), moment.timeMs);
+    source: { ...moment.source(head.header.floor), isStreamed },
+    warnings,
+    runningAtMs: seemsRunning(head, clock.wallMs()) ? head.header.timeMs : null,
+    beforeFinish: async (heir, lost = []) => {
+      const [{ chain }, nowMs] = [span.last.header, clock.wallMs()];
+      if (takesOver) await handOver(archive, { head, moment, chain, route, heir, lost, nowMs });
     },
-    close: () => moment.close(),
+    close,
   };
 }

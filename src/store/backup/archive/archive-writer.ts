@@ -7,11 +7,17 @@ import type { Kernel } from '../../../runtime/kernel/index.js';
 import { floorOf, versionFloorKey } from '../../../storage/state/index.js';
 import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
 import { BaseKeeper, type BaseKeeperDeps } from './base-keeper.js';
-import type { BaseName } from './bases.js';
-import { type ChainBreak, ChainWatch } from './chain-watch.js';
+import { listBases } from './bases.js';
 import { type Standing, StoreHistories } from './histories.js';
+import { type ChainBreak, ChainWatch } from './holes.js';
 import { fencedByCopy, requireOwner, sharedWithCopy } from './ownership.js';
-import { type ArchiveHeader, type ArchiveSegment, readHead, segmentName } from './segments.js';
+import {
+  type ArchiveHeader,
+  type ArchiveSegment,
+  type BaseName,
+  readHead,
+  segmentName,
+} from './segments.js';
 import { Shipper } from './shipper.js';
 import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-cuts.js';
 
@@ -21,6 +27,10 @@ export interface ArchiveWriterDeps extends BaseKeeperDeps {
   readonly term: number;
   /** Whether this process still leads in that term. */
   readonly leads: () => boolean;
+  /** Whether a node runs 0.1.0c, which takes the age of the newest segment for the lag. */
+  readonly isMixed: () => boolean;
+  /** Null leaves the archive's retention as it is. */
+  readonly retentionMs: number | null;
   readonly open: () => Promise<ArchiveObjects>;
   /** Called, with the reason, when the archive has missed changes. */
   readonly gap: (why: string) => void;
@@ -28,12 +38,15 @@ export interface ArchiveWriterDeps extends BaseKeeperDeps {
   readonly broken: (found: ChainBreak) => void;
 }
 
+/** Only a `tick` may end without a segment. After `close` the writer adds no more. */
+export type RoundKind = 'tick' | 'flush' | 'close';
+
 interface ArchiveLink {
   readonly archive: ArchiveObjects;
   readonly shipper: Shipper;
   /**
-   * When the newest segment was last seen to exist. Once retention has removed a segment, its
-   * number is free again and no longer fences this writer.
+   * When `shipper.head` was last seen to be the newest segment. Once retention has removed a
+   * segment, its number is free again and no longer fences this writer.
    */
   seenMs: number;
   /** A check of the chain has failed, so the next round attaches again. */
@@ -59,10 +72,11 @@ export class ArchiveWriter {
   readonly #deps: ArchiveWriterDeps;
   readonly #id = randomUUID();
   readonly #cutting = new SerialQueue();
-  /** Cuts that are not durable in the archive, oldest first. */
+  /** Cuts that are not durable in the archive, oldest first. Of idle cuts only the last stays. */
   #cuts: CutVersions[] = [];
   #link: ArchiveLink | null = null;
-  #hasWritten = false;
+  /** A job of the first or last round. Unless `close` waits for it, short processes finish none. */
+  #overdueJob: Promise<void> | null | undefined;
   /** Whether a gap was reported since this writer's last segment. */
   #isLossReported = false;
   /** A chain that the store's logs cannot continue, or that has lost an object. */
@@ -72,7 +86,9 @@ export class ArchiveWriter {
   #followed: string[] = [];
   /** The newest segment of a copy that this writer yields to, and when it was first seen. */
   #awaited: { readonly number: number; readonly sinceMs: number } | null = null;
-  #isQuiet = false;
+  /** The monotonic times of the last cut, and of the last one with changes. */
+  #cutMs: number;
+  #changedMs: number;
   #isCutting = false;
   /**
    * Whether a round holds its snapshot. That slows writes, so it starts with the first large value.
@@ -84,6 +100,7 @@ export class ArchiveWriter {
     this.term = deps.term;
     this.keeper = new BaseKeeper(deps);
     this.#watch = new ChainWatch(deps.clock);
+    this.#cutMs = this.#changedMs = deps.clock.monotonicMs();
   }
 
   get head(): ArchiveSegment | null {
@@ -92,7 +109,13 @@ export class ArchiveWriter {
 
   /** Whether the current chain has a base, without which it cannot be restored. */
   get hasBase(): boolean {
-    return this.#link !== null && !this.isBroken && this.keeper.hasBase(this.#link.shipper.chain);
+    return (
+      this.#link !== null && !this.isBroken && this.keeper.routeTo(this.#link.shipper) !== null
+    );
+  }
+
+  get isJobOverdue(): boolean {
+    return this.keeper.running !== null && this.keeper.running === this.#overdueJob;
   }
 
   /** Whether its next round begins a new chain. */
@@ -111,14 +134,14 @@ export class ArchiveWriter {
     );
   }
 
-  /** Ships everything up to a new cut, and returns its time. */
-  async round(isLast: boolean): Promise<number> {
+  /** Ships everything up to a new cut, and returns its monotonic time. */
+  async round(kind: RoundKind): Promise<number> {
     try {
       if (this.#link !== null && !(await this.#isCurrent(this.#link))) this.#link = null;
       this.#link ??= await this.#attach();
-      const timeMs = await this.#ship(this.#link, isLast);
+      await this.#ship(this.#link, kind);
       this.#checkIfDue(this.#link);
-      return timeMs;
+      return this.#cutMs;
     } catch (error) {
       const chain = this.#link?.shipper.chain ?? null;
       this.#link = null;
@@ -129,22 +152,22 @@ export class ArchiveWriter {
       this.#deps.gap(
         'the log was truncated before it was shipped (snapshotLogBytes, or a full disk)',
       );
-      return this.round(isLast);
+      return this.round(kind);
     }
   }
 
   #checkIfDue(link: ArchiveLink): void {
     const { head, chain } = link.shipper;
-    const base = this.keeper.bases.at(-1);
-    if (this.looking !== null || !this.#watch.isDue || !this.hasBase) return;
-    if (head === null || base === undefined) return;
+    const route = this.hasBase ? this.keeper.routeTo(link.shipper) : null;
+    if (this.looking !== null || !head || !route || !this.#watch.isDue(route, head)) return;
     const ended = (found: ChainBreak | null): void => {
       this.looking = null;
       // If there is a newer base, retention may have removed the missing object.
-      if (found === null || this.keeper.bases.at(-1)?.segment !== base.segment) return;
+      if (found === null || this.keeper.routeTo(link.shipper)?.base.segment !== route.base.segment)
+        return;
       if (this.#deps.leads()) this.#break(chain, found);
     };
-    this.looking = this.#watch.look(link.archive, base, head.number).then(ended, () => {
+    this.looking = this.#watch.look(link.archive, route, head).then(ended, () => {
       this.looking = null;
       // The next round attaches again, and reports the failure if it persists.
       link.isDoubted = true;
@@ -165,23 +188,27 @@ export class ArchiveWriter {
     const { head } = link.shipper;
     if (head === null || nowMs - link.seenMs < limits.archiveLookMs) return true;
     link.seenMs = nowMs;
-    return link.archive.store.has(segmentName(head.number));
+    const has = (number: number) => link.archive.store.has(segmentName(number));
+    return (await has(head.number)) && !(await has(head.number + 1));
   }
 
   async #attach(): Promise<ArchiveLink> {
     const { store, kernel, term, open, clock, shipped } = this.#deps;
     const logs = logsOf(store);
     const owner = must(logs.storeId, 'a store in this process has an id');
+    const job = this.keeper.running;
     const archive = await open();
-    await this.keeper.load(archive);
-    this.#histories ??= new StoreHistories(logs, kernel, archive.id);
+    const bases = await listBases(archive);
+    this.#histories ??= new StoreHistories(logs, kernel, archive.id, term);
     const histories = this.#histories;
     await histories.load();
     let head = await readHead(archive);
     requireOwner(archive.location, head, owner);
     const standing = head === null ? 'lacks' : await this.#standing(archive, head, histories);
     const author = { owner, writer: this.#id, term };
-    const base = this.keeper.bases.at(-1);
+    // A job that was running may have ended with a base that the list lacks.
+    if (job === null) await this.keeper.load(archive, bases, head);
+    const base = bases.at(-1);
     if (base !== undefined && base.segment > (head?.number ?? 0)) {
       if (head === null && !histories.isKnown) throw archiveCorrupt(archive.location, endIsLost);
       head = standInFor(base, head, author);
@@ -192,8 +219,14 @@ export class ArchiveWriter {
     const sharesWrites = standing !== 'lacks';
     this.#cuts = this.#cuts.filter(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
     const { lacking } = this.keeper;
-    const deps = { archive, logs, lacking, histories, sharesWrites, author, shipped };
+    const retentionMs = this.#deps.retentionMs ?? retentionIn(last, bases);
+    const deps = { archive, logs, lacking, histories, sharesWrites, author, retentionMs, shipped };
     const shipper = new Shipper(deps, head, continues);
+    if (retentionMs < (last?.retentionMs ?? 0)) {
+      const [from, to] = [last?.retentionMs ?? 0, retentionMs].map((ms) => Math.ceil(ms / 1_000));
+      const message = `archiveRetentionSeconds shortens the retention from ${from} s to ${to} s.`;
+      this.#deps.events.record('warn', 'archive retention shortened', message);
+    }
     // An archive that has lost its newest segments reuses chain numbers.
     if (shipper.chain === this.#brokenChain) this.#brokenChain = null;
     return { archive, shipper, seenMs: clock.monotonicMs() };
@@ -204,7 +237,7 @@ export class ArchiveWriter {
    */
   #reportLosses(head: ArchiveSegment | null, standing: Standing, histories: StoreHistories): void {
     const { keeper } = this;
-    const hasBase = head !== null && keeper.hasBase(head.header.chain);
+    const hasBase = head !== null && keeper.routeTo(head.header) !== null;
     const isCut = histories.isPast(head?.number ?? 0);
     const continues = standing === 'continues' && head?.header.chain !== this.#brokenChain;
     const lacksBase = continues && !hasBase && keeper.running === null && keeper.problem === null;
@@ -258,14 +291,16 @@ export class ArchiveWriter {
     if (!this.#followed.includes(header.writer)) return false;
     const nowMs = this.#deps.clock.monotonicMs();
     if (this.#awaited?.number !== number) this.#awaited = { number, sinceMs: nowMs };
-    return nowMs - this.#awaited.sinceMs < limits.archiveSilenceMs;
+    const { dueMs = limits.archiveIdleMs } = header;
+    return nowMs - this.#awaited.sinceMs < dueMs + limits.archiveSilenceMs;
   }
 
-  async #ship(link: ArchiveLink, isLast: boolean): Promise<number> {
+  async #ship(link: ArchiveLink, kind: RoundKind): Promise<void> {
     const { archive, shipper } = link;
     const { keeper } = this;
-    const due = keeper.due(shipper.isBegun ? shipper.head : null, this.#isQuiet);
-    const job = isLast && this.hasBase ? null : due;
+    const due = keeper.due(shipper.isBegun ? shipper.head : null, this.#changedMs < this.#cutMs);
+    const isOwed = !this.hasBase || (kind === 'close' && due === 'expiry');
+    const job = kind === 'tick' || isOwed ? due : null;
     const held = await this.#cut();
     const { cut } = held;
     const kept = job !== null || this.#keepsSnapshot || this.#cuts.length > 2 ? held : null;
@@ -273,14 +308,15 @@ export class ArchiveWriter {
     try {
       const isMoment = await this.#add(shipper, cut, kept);
       this.#keepsSnapshot ||= shipper.hasMetLarge;
-      if (!isMoment && kept === null && this.#keepsSnapshot) return await this.#ship(link, isLast);
+      if (!isMoment && kept === null && this.#keepsSnapshot) return await this.#ship(link, kind);
       if (!isMoment) throw archiveAway(archive.location, 'it is ahead of this node');
-      this.#isQuiet = !shipper.hasChanges;
-      const written = await this.#flushIfDue(shipper, isLast || job !== null);
-      this.#cuts = this.#cuts.slice(this.#cuts.indexOf(cut) + 1);
+      this.#cutMs = cut.takenMs;
+      if (shipper.hasChanges) this.#changedMs = cut.takenMs;
+      const written = await this.#flushIfDue(shipper, kind, job !== null);
+      this.#cuts = this.#cuts.slice(this.#cuts.indexOf(cut) + (written === null ? 0 : 1));
       if (job !== null && written !== null) keeper.begin(job, archive, held.share(), written);
-      else if (!isLast) keeper.expireIfDue(archive);
-      return cut.timeMs;
+      if (this.#overdueJob === undefined || (isOwed && job !== null))
+        this.#overdueJob = keeper.running;
     } finally {
       kept?.release();
     }
@@ -298,18 +334,22 @@ export class ArchiveWriter {
     return shipper.add(cut, held);
   }
 
-  async #flushIfDue(shipper: Shipper, isForced: boolean): Promise<ArchiveSegment | null> {
+  /** The segments of an idle store are a quarter of its idle time apart, within bounds. */
+  async #flushIfDue(shipper: Shipper, kind: RoundKind, isForced: boolean) {
+    const { archiveIdleMs, archiveIdleMsMax } = limits;
+    const { chain, line } = shipper;
     const last = shipper.head?.header;
-    shipper.check = this.keeper.checkOf(shipper.chain) ?? shipper.check;
-    const isSame = last?.chain === shipper.chain && last.check === shipper.check;
-    const isRecent = isSame && shipper.timeMs - last.timeMs < limits.archiveIdleMs;
-    const isWhole = this.#hasWritten && (last?.moments.length ?? 0) > 0;
-    if (!isForced && !shipper.hasChanges && isRecent && isWhole) return null;
-    const written = await shipper.flush();
+    const idleMs = this.#deps.isMixed() ? 0 : this.#cutMs - this.#changedMs;
+    const dueMs = Math.max(archiveIdleMs, Math.min(Math.round(idleMs / 4), archiveIdleMsMax));
+    shipper.check = this.keeper.checkOf(line?.span?.segment ?? chain) ?? shipper.check;
+    const isOwn = last?.writer === this.#id && last.chain === chain && last.moments.length > 0;
+    const isSame = isOwn && last.check === shipper.check && last.span === line?.span;
+    const isRecent = isSame && (line?.timeMs ?? 0) - last.timeMs < Math.min(dueMs, last.dueMs ?? 0);
+    if (kind === 'tick' && !isForced && !shipper.hasChanges && isRecent) return null;
+    const written = await shipper.flush(kind === 'close' ? 0 : dueMs);
     if (last !== undefined && last.writer !== this.#id && !this.#followed.includes(last.writer)) {
       this.#followed = [...this.#followed, last.writer].slice(-followedMax);
     }
-    this.#hasWritten = true;
     this.#isLossReported = false;
     return written;
   }
@@ -326,6 +366,12 @@ export class ArchiveWriter {
       }
     });
   }
+}
+
+/** 0.1.0c records no retention, but would have removed the first base once the second was past it. */
+function retentionIn(last: ArchiveHeader | undefined, bases: readonly BaseName[]): number {
+  const keptMs = (last?.timeMs ?? 0) - (bases[1]?.timeMs ?? Infinity);
+  return last?.retentionMs ?? Math.max(limits.archiveRetentionSeconds * 1_000, keptMs);
 }
 
 /** A placeholder for the lost segment of a base, so that its number is not reused. */

@@ -1,16 +1,11 @@
 /**
- * Runs the archive of a store or a node. The leader of the metadata shard writes it; the other
- * nodes are on standby and poll its lag. No user write ever waits for the archive.
+ * Runs the archive of a store or a node, by the table in archive-states.ts. The leader of the
+ * metadata shard writes it; the other nodes take its lag from that node's reports. No user write
+ * ever waits for the archive.
  */
 
 import { resolve } from 'node:path';
-import {
-  assert,
-  type ErrorCode,
-  isThemisError,
-  messageOf,
-  ThemisError,
-} from '../../../runtime/base/index.js';
+import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import {
   type ArchiveLocation,
   archiveLocationOf,
@@ -18,39 +13,31 @@ import {
   type ThemisOptions,
 } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import {
-  holdProcess,
-  type Runtime,
-  type TimerHandle,
-  wholePath,
-  within,
-} from '../../../runtime/io/index.js';
-import { type Kernel, loadKernel } from '../../../runtime/kernel/index.js';
+import { type TimerHandle, wholePath, within } from '../../../runtime/io/index.js';
+import { loadKernel } from '../../../runtime/kernel/index.js';
 import type { MetricsArena } from '../../../runtime/telemetry/index.js';
-import type { ArchiveStatus, RunningArchive } from '../../contract/index.js';
+import type { ArchiveStatus, NodeReport, RunningArchive } from '../../contract/index.js';
 import { arenaText } from '../../core/index.js';
 import { ArchiveMetrics } from './archive-metrics.js';
 import {
-  type ArchiveAccess,
+  type AccessDeps,
   ArchiveObjects,
   accessTo,
   archiveAway,
   readSecret,
   replacedText,
 } from './archive-objects.js';
-import { ArchiveWriter } from './archive-writer.js';
-import { type BaseName, listBases } from './bases.js';
-import { type ChainBreak, findBreak } from './chain-watch.js';
+import { type ArchiveState, isLasting, ruleIn, stateAfterFailure } from './archive-states.js';
+import { ArchiveWriter, type RoundKind } from './archive-writer.js';
+import type { ChainBreak } from './holes.js';
 import { requireOwner } from './ownership.js';
-import { readHead } from './segments.js';
-import type { ArchivedStore } from './store-cuts.js';
+import { readContents } from './spans.js';
+import { type ArchivedStore, isBlank } from './store-cuts.js';
 
 export type ArchiveOptions = Pick<
   ThemisOptions,
   'archive' | 'archiveKeyFile' | 'archiveRetentionSeconds' | 'kernel'
 >;
-
-export type ArchiverDeps = Omit<Runtime, 'hold'>;
 
 /** The store or node whose archive it is. */
 export interface ArchiveSubject {
@@ -60,45 +47,38 @@ export interface ArchiveSubject {
   readonly term: () => number | null;
 }
 
-/** Failures that no retry fixes. They are reported at once. */
-const permanentCodes: readonly ErrorCode[] = [
-  'THEMIS_ARCHIVE_CORRUPT',
-  'THEMIS_ARCHIVE_FENCED',
-  'THEMIS_ARCHIVE_FOREIGN',
-  'THEMIS_ARCHIVE_KEY',
-  'THEMIS_FORMAT_NEWER',
-];
-/** Standby poll interval, and maximum retry delay, in ticks. */
-const [standbyTicks, retryTicksMax] = [5, 3];
+type KnownTimes = Pick<ArchiveStatus, 'earliestMs' | 'archivedMs' | 'baseMs'>;
+
 /** How long aborted work may take to release the store, in milliseconds. */
 const unwindMs = 500;
 
-/** Invariant: at most one round of the writer, or one poll of a standby, runs at a time. */
+/**
+ * Invariants: at most one round runs at a time, and there is a writer exactly while the state is
+ * not shown as `standby`. Times are monotonic, except those of `#known`.
+ */
 export class Archiver implements RunningArchive {
-  readonly #deps: ArchiverDeps & { readonly kernel: Kernel };
-  readonly #access: ArchiveAccess;
-  readonly #retentionMs: number;
-  readonly #stop: AbortController;
+  readonly #deps: AccessDeps;
+  readonly #options: ArchiveOptions;
+  readonly #access: ReturnType<typeof accessTo>;
+  readonly #stop = new AbortController();
   readonly #metrics = new ArchiveMetrics();
+  #state: ArchiveState = { name: 'starting' };
   #subject: ArchiveSubject | null = null;
   #archive: ArchiveObjects | null = null;
   #writer: ArchiveWriter | null = null;
   #timer: TimerHandle | null = null;
   #running: Promise<void> | null = null;
   #waitTicks = 0;
-  #failure: { readonly error: unknown; readonly count: number } | null = null;
   #isLagging = false;
-  /** Wall time up to which all writes can be restored; null before the first poll or round. */
+  /** Up to when all writes can be restored; null while that is unknown. */
   #safeMs: number | null = null;
   /** Why the newest writes cannot be restored. A new base clears it. */
   #break: ChainBreak | null = null;
-  /** Standby only: the newest chain whose predecessor was checked for gaps. */
-  #checkedChain = 0;
+  /** When this process became the writer, or went on standby. */
   #startedMs: number;
-  #known: { archivedMs: number | null; bases: readonly BaseName[] } = {
-    archivedMs: null,
-    bases: [],
-  };
+  #known: KnownTimes = { earliestMs: null, archivedMs: null, baseMs: null };
+  /** From the newest reports of the nodes. `unwrittenMs` is the first without a writer. */
+  #cluster = { isMixed: false, hasProblem: false, unwrittenMs: Infinity, reportedMs: 0 };
 
   /**
    * For the store or node in `folder`; null without an archive. Throws THEMIS_CONFIG_INVALID, and
@@ -107,74 +87,85 @@ export class Archiver implements RunningArchive {
   static async of(
     folder: string,
     options: ArchiveOptions,
-    deps: ArchiverDeps,
+    deps: AccessDeps,
   ): Promise<Archiver | null> {
     const place = placeOf(folder, options);
     if (place === null) return null;
-    const secret = await readSecret(options.archiveKeyFile);
-    const stop = new AbortController();
-    const random = deps.random.stream('archive');
-    const access = accessTo(place, secret, { timers: deps.timers, random, signal: stop.signal });
-    const seconds = options.archiveRetentionSeconds ?? limits.archiveRetentionSeconds;
-    const { kernel } = loadKernel({ force: options.kernel });
-    const archiver = new Archiver({ ...deps, kernel }, access, seconds * 1_000, stop);
-    const found = ArchiveObjects.find(access).catch((error: unknown) => {
-      if (isPermanent(error) && !isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
+    const archiver = new Archiver(place, await readSecret(options.archiveKeyFile), options, deps);
+    const found = ArchiveObjects.find(archiver.#access).catch((error: unknown) => {
+      if (isLasting(error) && !isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
     });
     await archiver.#within(limits.archiveOpenMs / 2, found);
     return archiver;
   }
 
   private constructor(
-    deps: ArchiverDeps & { readonly kernel: Kernel },
-    access: ArchiveAccess,
-    retentionMs: number,
-    stop: AbortController,
+    place: ArchiveLocation,
+    secret: Buffer | null,
+    options: ArchiveOptions,
+    deps: AccessDeps,
   ) {
     this.#deps = deps;
-    this.#access = access;
-    this.#retentionMs = retentionMs;
-    this.#stop = stop;
-    this.#startedMs = deps.clock.wallMs();
+    this.#options = options;
+    this.#access = accessTo(place, secret, deps, this.#stop.signal);
+    this.#startedMs = deps.clock.monotonicMs();
   }
 
   start(subject: ArchiveSubject): void {
     if (this.#stop.signal.aborted) return;
     this.#subject = subject;
-    this.#startedMs = this.#deps.clock.wallMs();
+    this.#lead(subject, subject.term());
     this.#timer = this.#deps.timers.every(limits.archiveCutMs, () => this.#tick(subject));
     this.#tick(subject);
   }
 
-  /** Waits briefly for the first round. Throws if the archive belongs to another store. */
-  async whenBegun(): Promise<void> {
+  /**
+   * Starts for an embedded store, and waits briefly for the first round. Throws if the archive
+   * belongs to another store. An empty store may be the new disk of that store, so it also throws
+   * unless the archive answers.
+   */
+  async startFor(store: ArchivedStore, events: EventRecorder): Promise<void> {
+    const { location } = this.#access;
+    const requireOwn = async (): Promise<void> => {
+      const archive = await ArchiveObjects.find(this.#access);
+      const { head = null, damage = null } = archive === null ? {} : await readContents(archive);
+      if (head === null && damage !== null) throw damage;
+      requireOwner(location, head, store.watches.storeId ?? '');
+    };
+    if (await isBlank(store)) {
+      await this.#within(limits.archiveBlankOpenMs, requireOwn(), () => {
+        throw archiveAway(location, `an empty store opens only if it answers. ${this.#awaited()}`);
+      });
+    }
+    this.start({ events, store: () => store, term: () => 0 });
     await this.#within(limits.archiveOpenMs / 2, this.#running);
-    const error = this.#failure?.error;
-    if (isThemisError(error, 'THEMIS_ARCHIVE_FOREIGN')) throw error;
+    if (isThemisError(this.#state.error, 'THEMIS_ARCHIVE_FOREIGN')) throw this.#state.error;
+  }
+
+  /** Takes the reports of all nodes that answer, this node's included. */
+  observe(reports: readonly Pick<NodeReport, 'archive' | 'phase' | 'version'>[]): void {
+    if (this.#subject === null) return;
+    const reportedMs = this.#deps.clock.monotonicMs();
+    const writer = reports
+      .flatMap(({ archive, phase }) => (phase === 'starting' ? [] : (archive ?? [])))
+      .find(({ state }) => state !== 'standby');
+    this.#cluster = {
+      isMixed: reports.some(({ version }) => version === undefined),
+      hasProblem: (writer?.problem ?? null) !== null,
+      unwrittenMs: writer ? Infinity : Math.min(this.#cluster.unwrittenMs, reportedMs),
+      reportedMs,
+    };
+    if (this.#writer !== null || writer === undefined) return;
+    const { earliestMs, archivedMs, baseMs, lagMs } = writer;
+    this.#known = { earliestMs, archivedMs, baseMs };
+    this.#safeMs = archivedMs === null ? null : reportedMs - lagMs;
   }
 
   status(): ArchiveStatus {
     const { location } = this.#access;
-    const { archivedMs, bases } = this.#known;
-    const error = this.#failure?.error;
     const lagMs = this.#msSince(this.#safeMs ?? this.#startedMs);
-    const times = { earliestMs: bases[0]?.timeMs ?? null, baseMs: bases.at(-1)?.timeMs ?? null };
-    let problem = this.#writer?.keeper.problem ?? null;
-    // One failure may be a leader change. Before any success it may be a wrong location.
-    const isRepeated = (this.#failure?.count ?? 0) > 1 || this.#archive === null;
-    if (isThemisError(error, 'THEMIS_ARCHIVE_UNAVAILABLE') && isRepeated) problem = error.message;
-    if (isPermanent(error)) problem = messageOf(error);
-    else if (this.#break !== null) {
-      const lost = `The archive ${location} cannot restore its newest moments until it has a new base`;
-      const why = error === undefined ? problem : messageOf(error);
-      problem = `${lost}: ${this.#break.why}. ${why ?? ''}`.trim();
-    } else if (this.#isLate() && this.#subject !== null) {
-      const why = error === undefined ? (problem ?? this.#whyLagging()) : messageOf(error);
-      const bound = this.#safeMs === null ? 'at least ' : '';
-      problem = `The archive lags by ${bound}${Math.floor(lagMs / 1_000)} s. ${why}`;
-    }
-    problem ??= this.#writer?.keeper.lacking.problem ?? this.#whyAhead();
-    return { location, state: this.#state(), lagMs, archivedMs, ...times, problem };
+    const problem = this.#writer === null ? this.#standbyProblem() : this.#problem(lagMs);
+    return { location, state: ruleIn(this.#state).shown, lagMs, ...this.#known, problem };
   }
 
   metricsText(): Promise<string> {
@@ -194,159 +185,159 @@ export class Archiver implements RunningArchive {
   }
 
   /** Ships the newest writes, for `archiveCloseMs` at most. */
-  flush(): Promise<void> {
-    return this.#within(limits.archiveCloseMs, this.#shipLast());
+  async flush(): Promise<void> {
+    await this.#within(limits.archiveCloseMs, this.#shipLast('flush'));
   }
 
+  /** Ships the newest writes for as long as the archive makes progress, and stops. */
   async close(): Promise<void> {
     this.#timer?.cancel();
-    await this.flush();
+    const requests = this.#access.objects;
+    const [calledMs, shipped] = [this.#deps.clock.monotonicMs(), this.#shipLast('close')];
+    for (let answered = -1, isLate = true; isLate && answered < requests.answered; ) {
+      answered = requests.answered;
+      const uploadMs = Math.ceil(requests.pendingBytes / limits.archiveCloseBytesPerMs);
+      isLate = (await this.#within(limits.archiveCloseMs + uploadMs, shipped, () => true)) === true;
+    }
+    const isShipped = this.#state.name === 'shipping' && (this.#safeMs ?? -1) >= calledMs;
+    if (!isShipped && this.#writer !== null && !this.#stop.signal.aborted) {
+      const lacks = `The store closes, and its archive ${this.#access.location} may lack writes`;
+      const message = `${lacks} until the next open. ${this.#cause()}`;
+      this.#subject?.events.record('warn', 'archive incomplete', message);
+    }
     await this.abort();
   }
 
   /** Stops without shipping. */
-  abort(): Promise<void> {
+  async abort(): Promise<void> {
     this.#timer?.cancel();
     this.#stop.abort();
-    return this.#within(unwindMs, Promise.all([this.#running, this.job]));
+    await this.#within(unwindMs, Promise.all([this.#running, this.job]));
   }
 
-  #state(): ArchiveStatus['state'] {
-    const error = this.#failure?.error;
-    if (isThemisError(error, 'THEMIS_ARCHIVE_FENCED')) return 'fenced';
-    if (error !== undefined) return 'failing';
-    if (this.#writer === null) return this.#subject === null ? 'starting' : 'standby';
-    return this.#writer.hasBase ? 'shipping' : 'starting';
+  #problem(lagMs: number): string | null {
+    const { name, error } = this.#state;
+    if (isLasting(error)) return messageOf(error);
+    if (this.#break !== null) {
+      const lost = `The archive ${this.#access.location} cannot restore its newest moments`;
+      return `${lost} until it has a new base: ${this.#break.why}. ${this.#cause()}`;
+    }
+    if (this.#isLate()) {
+      const bound = this.#safeMs === null ? 'at least ' : '';
+      return `The archive lags by ${bound}${Math.floor(lagMs / 1_000)} s. ${this.#cause()}`;
+    }
+    const isAway = name === 'failing' && isThemisError(error, 'THEMIS_ARCHIVE_UNAVAILABLE');
+    const keeper = this.#writer?.keeper;
+    return isAway ? messageOf(error) : (keeper?.problem ?? keeper?.lacking.problem ?? null);
   }
 
-  #msSince(wallMs: number): number {
-    return Math.max(0, Math.floor(this.#deps.clock.wallMs() - wallMs));
+  /** The writer reports the problems of the archive, once for the cluster. */
+  #standbyProblem(): string | null {
+    const { hasProblem, unwrittenMs, reportedMs } = this.#cluster;
+    if (reportedMs - unwrittenMs > limits.archiveLagMsMax) {
+      return 'No node that answers writes the archive. The leader of the metadata shard needs --archive.';
+    }
+    return this.#state.name === 'unfit' && !hasProblem ? messageOf(this.#state.error) : null;
   }
 
-  /**
-   * Whether the lag exceeds its limit. Time before the start is excluded: all nodes may have been
-   * down.
-   */
+  #cause(): string {
+    const { error } = this.#state;
+    if (error !== undefined) return messageOf(error);
+    const base = this.#state.name === 'starting' ? 'It has no base yet. ' : '';
+    return this.#writer?.keeper.problem ?? base + this.#awaited();
+  }
+
+  #awaited(): string {
+    const { oldest } = this.#access.objects;
+    return oldest === null ? 'It waits for the store.' : `It is ${oldest}, without an answer yet.`;
+  }
+
+  #msSince(monotonicMs: number): number {
+    return Math.max(0, Math.floor(this.#deps.clock.monotonicMs() - monotonicMs));
+  }
+
+  /** Time before the start is excluded: all nodes may have been down. */
   #isLate(): boolean {
     return this.#msSince(Math.max(this.#safeMs ?? 0, this.#startedMs)) > limits.archiveLagMsMax;
   }
 
-  /** Archive timestamps are monotonic, so a clock that ran ahead leaves them in the future. */
-  #whyAhead(): string | null {
-    const aheadMs = (this.#known.archivedMs ?? 0) - this.#deps.clock.wallMs();
-    if (aheadMs <= limits.archiveLagMsMax) return null;
-    return (
-      `The archive's times are ${Math.floor(aheadMs / 1_000)} s ahead of this clock, so --at ` +
-      'finds earlier states than it names. Correct the clock; if it is right, wait or begin ' +
-      'another archive.'
-    );
-  }
-
-  #whyLagging(): string {
-    if (this.#writer === null) {
-      return 'The leader of the metadata shard writes it: see its health, and that it has --archive.';
-    }
-    return this.#writer.hasBase ? 'It is slow or does not answer.' : 'It has no base yet.';
-  }
-
   #tick(subject: ArchiveSubject): void {
     const term = subject.term();
-    if (this.#running === null && term !== (this.#writer?.term ?? null)) {
-      this.#writer = term === null ? null : this.#writerFor(subject, term);
-      this.#failure = null;
-      this.#waitTicks = 0;
-    }
+    if (this.#running === null && term !== (this.#writer?.term ?? null)) this.#lead(subject, term);
     this.#recordLag(subject);
-    if (this.#running === null && this.#waitTicks-- <= 0) this.#run(subject, false);
-    else if (this.#state() !== 'fenced') this.#writer?.cutAside();
+    if (this.#running === null && this.#waitTicks-- <= 0) this.#run(subject, 'tick');
+    else if (ruleIn(this.#state).ships) this.#writer?.cutAside();
   }
 
-  #run(subject: ArchiveSubject, isLast: boolean): void {
+  #lead(subject: ArchiveSubject, term: number | null): void {
+    this.#writer = term === null ? null : this.#writerFor(subject, term);
+    this.#state = { name: term === null ? 'standby' : 'starting' };
+    this.#startedMs = this.#deps.clock.monotonicMs();
+    this.#break = null;
+    this.#waitTicks = 0;
+  }
+
+  #run(subject: ArchiveSubject, kind: RoundKind): void {
     assert(this.#running === null, 'one round runs at a time');
     const writer = this.#writer;
-    const work = writer === null ? this.#poll(subject) : this.#write(writer, isLast);
+    const ended = (enter: () => void): void => {
+      this.#running = null;
+      // Ignore the result of a deposed leader: its write fails on the next leader's segment.
+      if (this.#stop.signal.aborted || subject.term() !== (writer?.term ?? null)) return;
+      enter();
+      this.#waitTicks = ruleIn(this.#state).ticks - 1;
+    };
+    const work = writer?.round(kind) ?? ArchiveObjects.find(this.#access).then(() => 0);
     this.#running = work.then(
-      () => this.#ended(subject, null),
-      (error: unknown) => this.#ended(subject, { error, count: (this.#failure?.count ?? 0) + 1 }),
+      (cutMs) => ended(() => this.#succeeded(writer, cutMs)),
+      (error: unknown) => ended(() => this.#failed(subject, error)),
     );
   }
 
-  #ended(
-    { events, term }: ArchiveSubject,
-    failure: { error: unknown; count: number } | null,
-  ): void {
-    this.#running = null;
-    // Ignore the result of a deposed leader: its write fails on the next leader's segment.
-    if (this.#stop.signal.aborted || term() !== (this.#writer?.term ?? null)) return;
-    const wasFenced = this.#state() === 'fenced';
-    this.#failure = failure;
-    const retryTicks = Math.min(retryTicksMax, failure?.count ?? 1);
-    const onlyPolls = this.#writer === null || this.#state() === 'fenced';
-    this.#waitTicks = (onlyPolls ? standbyTicks : retryTicks) - 1;
-    if (failure === null || wasFenced) return;
-    this.#metrics.failures.inc();
-    const message = messageOf(failure.error);
-    if (this.#state() === 'fenced') events.record('error', 'archive fenced', message);
-    else if (failure.count === 2) events.record('warn', 'archive failing', message);
-  }
-
-  async #write(writer: ArchiveWriter, isLast: boolean): Promise<void> {
-    const timeMs = await writer.round(isLast);
-    const noted = (): void => {
-      if (writer !== this.#writer || !writer.hasBase) return;
+  #succeeded(writer: ArchiveWriter | null, cutMs: number): void {
+    this.#state = { name: writer === null ? 'standby' : 'starting' };
+    const shipped = (): void => {
+      if (writer !== this.#writer || !writer?.hasBase || this.#state.error !== undefined) return;
+      this.#state = { name: 'shipping' };
       this.#break = null;
-      this.#safeMs = Math.max(this.#safeMs ?? 0, timeMs);
-      this.#known = { archivedMs: writer.head?.header.timeMs ?? null, bases: writer.keeper.bases };
+      this.#safeMs = Math.max(this.#safeMs ?? cutMs, cutMs);
+      this.#known = { ...writer.keeper.times, archivedMs: writer.head?.header.timeMs ?? null };
     };
-    if (writer.hasBase) noted();
-    else void writer.keeper.running?.then(noted);
+    if (writer?.hasBase) shipped();
+    else void this.job?.then(shipped);
   }
 
-  async #poll({ store }: ArchiveSubject): Promise<void> {
-    const archive = await ArchiveObjects.find(this.#access);
-    const head = archive === null ? null : await readHead(archive);
-    if (archive === null || head === null) return;
-    requireOwner(archive.location, head, store().watches.storeId ?? '');
-    this.#archive ??= archive;
-    const bases = await listBases(archive);
-    const [base, { chain }] = [bases.at(-1), head.header];
-    if ((base?.segment ?? 0) < chain) return this.#checkBefore(archive, base, chain);
-    this.#break = null;
-    this.#known = { archivedMs: head.header.timeMs, bases };
-    this.#safeMs = Math.max(this.#safeMs ?? 0, head.header.timeMs);
-  }
-
-  /**
-   * Checks the chain before `chain` for gaps, since a gap may be why the writer began a new one.
-   */
-  async #checkBefore(archive: ArchiveObjects, base: BaseName | undefined, chain: number) {
-    if (this.#safeMs === null || this.#checkedChain === chain) return;
-    const { found } =
-      base === undefined
-        ? { found: { why: 'its bases are missing', wholeMs: null } }
-        : await findBreak(archive, base, chain - 1);
-    this.#checkedChain = chain;
-    if (found !== null) this.#broken(found);
+  #failed({ events }: ArchiveSubject, error: unknown): void {
+    const before = this.#state;
+    this.#state = stateAfterFailure(before, error, this.#archive !== null);
+    if (before.name !== 'fenced') this.#metrics.failures.inc();
+    const { event } = ruleIn(this.#state);
+    if (event && before.name !== this.#state.name) events.record(...event, messageOf(error));
   }
 
   #broken(found: ChainBreak): void {
+    const { clock } = this.#deps;
+    const { wholeMs } = found;
+    if (this.#state.name === 'shipping') this.#state = { name: 'starting' };
     this.#break = found;
-    this.#safeMs = found.wholeMs;
-    this.#known = { ...this.#known, archivedMs: found.wholeMs };
+    this.#safeMs = wholeMs === null ? null : clock.monotonicMs() - (clock.wallMs() - wholeMs);
+    this.#known = { ...this.#known, archivedMs: wholeMs };
   }
 
   #writerFor(subject: ArchiveSubject, term: number): ArchiveWriter {
     const { store, events } = subject;
+    const { kernel, archiveRetentionSeconds: seconds } = this.#options;
     let isTested = false;
     return new ArchiveWriter({
       clock: this.#deps.clock,
-      kernel: this.#deps.kernel,
+      kernel: loadKernel({ force: kernel }).kernel,
       events,
       store: store(),
       term,
       leads: () => subject.term() === term,
+      isMixed: () => this.#cluster.isMixed,
       signal: this.#stop.signal,
-      retentionMs: this.#retentionMs,
+      retentionMs: seconds === undefined ? null : seconds * 1_000,
       shipped: (bytes) => this.#metrics.shippedBytes.add(bytes),
       broken: (found) => this.#broken(found),
       gap: (why) => {
@@ -377,33 +368,33 @@ export class Archiver implements RunningArchive {
   }
 
   #recordLag({ events }: ArchiveSubject): void {
-    const { lagMs, problem, state } = this.status();
     const isLagging = this.#isLate();
-    if (isLagging === this.#isLagging || state === 'fenced') return;
+    if (isLagging === this.#isLagging || !ruleIn(this.#state).ships) return;
+    // A new term begins without lag, but has not caught up before it ships.
+    if (!isLagging && this.#state.name !== 'shipping') return;
     this.#isLagging = isLagging;
+    const { lagMs, problem } = this.status();
     if (isLagging) events.record('warn', 'archive lagging', problem ?? '', { lagMs });
     else events.record('info', 'archive caught up', 'The archive has caught up.');
   }
 
-  async #shipLast(): Promise<void> {
+  async #shipLast(kind: RoundKind): Promise<void> {
     while (this.#running !== null && this.#writer !== null) await this.#running;
     const [subject, writer] = [this.#subject, this.#writer];
     if (subject === null || writer === null) return;
-    if (isPermanent(this.#failure?.error) || this.#stop.signal.aborted) return;
-    this.#run(subject, true);
+    if (!ruleIn(this.#state).ships || this.#stop.signal.aborted) return;
+    if (kind === 'close' && writer.isJobOverdue) await this.#shipLast('flush').then(() => this.job);
+    this.#run(subject, kind);
     await this.#running;
     await writer.looking;
-    if (writer.isBroken) return this.#shipLast();
-    if (!writer.hasBase) await writer.keeper.running;
+    if (writer.isBroken) return this.#shipLast(kind);
+    if (!writer.hasBase || (kind === 'close' && writer.isJobOverdue)) await this.job;
   }
 
-  async #within(ms: number, work: Promise<unknown> | null): Promise<void> {
-    if (work !== null) await within(this.#deps.timers, ms, work).finally(holdProcess());
+  async #within<Late>(ms: number, work: Promise<unknown> | null, late?: () => Late) {
+    if (work === null) return undefined;
+    return within(this.#deps.timers, ms, work, late).finally(this.#deps.hold());
   }
-}
-
-function isPermanent(error: unknown): boolean {
-  return isThemisError(error) && permanentCodes.includes(error.code);
 }
 
 function placeOf(folder: string, options: ArchiveOptions): ArchiveLocation | null {

@@ -3,38 +3,45 @@ import { assert, messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
-import type { ArchiveObjects } from './archive-objects.js';
+import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
 import {
   type BaseDescriptor,
-  type BaseName,
   expireBefore,
   hashState,
-  listBases,
   readBase,
+  renewBase,
   writeBase,
 } from './bases.js';
 import { LackingValues } from './lacking-values.js';
-import type { ArchiveSegment, StateCheck } from './segments.js';
+import type {
+  ArchiveHeader,
+  ArchiveSegment,
+  BaseName,
+  ReplayRoute,
+  StateCheck,
+} from './segments.js';
+import { newestRoute, readContents } from './spans.js';
 import type { HeldCut } from './store-cuts.js';
+import { ageAt, pauseMsMax } from './timeline.js';
 import { scrubValues } from './value-scrub.js';
 
 export interface BaseKeeperDeps {
   readonly clock: Clock;
   readonly events: EventRecorder;
   readonly signal: AbortSignal;
-  readonly retentionMs: number;
   /** Called for bytes that are durable in the archive. */
   readonly shipped: (bytes: number) => void;
 }
 
-/** A job that reads the store at a moment. */
-export type CutJob = 'base' | 'retry' | 'check';
-
 const jobNames = {
   base: 'Writing a base',
+  expiry: 'Removing expired data',
   retry: 'Copying large values',
   check: 'Hashing the state',
 } as const;
+
+/** Each begins right after a segment, which shows that its writer still has the archive. */
+export type CutJob = keyof typeof jobNames;
 
 /** First and longest delay after a job has failed, in milliseconds. */
 const [retryMs, retryMsMax] = [2_000, 300_000];
@@ -42,6 +49,8 @@ const [retryMs, retryMsMax] = [2_000, 300_000];
 const checkShare = 100;
 /** A store that is never idle is hashed at this interval. */
 const busyCheckMs = 3_600_000;
+/** The longest interval between two attempts to expire a base that seems old enough. */
+const expiryMsMax = 3_600_000;
 
 /** Invariants: one job runs at a time, and `bases` is sorted by segment. */
 export class BaseKeeper {
@@ -52,28 +61,38 @@ export class BaseKeeper {
   running: Promise<void> | null = null;
   readonly lacking: LackingValues;
   readonly #deps: BaseKeeperDeps;
+  /** The base of the newest moment. */
   #newest: BaseDescriptor | null = null;
+  #expiryAtMs = 0;
+  readonly #bornMs: number;
   #failures = 0;
   #notBeforeMs = 0;
   /** The last hash: when the next may follow, and the point of the chain that it covers. */
-  #checked: { nextMs: number; chain: number; chainBytes: number; check: StateCheck | null };
+  #checked: { nextMs: number; segment: number; chainBytes: number; check: StateCheck | null };
 
   constructor(deps: BaseKeeperDeps) {
     this.#deps = deps;
     this.lacking = new LackingValues(deps);
-    this.#checked = { nextMs: deps.clock.monotonicMs(), chain: 0, chainBytes: 0, check: null };
+    this.#bornMs = deps.clock.monotonicMs();
+    this.#checked = { nextMs: deps.clock.monotonicMs(), segment: 0, chainBytes: 0, check: null };
   }
 
-  async load(archive: ArchiveObjects): Promise<void> {
-    this.bases = await listBases(archive);
+  get times() {
+    return { earliestMs: this.bases[0]?.timeMs ?? null, baseMs: this.#newest?.timeMs ?? null };
+  }
+
+  /** `listed` are the bases from before `head` was read. */
+  async load(archive: ArchiveObjects, listed: BaseName[], head: ArchiveSegment | null) {
     await this.lacking.load(archive);
-    const newest = this.bases.at(-1);
+    const name = head && newestRoute(listed, head.header)?.base;
     // A base that cannot be read is replaced.
-    this.#newest = newest === undefined ? null : await readBase(archive, newest).catch(() => null);
+    const found = name ? await readBase(archive, name).catch(nullIfCorrupt) : null;
+    [this.bases, this.#newest] = [listed, found];
   }
 
-  hasBase(chain: number): boolean {
-    return this.#newest !== null && this.#newest.segment >= chain;
+  /** Null if the chain cannot be restored. */
+  routeTo(chain: Pick<ArchiveHeader, 'chain' | 'origin'>): ReplayRoute | null {
+    return newestRoute(this.#newest === null ? [] : [this.#newest], chain);
   }
 
   /** Cancels the backoff: the chain has lost an object and needs a new base at once. */
@@ -81,8 +100,9 @@ export class BaseKeeper {
     this.#notBeforeMs = 0;
   }
 
-  checkOf(chain: number): StateCheck | null {
-    return this.#checked.chain === chain ? this.#checked.check : null;
+  /** The newest hash of the span that begins with this segment. */
+  checkOf(first: number): StateCheck | null {
+    return this.#checked.segment >= first ? this.#checked.check : null;
   }
 
   /**
@@ -90,18 +110,26 @@ export class BaseKeeper {
    * the last cut had no changes.
    */
   due(head: ArchiveSegment | null, isQuiet: boolean): CutJob | null {
-    const { clock, retentionMs } = this.#deps;
+    const { clock } = this.#deps;
     const newest = this.#newest;
-    if (!this.#isFree) return null;
-    if (head === null || newest === null || !this.hasBase(head.header.chain)) return 'base';
-    const { chain, chainBytes, timeMs } = head.header;
+    if (this.running !== null || clock.monotonicMs() < this.#notBeforeMs) return null;
+    if (head === null || newest === null || this.routeTo(head.header) === null) return 'base';
+    const { chain, chainBytes, retentionMs = Infinity, origin } = head.header;
     const bytesMax = Math.max(limits.archiveBaseLogBytes, 4 * newest.run.bytes);
-    const ageMsMax = Math.min(limits.archiveBaseMsMax, retentionMs / 2);
-    if (chainBytes - newest.chainBytes > bytesMax || timeMs - newest.timeMs > ageMsMax)
-      return 'base';
+    const isOld =
+      ageAt(head.header) - ageAt(newest) > Math.min(limits.archiveBaseMsMax, retentionMs / 2);
+    const isWinding = (origin?.skips.length ?? 0) > limits.archiveSkipsMax;
+    // An inherited base allows no hash, and lacks the writes of clients during the restore.
+    const hasSettled = clock.monotonicMs() - this.#bornMs > limits.archiveInheritedMs;
+    if (isInherited(newest, head) && (hasSettled || isWinding)) return 'base';
+    if (chainBytes - newest.chainBytes > bytesMax || isOld) return 'base';
+    const mayExpire = this.#pastRetention(retentionMs).length > 0;
+    if (mayExpire && clock.monotonicMs() >= this.#expiryAtMs) return 'expiry';
     if (this.lacking.isDue) return 'retry';
-    const checked = this.#checked.chain === chain ? this.#checked.chainBytes : 0;
-    if (chainBytes <= Math.max(checked, newest.chainBytes)) return null;
+    const checked = this.#checked.segment >= chain ? this.#checked.chainBytes : 0;
+    // No restore could be compared with the hash: see `followsRestore`.
+    if (chainBytes <= Math.max(checked, newest.chainBytes) || isInherited(newest, head))
+      return null;
     return clock.monotonicMs() >= this.#checked.nextMs + (isQuiet ? 0 : busyCheckMs)
       ? 'check'
       : null;
@@ -111,6 +139,7 @@ export class BaseKeeper {
   begin(job: CutJob, archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): void {
     const work = {
       base: () => this.#base(archive, held, segment),
+      expiry: () => this.#expire(archive, segment),
       retry: () => this.lacking.retry(archive, held),
       check: () => this.#check(held, segment),
     }[job]();
@@ -120,20 +149,32 @@ export class BaseKeeper {
     );
   }
 
-  /** Keeps the newest base that is older than the retention, and everything after it. */
-  expireIfDue(archive: ArchiveObjects): void {
-    const { clock, retentionMs } = this.#deps;
-    const at = this.bases.findLastIndex(({ timeMs }) => timeMs <= clock.wallMs() - retentionMs);
-    const oldest = this.bases[at];
-    if (!this.#isFree || oldest === undefined || at === 0) return;
-    const expired = expireBefore(archive, oldest).then(() => {
-      this.bases = this.bases.filter(({ segment }) => segment >= oldest.segment);
-    });
-    this.#run('Removing expired data', expired);
+  /** The bases that could replace older ones by the wall clock, newest first. */
+  #pastRetention(retentionMs: number): BaseName[] {
+    const endMs = this.#deps.clock.wallMs() - retentionMs;
+    return this.bases.filter(({ timeMs }, at) => at > 0 && timeMs <= endMs).reverse();
   }
 
-  get #isFree(): boolean {
-    return this.running === null && this.#deps.clock.monotonicMs() >= this.#notBeforeMs;
+  /**
+   * Keeps the newest base that is past the retention by the clock and by the archive's age,
+   * everything after it, and the bases that later restores began with.
+   */
+  async #expire(archive: ArchiveObjects, { header }: ArchiveSegment): Promise<void> {
+    const { retentionMs = Infinity } = header;
+    const marginMs = pauseMsMax(retentionMs);
+    this.#expiryAtMs = this.#deps.clock.monotonicMs() + Math.min(expiryMsMax, marginMs);
+    for (const name of this.#pastRetention(retentionMs)) {
+      const base = await readBase(archive, name).catch(nullIfCorrupt);
+      if (base === null || ageAt(header) - ageAt(base) < retentionMs + marginMs) continue;
+      let oldest = name;
+      for (const { first, routes } of (await readContents(archive)).spans.toReversed()) {
+        const start = routes[0]?.base ?? oldest;
+        if (first > oldest.segment && start.segment < oldest.segment) oldest = start;
+      }
+      await expireBefore(archive, oldest);
+      this.bases = this.bases.filter(({ segment }) => segment >= oldest.segment);
+      return;
+    }
   }
 
   #run(what: string, work: Promise<void>): void {
@@ -156,23 +197,34 @@ export class BaseKeeper {
   }
 
   async #base(archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): Promise<void> {
-    const { base, reused } = await writeBase(archive, held, segment, this.lacking);
+    const before = this.routeTo(segment.header) && this.#newest;
+    const isSame =
+      before?.chainBytes === segment.header.chainBytes && !isInherited(before, segment);
+    const renewed = isSame ? await renewBase(archive, before.run, segment) : null;
+    const { base, reused } = renewed ?? (await writeBase(archive, held, segment, this.lacking));
     const fromMs = this.bases.at(-1)?.timeMs ?? base.timeMs;
     const { entries, bytes } = base.run;
-    this.#deps.shipped(bytes);
     this.#newest = base;
     this.bases = [...this.bases.filter((one) => one.segment < base.segment), base];
-    const message = `The archive has a new base of ${entries} ${entries === 1 ? 'entry' : 'entries'}.`;
-    this.#deps.events.record('info', 'archive base written', message, { entries, bytes });
+    if (renewed === null) {
+      this.#deps.shipped(bytes);
+      const message = `The archive has a new base of ${entries} ${entries === 1 ? 'entry' : 'entries'}.`;
+      this.#deps.events.record('info', 'archive base written', message, { entries, bytes });
+    }
     await scrubValues(this.#deps, archive, held, { values: reused, fromMs, toMs: base.timeMs });
   }
 
-  async #check(held: HeldCut, { header }: ArchiveSegment): Promise<void> {
+  async #check(held: HeldCut, { number: segment, header }: ArchiveSegment): Promise<void> {
     const { clock, signal } = this.#deps;
-    const { timeMs, chain, chainBytes } = header;
+    const { timeMs, chainBytes } = header;
     const beganMs = clock.monotonicMs();
     const hash = await hashState(held, timeMs, signal);
     const nextMs = beganMs + (clock.monotonicMs() - beganMs) * checkShare;
-    if (hash !== null) this.#checked = { nextMs, chain, chainBytes, check: { timeMs, hash } };
+    if (hash !== null) this.#checked = { nextMs, segment, chainBytes, check: { timeMs, hash } };
   }
+}
+
+/** Whether the base is that of the store from which this one was restored. */
+function isInherited(base: BaseName, { header }: ArchiveSegment): boolean {
+  return base.segment < (header.restored?.segment ?? 0);
 }

@@ -3,12 +3,14 @@
  *
  *   bases/<segment>-<time in ms>   in an envelope: JSON, BaseDescriptor
  *   parts/<segment>-<index>        in an envelope: one command, with ascending keys
+ *
+ * While the state is unchanged, a new descriptor names the parts of the previous base.
  */
 
 import { type CommandOperation, nameOf } from '../../../protocols/transaction/index.js';
 import { inLanes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { partialFolder } from '../../../runtime/io/index.js';
-import type { ArchiveObjects } from './archive-objects.js';
+import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
 import type { LackingValues } from './lacking-values.js';
 import {
   identityOfManifest,
@@ -21,19 +23,22 @@ import {
   valueNameOf,
 } from './large-values.js';
 import { MomentHash, type Run, readRun, type StoredRun, writeRun } from './runs.js';
-import { type ArchiveSegment, digitsOf, segmentName, segmentNumbers } from './segments.js';
+import {
+  type ArchiveSegment,
+  type BaseName,
+  digitsOf,
+  segmentName,
+  segmentNumbers,
+} from './segments.js';
 import type { HeldCut } from './store-cuts.js';
 import type { ReusedValue } from './value-scrub.js';
-
-export interface BaseName {
-  readonly segment: number;
-  readonly timeMs: number;
-}
 
 export interface BaseDescriptor extends BaseName {
   /** The fingerprint of its segment. */
   readonly fingerprint: string;
   readonly chainBytes: number;
+  /** See Timeline. */
+  readonly ageMs?: number | undefined;
   readonly run: StoredRun;
   /** See MomentHash. */
   readonly hash: string;
@@ -41,7 +46,7 @@ export interface BaseDescriptor extends BaseName {
 
 const removalsAtOnce = 8;
 
-function objectNameOf({ segment, timeMs }: BaseName): string {
+export function baseObjectName({ segment, timeMs }: BaseName): string {
   return `bases/${digitsOf(segment)}-${timeMs}`;
 }
 
@@ -55,7 +60,7 @@ export async function listBases({ store }: ArchiveObjects): Promise<BaseName[]> 
 
 /** Throws THEMIS_ARCHIVE_CORRUPT. */
 export async function readBase(archive: ArchiveObjects, name: BaseName): Promise<BaseDescriptor> {
-  return JSON.parse((await archive.read(objectNameOf(name))).contents.toString());
+  return JSON.parse((await archive.read(baseObjectName(name))).contents.toString());
 }
 
 /** The first part of a base that is not among the names in the folder `parts`. */
@@ -90,14 +95,21 @@ export async function causeOfFailure(
   return new ThemisError('THEMIS_ARCHIVE_SPAN', message);
 }
 
+export interface WrittenBase {
+  readonly base: BaseDescriptor;
+  /** Its large values that earlier bases or segments have copied. */
+  readonly reused: ReusedValue[];
+}
+
 /** `held` is the last moment of `segment`. Large values that the chain has are not copied again. */
 export async function writeBase(
   archive: ArchiveObjects,
   held: HeldCut,
-  { number, header, fingerprint }: ArchiveSegment,
+  last: ArchiveSegment,
   lacking: LackingValues,
-): Promise<{ base: BaseDescriptor; reused: ReusedValue[] }> {
-  const { timeMs, chain, chainBytes } = header;
+): Promise<WrittenBase> {
+  const { number, header } = last;
+  const { timeMs, chain } = header;
   const parts = await listValueParts(archive);
   const whole = parts.filter(({ index }) => index === 0);
   const segmentsOf = (values: readonly { identity: string; segment: number }[]) => {
@@ -134,9 +146,38 @@ export async function writeBase(
     }
   }
   const run = await writeRun(archive, `parts/${digitsOf(number)}`, entries());
-  const base = { segment: number, timeMs, fingerprint, chainBytes, run, hash: hash.end() };
-  await archive.write(objectNameOf(base), [Buffer.from(JSON.stringify(base))]);
-  return { base, reused };
+  return { base: await describe(archive, last, run, hash), reused };
+}
+
+/** Makes an unchanged `run` the base of `last`, after reading it. Null if it is damaged. */
+export function renewBase(archive: ArchiveObjects, run: StoredRun, last: ArchiveSegment) {
+  const renew = async (): Promise<WrittenBase> => {
+    const hash = new MomentHash(last.header.timeMs);
+    const reused: ReusedValue[] = [];
+    for await (const page of readRun(archive, run)) {
+      hash.add(page);
+      for (const one of page) {
+        if (one.type === 'blob')
+          reused.push({ key: nameOf(one.key), name: valueNameOf(one.value) });
+      }
+    }
+    return { base: await describe(archive, last, run, hash), reused };
+  };
+  return renew().catch(nullIfCorrupt);
+}
+
+async function describe(
+  archive: ArchiveObjects,
+  { number: segment, header, fingerprint }: ArchiveSegment,
+  run: StoredRun,
+  hash: MomentHash,
+): Promise<BaseDescriptor> {
+  const { timeMs, ageMs, chainBytes } = header;
+  const base = { segment, timeMs, ageMs, fingerprint, chainBytes, run, hash: hash.end() };
+  // The retention of 0.1.0c would remove the parts of an earlier segment.
+  const isNew = run.name !== `parts/${digitsOf(segment)}`;
+  await archive.write(baseObjectName(base), [Buffer.from(JSON.stringify(base))], { isNew });
+  return base;
 }
 
 /** The hash of the store's own state at a moment. */
@@ -163,25 +204,31 @@ export async function expireBefore(archive: ArchiveObjects, oldest: BaseName): P
     return inLanes(names.length, removalsAtOnce, (at) => store.remove(names[at] as string));
   };
   const isOld = (segment: number): boolean => segment < oldest.segment;
+  const bases = await listBases(archive);
+  const runs: (string | undefined)[] = [];
+  for (const base of bases)
+    runs.push((await readBase(archive, base).catch(nullIfCorrupt))?.run.name);
+  const kept = new Set(runs.slice(bases.findIndex(({ segment }) => !isOld(segment))));
+  const { run } = await readBase(archive, oldest);
+  const hasChanged = run.name !== runs[0];
   // Reading the base that stays also proves that it can replace the older ones.
   const named = new Set<string>();
-  for await (const page of readRun(archive, (await readBase(archive, oldest)).run)) {
+  for await (const page of hasChanged ? readRun(archive, run) : []) {
     for (const one of page) {
       if (one.type === 'blob') named.add(identityOfManifest(manifestIn(one.value)));
     }
   }
   // Oldest first, which `hasExpired` relies on.
-  for (const base of await listBases(archive)) {
-    if (isOld(base.segment)) await store.remove(objectNameOf(base));
-  }
+  for (const base of bases) if (isOld(base.segment)) await store.remove(baseObjectName(base));
   for await (const numbers of segmentNumbers(archive, 'oldest first')) {
     await remove(numbers.filter(isOld).map(segmentName));
     if (!numbers.every(isOld)) break;
   }
   const parts = (await store.list('parts')).filter((name) => isOld(Number.parseInt(name, 10)));
-  await remove(parts.map((name) => `parts/${name}`));
+  const isKept = (name: string): boolean => kept.has(name.replace(/-\d+$/, ''));
+  await remove(parts.map((name) => `parts/${name}`).filter((name) => !isKept(name)));
   const isUnnamed = ({ segment, identity }: { segment: number; identity: string }): boolean => {
-    return segment <= oldest.segment && !named.has(identity);
+    return hasChanged && segment <= oldest.segment && !named.has(identity);
   };
   await remove((await listNotes(archive)).filter(isUnnamed).map(({ name }) => noteNameOf(name)));
   const unnamed = (await listValueParts(archive)).filter(isUnnamed);

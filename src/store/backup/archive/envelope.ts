@@ -4,7 +4,7 @@
  *
  *   offset  size  field
  *        0     4  magic    "THAR"
- *        4     1  version  1
+ *        4     1  version  1; 2 if the contents are compressed with Brotli
  *        5     1  cipher   0 none, 1 AES-256-GCM
  *        6     2  zero
  *   without a cipher: the contents, then the SHA-256 of id, name, a zero byte and all bytes before
@@ -13,45 +13,62 @@
  *   used once, so the nonce is zero.
  */
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto';
+import { promisify } from 'node:util';
+import * as zlib from 'node:zlib';
+import { KiB, SerialQueue } from '../../../runtime/base/index.js';
 import type { ReusedBytes } from './reused-bytes.js';
 
 const [headerBytes, saltBytes, tagBytes, hashBytes] = [8, 32, 16, 32];
+const versionOffset = 4;
 const nonce = Buffer.alloc(12);
+/** Fewer bytes cost the event loop less than the way to a thread and back. */
+const threadBytesMin = 64 * KiB;
+const brotli = { params: { [zlib.constants.BROTLI_PARAM_QUALITY]: 1 } };
+const [compress, decompress] = [promisify(zlib.brotliCompress), promisify(zlib.brotliDecompress)];
 
 export class ObjectEnvelope {
   readonly #id: string;
   readonly #key: Buffer | null;
-  readonly #header: Buffer;
+  /** Takes one of libuv's threads at a time, and leaves the others to the store. */
+  readonly #thread = new SerialQueue();
 
   constructor(id: string, key: Buffer | null) {
     this.#id = id;
     this.#key = key;
-    this.#header = Buffer.from([...Buffer.from('THAR'), 1, key === null ? 0 : 1, 0, 0]);
   }
 
-  seal(name: string, contents: readonly Uint8Array[], into?: ReusedBytes): Buffer {
-    const join = (parts: Uint8Array[]): Buffer => into?.join(parts) ?? Buffer.concat(parts);
-    if (this.#key === null) {
-      return join([this.#header, ...contents, this.#hashOf(name, contents)]);
-    }
+  async seal(name: string, parts: readonly Uint8Array[], version: 1 | 2, into?: ReusedBytes) {
+    const join = (all: readonly Uint8Array[]): Buffer => into?.join(all) ?? Buffer.concat(all);
+    const contents =
+      version === 1 ? parts : [await this.#coded(join(parts), zlib.brotliCompressSync, compress)];
+    const header = this.#headerOf(version);
+    const context = this.#context(name, header);
+    if (this.#key === null) return join([header, ...contents, hashOf(context, contents)]);
     const salt = randomBytes(saltBytes);
-    const cipher = createCipheriv('aes-256-gcm', keyOf(this.#key, salt), nonce);
-    cipher.setAAD(this.#context(name));
+    const cipher = createCipheriv('aes-256-gcm', keyOf(this.#key, salt), nonce).setAAD(context);
     const encrypted = contents.map((part) => cipher.update(part));
-    return join([this.#header, salt, ...encrypted, cipher.final(), cipher.getAuthTag()]);
+    return join([header, salt, ...encrypted, cipher.final(), cipher.getAuthTag()]);
   }
 
   /** The contents; null if the object fails its check. */
-  open(name: string, sealed: Buffer): Buffer | null {
+  async open(name: string, sealed: Buffer): Promise<Buffer | null> {
+    const version = sealed[versionOffset] === 2 ? 2 : 1;
+    const contents = this.#checked(name, sealed, this.#headerOf(version));
+    if (contents === null || version === 1) return contents;
+    return this.#coded(contents, zlib.brotliDecompressSync, decompress);
+  }
+
+  #checked(name: string, sealed: Buffer, header: Buffer): Buffer | null {
     const least = headerBytes + (this.#key === null ? hashBytes : saltBytes + tagBytes);
-    if (sealed.length < least || !this.#header.equals(sealed.subarray(0, headerBytes))) return null;
+    if (sealed.length < least || !header.equals(sealed.subarray(0, headerBytes))) return null;
+    const context = this.#context(name, header);
     if (this.#key === null) {
       const contents = sealed.subarray(headerBytes, -hashBytes);
-      return this.#hashOf(name, [contents]).equals(sealed.subarray(-hashBytes)) ? contents : null;
+      return hashOf(context, [contents]).equals(sealed.subarray(-hashBytes)) ? contents : null;
     }
     const salt = sealed.subarray(headerBytes, headerBytes + saltBytes);
     const decipher = createDecipheriv('aes-256-gcm', keyOf(this.#key, salt), nonce);
-    decipher.setAAD(this.#context(name)).setAuthTag(sealed.subarray(-tagBytes));
+    decipher.setAAD(context).setAuthTag(sealed.subarray(-tagBytes));
     const contents = decipher.update(sealed.subarray(headerBytes + saltBytes, -tagBytes));
     try {
       decipher.final();
@@ -61,15 +78,24 @@ export class ObjectEnvelope {
     }
   }
 
-  #context(name: string): Buffer {
-    return Buffer.concat([Buffer.from(`${this.#id}${name}\0`), this.#header]);
+  #coded(bytes: Buffer, here: typeof zlib.brotliCompressSync, inThread: typeof compress) {
+    if (bytes.length < threadBytesMin) return here(bytes, brotli);
+    return this.#thread.take(() => inThread(bytes, { ...brotli, chunkSize: 16 * threadBytesMin }));
   }
 
-  #hashOf(name: string, contents: readonly Uint8Array[]): Buffer {
-    const hash = createHash('sha256').update(this.#context(name));
-    for (const part of contents) hash.update(part);
-    return hash.digest();
+  #headerOf(version: number): Buffer {
+    return Buffer.from([...Buffer.from('THAR'), version, this.#key === null ? 0 : 1, 0, 0]);
   }
+
+  #context(name: string, header: Buffer): Buffer {
+    return Buffer.concat([Buffer.from(`${this.#id}${name}\0`), header]);
+  }
+}
+
+function hashOf(context: Buffer, contents: readonly Uint8Array[]): Buffer {
+  const hash = createHash('sha256').update(context);
+  for (const part of contents) hash.update(part);
+  return hash.digest();
 }
 
 /** Identifies a sealed object by the last 16 bytes of its hash or authentication tag. */

@@ -5,6 +5,10 @@
  *
  *   key    `historyKeysStart`, the archive's id, "/", the group
  *   value  JSON: HistoryRecord
+ *
+ * No log leads to the first point of a chain, and of two leaders that both begin one, either may
+ * write the last record while the other writes the segment. So a leader records that point under a
+ * second key, too, which ends with "/" and its term modulo `termSlots`.
  */
 
 import { groupOf } from '../../../protocols/metadata/index.js';
@@ -41,6 +45,9 @@ interface HistoryRecord {
   readonly points: readonly HistoryPoint[];
 }
 
+/** A prime, so that the terms of different nodes and rounds spread evenly. */
+const termSlots = 13;
+
 /** The known points of one shard's own log. */
 class OwnHistory {
   /** The points from which a comparison may replay the log. */
@@ -49,19 +56,39 @@ class OwnHistory {
   shared: HistoryPoint | null = null;
   /** The newest point that is recorded in the shard. */
   recorded: HistoryPoint | null = null;
+  /** The records whose points were added since `points` was last replaced. */
+  readonly loaded = new Set<string>();
   isRecording = false;
+}
+
+function keyOf(archiveId: string, group: number, slot?: number): Uint8Array {
+  const name = `${archiveId}/${group}${slot === undefined ? '' : `/${slot}`}`;
+  return Buffer.concat([historyKeysStart, Buffer.from(name)]);
+}
+
+/** Begins the histories of a restored store at its newest versions. `segment` is the head. */
+export function beginHistories(logs: WatchedLogs, archiveId: string, segment: number) {
+  const begun = logs.shardsOf({}).map(async (shard): Promise<ShardProgress> => {
+    const [group, history] = [groupOf(shard), randomPoint(await logs.newestOf(shard))];
+    const record: HistoryRecord = { segment, points: [history] };
+    await logs.writeRecord(group, keyOf(archiveId, group), Buffer.from(JSON.stringify(record)));
+    return { group, marked: history.upTo, history };
+  });
+  return Promise.all(begun);
 }
 
 export class StoreHistories {
   readonly #logs: WatchedLogs;
   readonly #kernel: Kernel;
   readonly #archiveId: string;
+  readonly #term: number;
   readonly #shards = new Map<number, OwnHistory>();
   /** The newest segment that is known to have this store's history. */
   #segment = 0;
 
-  constructor(logs: WatchedLogs, kernel: Kernel, archiveId: string) {
+  constructor(logs: WatchedLogs, kernel: Kernel, archiveId: string, term: number) {
     this.#logs = logs;
+    this.#term = term;
     this.#kernel = kernel;
     this.#archiveId = archiveId;
   }
@@ -75,7 +102,7 @@ export class StoreHistories {
       const group = groupOf(shard);
       const own = this.#of(group);
       if (own.points.length > 0) return;
-      const value = await this.#logs.record(shard, this.#keyOf(group));
+      const value = await this.#logs.record(shard, keyOf(this.#archiveId, group));
       if (value === undefined) return;
       const record: HistoryRecord = JSON.parse(Buffer.from(value).toString());
       own.points = [...record.points];
@@ -104,7 +131,8 @@ export class StoreHistories {
     const found: { group: number; own: HistoryPoint; version: number; continues: boolean }[] = [];
     for (const { group, history } of header.shards) {
       const version = newest.get(group) ?? -1;
-      const own = version < history.written ? null : await this.#withWritesOf(group, history);
+      const find = () => (version < history.written ? null : this.#withWritesOf(group, history));
+      const own = (await find()) ?? ((await this.#loadOthers(group)) ? await find() : null);
       // This store has written segments that the archive has lost since.
       if (own === null) return this.isPast(number) ? 'newer' : 'lacks';
       const continues = version >= history.upTo && (await this.#endsAlike(group, own, history));
@@ -149,11 +177,14 @@ export class StoreHistories {
       // Keep earlier starts: the first segment of an earlier attempt may still arrive.
       if (isStart) points.unshift(...own.points);
       else own.points = points;
+      own.loaded.clear();
       // The record itself uses up one version.
       const isNear = recorded !== null && history.upTo <= recorded.upTo + 1;
       if (!isStart && isNear && haveSameCommands(recorded, history)) return;
       try {
-        await this.#write(group, own, { segment: head, points });
+        const record = { segment: head, points };
+        if (isStart && this.#term > 0) await this.#write(group, record, this.#term % termSlots);
+        await this.#write(group, record);
         own.recorded = history;
       } catch (error) {
         if (isStart || !isThemisError(error)) throw error;
@@ -167,13 +198,30 @@ export class StoreHistories {
     this.#segment = number;
   }
 
-  async #write(group: number, own: OwnHistory, record: HistoryRecord): Promise<void> {
+  /** Adds the points that other leaders have recorded. Returns whether there were any. */
+  async #loadOthers(group: number): Promise<boolean> {
+    const { points, loaded } = this.#of(group);
+    const count = points.length;
+    const read = [undefined, ...Array(termSlots).keys()].map((slot) => {
+      return this.#logs.record(group, keyOf(this.#archiveId, group, slot));
+    });
+    for (const value of await Promise.all(read)) {
+      const text = value && Buffer.from(value).toString();
+      if (text === undefined || loaded.has(text)) continue;
+      loaded.add(text);
+      points.push(...(JSON.parse(text) as HistoryRecord).points);
+    }
+    return points.length > count;
+  }
+
+  async #write(group: number, record: HistoryRecord, slot?: number): Promise<void> {
+    const own = this.#of(group);
     const stalled = (): never => {
       throw new ThemisError('THEMIS_UNAVAILABLE', `Shard ${group} takes no writes.`);
     };
     if (own.isRecording) stalled();
     const value = Buffer.from(JSON.stringify(record));
-    const write = this.#logs.writeRecord(group, this.#keyOf(group), value);
+    const write = this.#logs.writeRecord(group, keyOf(this.#archiveId, group, slot), value);
     own.isRecording = true;
     const ended = write.finally(() => {
       own.isRecording = false;
@@ -227,9 +275,5 @@ export class StoreHistories {
     const own = this.#shards.get(group) ?? new OwnHistory();
     this.#shards.set(group, own);
     return own;
-  }
-
-  #keyOf(group: number): Uint8Array {
-    return Buffer.concat([historyKeysStart, Buffer.from(`${this.#archiveId}/${group}`)]);
   }
 }

@@ -84,7 +84,11 @@ export class LogHistory {
 
 /** False for the commands that a store logs by itself: expiries and probes. */
 function isWrite(memory: Uint8Array, start: number): boolean {
-  if (isExpiryCommand(memory, start)) return false;
+  return !isExpiryCommand(memory, start) && changesData(memory, start);
+}
+
+/** False for a command that a restore ignores, such as a probe. */
+export function changesData(memory: Uint8Array, start = 0): boolean {
   let at = start + commandHeaderBytes;
   for (let left = commandOperations(memory, start); left > 0; left--) {
     const keyAt = at + operationHeaderBytes;

@@ -11,20 +11,29 @@ import {
 } from '../../../storage/state/index.js';
 import type { RestoreSource } from '../restore-source.js';
 import { type ArchiveObjects, archiveCorrupt, newBaseAdvice } from './archive-objects.js';
-import { type BaseDescriptor, type BaseName, causeOfFailure, readBase } from './bases.js';
+import { type BaseDescriptor, causeOfFailure, readBase } from './bases.js';
 import { keysAmong, keysText, lackingNames, namingKey } from './lacking-values.js';
 import { manifestIn, readValue, valueNameOf } from './large-values.js';
 import { mergedRuns, type Run, readAhead, readRun } from './runs.js';
-import { readSegment, requireLink } from './segments.js';
+import {
+  type ReplayRoute,
+  readSegment,
+  requireLink,
+  segmentsOn,
+  type WholeSegment,
+} from './segments.js';
 import { SortedLog } from './sorted-log.js';
-import { timeText } from './spans.js';
+import { type ArchiveSpan, timeText } from './spans.js';
 
 export interface MomentChoice {
-  readonly base: BaseName;
-  /** The moment is the last one at or before this time, in the chain of the base. */
+  readonly span: ArchiveSpan;
+  readonly route: ReplayRoute;
+  /** The moment is the last one of the span at or before this time. */
   readonly atMs: number;
-  /** No later segment is read. */
-  readonly lastSegment: number;
+  /** Times that clocks showed after `span` was written: those of later spans, and the present. */
+  readonly later?: readonly number[];
+  /** A segment that need not be read again. */
+  readonly known?: WholeSegment | null;
   /** Null for all keys. */
   readonly range: KeyRange | null;
   readonly sortBytes?: number | undefined;
@@ -44,6 +53,12 @@ const segmentsAhead = 12;
 
 export class ArchiveMoment {
   timeMs: number;
+  /** Where the moment ends: in its segment, and in its chain. */
+  position: { segment: number; end: number; chainBytes: number };
+  /** The time of the next moment, if the chosen time lies in a gap before it. */
+  gapEndMs: number | null = null;
+  /** Whether the log passed to a restored store, whose large values have other manifests. */
+  followsRestore = false;
   readonly base: BaseDescriptor;
   readonly #archive: ArchiveObjects;
   readonly #log: SortedLog;
@@ -53,6 +68,7 @@ export class ArchiveMoment {
     this.base = base;
     this.#log = log;
     this.timeMs = base.timeMs;
+    this.position = { segment: base.segment, end: 0, chainBytes: base.chainBytes };
   }
 
   /**
@@ -60,8 +76,8 @@ export class ArchiveMoment {
    * retention has removed the moment.
    */
   static async read(archive: ArchiveObjects, choice: MomentChoice): Promise<ArchiveMoment> {
-    const base = await readBase(archive, choice.base).catch(async (error: unknown) => {
-      throw advised(archive, await causeOfFailure(archive, choice.base, error));
+    const base = await readBase(archive, choice.route.base).catch(async (error: unknown) => {
+      throw advised(archive, await causeOfFailure(archive, choice.route.base, error));
     });
     const log = new SortedLog(choice.range, choice.sortBytes ?? limits.archiveSortBytes);
     const moment = new ArchiveMoment(archive, base, log);
@@ -129,22 +145,27 @@ export class ArchiveMoment {
     throw new ThemisError('THEMIS_BLOB_LOST', message);
   }
 
-  async #replay({ atMs, lastSegment }: MomentChoice): Promise<void> {
+  async #replay({ span, route, atMs, known, later = [] }: MomentChoice): Promise<void> {
     const archive = this.#archive;
-    const read = (number: number) => readSegment(archive, number);
-    let previous = this.base.fingerprint;
+    const numbers = segmentsOn(route, span.last.number);
+    const read = async (number = 0) => {
+      return number === known?.number ? known : readSegment(archive, number);
+    };
+    let previous = { number: this.base.segment, fingerprint: this.base.fingerprint };
     let open: OpenCommands[] = [];
     let openBytes = 0;
-    if (this.timeMs >= atMs) return;
-    for await (const segment of readAhead(
-      this.base.segment + 1,
-      lastSegment,
-      segmentsAhead,
-      read,
-    )) {
-      requireLink(archive, previous, segment);
-      previous = segment.fingerprint;
-      const { number, header, commands } = segment;
+    if (this.base.segment >= span.first && this.timeMs >= atMs) return;
+    const last = numbers.length - 1;
+    for await (const segment of readAhead(0, last, segmentsAhead, (at) => read(numbers[at]))) {
+      const { number, header, commands, fingerprint } = segment;
+      if (number === previous.number + 1) requireLink(archive, previous.fingerprint, segment);
+      previous = { number, fingerprint };
+      this.followsRestore ||= header.restored?.segment === number;
+      if (number < span.first) {
+        const skip = route.skips.find((one) => one.segment === number);
+        await this.#log.add(commands.subarray(0, skip?.end));
+        continue;
+      }
       const moment = header.moments.findLast(({ timeMs }) => timeMs <= atMs);
       if (moment !== undefined) {
         for (const one of open) {
@@ -154,13 +175,25 @@ export class ArchiveMoment {
         }
         await this.#log.add(commands.subarray(0, moment.end));
         [open, openBytes, this.timeMs] = [[], 0, moment.timeMs];
+        const chainBytes = header.chainBytes - (commands.length - moment.end);
+        this.position = { segment: number, end: moment.end, chainBytes };
       }
-      if (header.timeMs >= atMs) return;
+      if (header.timeMs >= atMs) return this.#findGap(segment, atMs, later);
       openBytes += commands.length;
       const kept = openBytes <= openBytesMax ? commands : null;
       open.push({ number, start: moment?.end ?? 0, commands: kept });
     }
     throw archiveCorrupt(archive.location, 'its log ends before the moment');
+  }
+
+  #findGap({ header }: WholeSegment, atMs: number, later: readonly number[]): void {
+    const nextMs = header.moments.find(({ timeMs }) => timeMs > atMs)?.timeMs;
+    if (nextMs === undefined || atMs - this.timeMs <= limits.archiveGapMs) return;
+    // A clock has shown a time of this interval since, so it was a jump and no downtime.
+    const isJump = later.some((ms) => this.timeMs < ms && ms < nextMs - limits.archiveGapMs);
+    // 0.1.0c records no gaps, so any long interval of its segments may be one.
+    const isListed = header.gaps?.some(({ fromMs, toMs }) => fromMs < atMs && atMs < toMs) ?? true;
+    if (isJump || isListed) this.gapEndMs = nextMs;
   }
 }
 

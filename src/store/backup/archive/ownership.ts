@@ -1,7 +1,21 @@
 /** The store that may write to an archive, and how it passes to another store or copy. */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { versionFloorKey } from '../../../storage/state/index.js';
 import { type ArchiveObjects, archiveAway, noArchive } from './archive-objects.js';
-import { type ArchiveHeader, type ArchiveSegment, appendSegment, readHead } from './segments.js';
+import { beginHistories } from './histories.js';
+import type { ArchiveMoment } from './moment.js';
+import { commandOf } from './runs.js';
+import {
+  type ArchiveHeader,
+  type ArchiveSegment,
+  appendSegment,
+  type ReplayRoute,
+  readHead,
+  restoreWriter,
+} from './segments.js';
+import { type ArchivedStore, logsOf } from './store-cuts.js';
+import { advanced } from './timeline.js';
 
 /** Most former owners that a header lists. An older owner is refused as foreign. */
 const fencedMax = 16;
@@ -15,7 +29,7 @@ export function requireOwner(location: string, head: ArchiveSegment | null, id: 
   if (fenced.includes(id)) {
     const message =
       `The archive ${location} was restored into the store ${owner}. This store no longer writes ` +
-      'to it: stop it, or give it another archive.';
+      `to it: stop it, give it another archive, or run "themis archive release ${location} --to ${id}".`;
     throw new ThemisError('THEMIS_ARCHIVE_FENCED', message);
   }
   const advice = 'Give each store an archive of its own, or restore this one into a new folder.';
@@ -41,58 +55,127 @@ export function sharedWithCopy(location: string): ThemisError {
   return new ThemisError('THEMIS_ARCHIVE_FENCED', message);
 }
 
-/** Ends the chain, so that any copy of the owner may begin the next. Returns the owner. */
-export async function releaseArchive(archive: ArchiveObjects): Promise<string> {
-  const head = await readHead(archive);
-  if (head === null) throw noArchive(archive.location, 'has no store yet');
-  if (head.header.shards.length === 0) return head.header.owner;
-  if (await endChain(archive, head, { writer: 'release' })) return head.header.owner;
-  throw archiveAway(archive.location, 'a copy of its store writes to it; stop that one first');
-}
-
-/** Returns false if another writer has written the segment after `head`. */
-async function endChain(
-  archive: ArchiveObjects,
-  head: ArchiveSegment,
-  fields: Partial<ArchiveHeader>,
-): Promise<boolean> {
-  const next = {
-    ...head.header,
-    ...fields,
-    term: 0,
-    chain: head.number + 1,
-    chainBytes: 0,
-    moments: [],
-    shards: [],
-    check: null,
-  };
-  return (await appendSegment(archive, head, next, [])) !== null;
+/** Whether the writer of the newest segment has not closed, and is not overdue with the next. */
+export function seemsRunning({ header }: ArchiveSegment, nowMs: number): boolean {
+  const { dueMs = limits.archiveIdleMs, timeMs, shards } = header;
+  return shards.length > 0 && dueMs > 0 && nowMs < timeMs + dueMs + limits.archiveOverdueMs;
 }
 
 /**
- * Makes `heir` the owner, which fences the writer of `owner`. Throws THEMIS_ARCHIVE_FENCED if
- * another restore has taken the archive from `owner` meanwhile.
+ * Ends the chain, so that any copy of the owner may begin the next. Returns the owner: `to`, or
+ * the former owner if a restored store has not written since its restore.
  */
-export async function handOver(
-  archive: ArchiveObjects,
-  owner: string,
-  heir: string,
-  restoredMs: number,
-): Promise<void> {
+export async function releaseArchive(archive: ArchiveObjects, to?: string): Promise<string> {
+  const { location } = archive;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const head = await readHead(archive);
+    if (head === null) throw noArchive(location, 'has no store yet');
+    const { header, number } = head;
+    const stores = [...header.fenced, header.owner];
+    const owner = to ?? stores.at(header.writer === restoreWriter ? -2 : -1) ?? header.owner;
+    if (!stores.includes(owner)) throw noArchive(location, `has not had the store ${owner}`);
+    if (owner === header.owner && header.shards.length === 0) return owner;
+    const next: ArchiveHeader = {
+      ...header,
+      owner,
+      fenced: stores.filter((id) => id !== owner),
+      writer: 'release',
+      term: 0,
+      chain: number + 1,
+      chainBytes: 0,
+      moments: [],
+      shards: [],
+      check: null,
+      dueMs: 0,
+      origin: undefined,
+      span: undefined,
+      gaps: undefined,
+      restored: owner === header.owner ? header.restored : undefined,
+    };
+    if ((await appendSegment(archive, head, next, [])) !== null) return owner;
+    if (owner === header.owner) break;
+  }
+  throw archiveAway(location, 'a copy of its store writes to it; stop that one first');
+}
+
+export interface Handover {
+  /** The newest segment when the restore began. */
+  readonly head: ArchiveSegment;
+  readonly moment: ArchiveMoment;
+  /** The moment's chain, and the route to it. */
+  readonly chain: number;
+  readonly route: ReplayRoute;
+  readonly heir: ArchivedStore;
+  /** The keys that the restore has left out. */
+  readonly lost: readonly Uint8Array[];
+  readonly nowMs: number;
+}
+
+/**
+ * Makes the restored store the owner, which fences the former one. The segment is a moment of the
+ * heir, so its writer continues as after a restart. Throws THEMIS_ARCHIVE_FENCED if another restore
+ * has taken the archive meanwhile.
+ */
+export async function handOver(archive: ArchiveObjects, handover: Handover): Promise<void> {
+  const { heir, lost, moment } = handover;
+  const logs = logsOf(heir);
+  const owner = must(logs.storeId, 'a restored store has an id');
+  const shards = await beginHistories(logs, archive.id, handover.head.number);
+  const floor = (await heir.get(versionFloorKey))?.toString('base64') ?? null;
+  const commands = lost.length === 0 ? [] : [commandOf(lost.map((key) => ({ type: 'del', key })))];
+  const end = commands[0]?.length ?? 0;
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const head = await readHead(archive, handover.head);
     if (head === null) break;
     const { header, number } = head;
-    if (header.owner === heir) return;
-    if (header.owner !== owner) {
+    if (header.owner !== handover.head.header.owner && header.owner !== owner) {
       const message =
         `Another restore has given the archive ${archive.location} to the store ${header.owner} ` +
         'meanwhile. Repeat this one with --copy, or without it to take the archive over.';
       throw new ThemisError('THEMIS_ARCHIVE_FENCED', message);
     }
-    const fenced = [...header.fenced, owner].slice(-fencedMax);
-    const restored = { timeMs: restoredMs, segment: number + 1 };
-    if (await endChain(archive, head, { owner: heir, fenced, restored, writer: 'restore' })) return;
+    // The last former owner is the last one that has written.
+    const former = [...header.fenced];
+    former.splice(header.writer === restoreWriter ? -1 : former.length, 0, header.owner);
+    const course = courseAfter(head, handover);
+    const next: ArchiveHeader = {
+      ...header,
+      ...course,
+      owner,
+      writer: restoreWriter,
+      term: 0,
+      dueMs: 0,
+      shards,
+      floor,
+      check: null,
+      fenced: former.filter((id) => id !== owner).slice(-fencedMax),
+      restored: { timeMs: moment.timeMs, segment: number + 1 },
+      moments: [{ timeMs: course.timeMs, end }],
+      chainBytes: moment.position.chainBytes + end,
+    };
+    if ((await appendSegment(archive, head, next, commands)) !== null) return;
   }
   throw archiveAway(archive.location, 'it could not be handed over; stop its store first');
+}
+
+/** The heir continues the chain if it has all of its commands. Otherwise it skips the rest. */
+function courseAfter(
+  { header, number }: ArchiveSegment,
+  { moment, chain, route, nowMs }: Handover,
+) {
+  const { chainBytes, ...position } = moment.position;
+  const segment = number + 1;
+  const line = advanced(header, {
+    timeMs: Math.ceil(nowMs),
+    segment,
+    elapsedMs: Infinity,
+    // The former store may have taken writes that it never shipped.
+    hasWrites: true,
+    retentionMs: header.retentionMs ?? limits.archiveRetentionSeconds * 1_000,
+  });
+  if (header.chain === chain && header.chainBytes === chainBytes) return line;
+  const base = { segment: route.base.segment, timeMs: route.base.timeMs };
+  const origin = { base, skips: [...route.skips, { ...position, next: segment }] };
+  const span = { segment, timeMs: line.timeMs, beforeMs: header.timeMs };
+  return { ...line, span, gaps: [], chain: segment, origin };
 }

@@ -7,12 +7,12 @@ import { type CommandOperation, readCommand } from '../../../protocols/transacti
 import { inLanes, isThemisError, must } from '../../../runtime/base/index.js';
 import { isReserved } from '../../../storage/state/index.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
-import { type BaseName, causeOfFailure, readBase } from './bases.js';
+import { causeOfFailure, readBase } from './bases.js';
 import { keysAmong, namingKey } from './lacking-values.js';
 import { isReference, largeAtOnce, readValue, valueNameOf } from './large-values.js';
-import { ArchiveMoment } from './moment.js';
+import { ArchiveMoment, type MomentChoice } from './moment.js';
 import { commandsIn, MomentHash, readAhead } from './runs.js';
-import { readSegment, requireLink, type StateCheck } from './segments.js';
+import { type BaseName, readSegment, requireLink, type StateCheck } from './segments.js';
 import { type ArchiveContents, type ArchiveSpan, readContents, spanAt, timeText } from './spans.js';
 
 export interface RehearsalReport {
@@ -44,8 +44,12 @@ export async function rehearse(
     if (contents.spans.length === 0) spanAt(archive.location, contents, null);
     const expired = await rehearsal.run(contents);
     const spans = contents.spans.flatMap((span) => {
-      const bases = span.bases.filter(({ segment }) => segment > (expired?.segment ?? 0));
-      return bases[0] === undefined ? [] : [{ ...span, bases, fromMs: bases[0].timeMs }];
+      const isKept = ({ segment }: BaseName): boolean => segment > (expired?.segment ?? 0);
+      const [bases, routes] = [
+        span.bases.filter(isKept),
+        span.routes.filter((one) => isKept(one.base)),
+      ];
+      return routes[0] === undefined ? [] : [{ ...span, bases, routes, fromMs: routes[0].fromMs }];
     });
     if (contents.damage !== null) throw contents.damage;
     if (spans.length > 0) return { spans, ...rehearsal.report };
@@ -67,16 +71,19 @@ class Rehearsal {
 
   /** Returns the segment of the newest base that has expired meanwhile. */
   async run({ spans, newest }: ArchiveContents) {
-    const steps = spans.flatMap((span) => span.bases.map((base, at) => ({ span, base, at })));
+    const steps = spans.flatMap((span) => span.routes.map((route, at) => ({ span, route, at })));
+    const bases = spans.flatMap((span) => span.bases);
     let expired: { segment: number; error: unknown } | null = null;
-    for (const [index, { span, base, at }] of steps.entries()) {
+    for (const { span, route, at } of steps) {
+      const { base } = route;
       try {
-        await this.#readLog(base.segment, steps[index + 1]?.base.segment ?? newest);
-        await this.#restoreFrom(span, base, span.bases[at + 1]);
+        const next = bases.find(({ segment }) => segment > base.segment);
+        if (base.segment >= span.first) await this.#readLog(base.segment, next?.segment ?? newest);
+        await this.#restoreFrom(span, route, span.routes[at + 1]?.base);
       } catch (failure) {
         const error = await causeOfFailure(this.#archive, base, failure);
         if (!isThemisError(error, 'THEMIS_ARCHIVE_SPAN')) throw error;
-        expired = { segment: base.segment, error };
+        if (base.segment > (expired?.segment ?? 0)) expired = { segment: base.segment, error };
       }
     }
     return expired;
@@ -98,25 +105,23 @@ class Rehearsal {
     }
   }
 
-  async #restoreFrom({ last, toMs }: ArchiveSpan, base: BaseName, next?: BaseName): Promise<void> {
-    const { check } = last.header;
+  async #restoreFrom(span: ArchiveSpan, route: ArchiveSpan['routes'][number], next?: BaseName) {
+    const { base, fromMs } = route;
+    const { check } = span.last.header;
     const restore = (atMs: number, expected: StateCheck | null) => {
-      return this.#restore({ base, atMs, lastSegment: last.number }, expected);
+      return this.#restore({ span, route, atMs, range: null }, expected);
     };
-    await restore(base.timeMs, await readBase(this.#archive, base));
-    const isChecked = check !== null && check.timeMs > base.timeMs;
+    if (base.segment >= span.first) await restore(fromMs, await readBase(this.#archive, base));
+    const isChecked = check !== null && check.timeMs > fromMs;
     if (isChecked && check.timeMs < (next?.timeMs ?? Infinity)) await restore(check.timeMs, check);
-    await restore(next?.timeMs ?? toMs, next ? await readBase(this.#archive, next) : null);
+    await restore(next?.timeMs ?? span.toMs, next ? await readBase(this.#archive, next) : null);
   }
 
-  async #restore(
-    choice: { base: BaseName; atMs: number; lastSegment: number },
-    expected: StateCheck | null,
-  ): Promise<void> {
+  async #restore(choice: MomentChoice, expected: StateCheck | null): Promise<void> {
     const archive = this.#archive;
     const { report } = this;
     this.#onStep(choice.atMs);
-    const moment = await ArchiveMoment.read(archive, { ...choice, range: null });
+    const moment = await ArchiveMoment.read(archive, choice);
     const hash = new MomentHash(moment.timeMs);
     [report.entries, report.largeValues, report.lacking] = [0, 0, []];
     try {
@@ -133,7 +138,7 @@ class Rehearsal {
     } finally {
       await moment.close();
     }
-    if (expected === null) return;
+    if (expected === null || moment.followsRestore) return;
     if (hash.end() !== expected.hash) {
       const what = `a restore to ${timeText(moment.timeMs)} differs from the state of the store then`;
       throw archiveCorrupt(archive.location, what);

@@ -10,13 +10,15 @@
  *                 commands     as in a store's log (state/command.ts), one after another
  *
  * The store's state at a *moment* is a base with all commands up to the moment's end applied.
- * A *chain* is a run of segments without lost changes between them.
+ * A *chain* is a run of segments without lost changes between them. 0.1.0c writes none of the
+ * optional fields but `restored`.
  */
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
 import type { HistoryPoint } from './history.js';
 import type { ReusedBytes } from './reused-bytes.js';
+import type { Timeline } from './timeline.js';
 
-export interface ArchiveHeader {
+export interface ArchiveHeader extends Timeline {
   /** The id of the store that may write the next segment. `fenced` lists former owners. */
   readonly owner: string;
   readonly fenced: readonly string[];
@@ -31,11 +33,14 @@ export interface ArchiveHeader {
   readonly previous: string;
   /** Number of the first segment of the chain. */
   readonly chain: number;
+  /** Leads to the chain's first moment, if a restore began the chain. */
+  readonly origin?: ReplayRoute | undefined;
+  readonly retentionMs?: number | undefined;
+  /** The writer adds the next segment within this time; 0 if it has stopped. */
+  readonly dueMs?: number | undefined;
   /** The restorable points in time, ascending. `end` is an offset into the segment's commands. */
   readonly moments: readonly { readonly timeMs: number; readonly end: number }[];
-  /** The time of the newest moment, in this segment or an earlier one. */
-  readonly timeMs: number;
-  /** Empty in a segment that hands the archive over or releases it. */
+  /** Empty in a segment that releases the archive, or with which 0.1.0c hands it over. */
   readonly shards: readonly ShardProgress[];
   /** Bytes of commands in the chain, this segment's included. */
   readonly chainBytes: number;
@@ -43,6 +48,18 @@ export interface ArchiveHeader {
   readonly check: StateCheck | null;
   /** The store's record of its version floor, in base64. */
   readonly floor: string | null;
+}
+
+export interface BaseName {
+  readonly segment: number;
+  readonly timeMs: number;
+}
+
+/** A base and the log after it, without the commands that restores to earlier times have undone. */
+export interface ReplayRoute {
+  readonly base: BaseName;
+  /** After the offset `end` in `segment`, the route continues with the segment `next`. */
+  readonly skips: readonly { segment: number; end: number; next: number }[];
 }
 
 export interface ShardProgress {
@@ -65,6 +82,20 @@ export interface ArchiveSegment {
   readonly fingerprint: string;
 }
 
+export type WholeSegment = ArchiveSegment & { readonly commands: Buffer };
+
+/** The writer's name in the segment with which a restore takes the archive over. */
+export const restoreWriter = 'restore';
+
+/** The segments after the base, up to `last`. */
+export function segmentsOn({ base, skips }: ReplayRoute, last: number): number[] {
+  const jumps = new Map(skips.map(({ segment, next }) => [segment, next]));
+  const after = (number: number): number => jumps.get(number) ?? number + 1;
+  const numbers: number[] = [];
+  for (let at = after(base.segment); at <= last; at = after(at)) numbers.push(at);
+  return numbers;
+}
+
 export function digitsOf(number: number): string {
   return String(number).padStart(12, '0');
 }
@@ -75,10 +106,7 @@ export function segmentName(number: number): string {
 }
 
 /** Throws THEMIS_ARCHIVE_CORRUPT. */
-export async function readSegment(
-  archive: ArchiveObjects,
-  number: number,
-): Promise<ArchiveSegment & { readonly commands: Buffer }> {
+export async function readSegment(archive: ArchiveObjects, number: number): Promise<WholeSegment> {
   const { contents, fingerprint } = await archive.read(segmentName(number));
   const end = 4 + contents.readUInt32LE(0);
   const header: ArchiveHeader = JSON.parse(contents.toString('utf8', 4, end));
@@ -97,7 +125,10 @@ export async function appendSegment(
   const header = { ...fields, previous: head?.fingerprint ?? '' };
   const text = Buffer.from(`\0\0\0\0${JSON.stringify(header)}`);
   text.writeUInt32LE(text.length - 4);
-  const fingerprint = await archive.write(segmentName(number), [text, ...commands], room);
+  // 0.1.0c ignores `span`, which misleads it only once a store has added to the span.
+  const isNew = header.span !== undefined && header.writer !== restoreWriter;
+  const name = segmentName(number);
+  const fingerprint = await archive.write(name, [text, ...commands], { room, isNew });
   return fingerprint === null ? null : { number, header, fingerprint };
 }
 
@@ -113,16 +144,15 @@ export async function* segmentNumbers(
   }
 }
 
-/** The numbers from `first` to `last` that have a segment, rising. */
-export async function* segmentsBetween(
-  { store }: ArchiveObjects,
-  first: number,
-  last: number,
-): AsyncGenerator<number> {
-  for (let start = first - (first % 1_000); start <= last; start += 1_000) {
-    const numbers = await numbersIn(store, digitsOf(start).slice(0, 9));
-    yield* numbers.filter((number) => number >= first && number <= last);
+/** The first of these ascending numbers that has no segment. */
+export async function firstMissing({ store }: ArchiveObjects, numbers: readonly number[]) {
+  let [folder, listed] = ['', new Set<number>()];
+  for (const number of numbers) {
+    const own = digitsOf(number).slice(0, 9);
+    if (own !== folder) [folder, listed] = [own, new Set(await numbersIn(store, own))];
+    if (!listed.has(number)) return number;
   }
+  return null;
 }
 
 async function numbersIn(store: ArchiveObjects['store'], folder: string): Promise<number[]> {
@@ -145,9 +175,10 @@ export async function newestNumber(archive: ArchiveObjects): Promise<number> {
 }
 
 /** The newest segment; null in a new archive. Throws THEMIS_ARCHIVE_CORRUPT. */
-export async function readHead(archive: ArchiveObjects): Promise<ArchiveSegment | null> {
+export async function readHead(archive: ArchiveObjects, known: ArchiveSegment | null = null) {
   const number = await newestNumber(archive);
   if (number === 0) return null;
+  if (number === known?.number) return known;
   const { commands: _, ...head } = await readSegment(archive, number);
   return head;
 }

@@ -21,11 +21,11 @@ import {
 import type { WatchedLogs } from '../../contract/index.js';
 import { type ArchiveObjects, archiveAway } from './archive-objects.js';
 import type { StoreHistories } from './histories.js';
-import { type HistoryPoint, originPoint } from './history.js';
+import { changesData, type HistoryPoint, originPoint } from './history.js';
 import type { LackingValues } from './lacking-values.js';
 import { largeAtOnce, referenceOf } from './large-values.js';
 import { ReusedBytes } from './reused-bytes.js';
-import { commandOf } from './runs.js';
+import { commandOf, commandsIn } from './runs.js';
 import {
   type ArchiveHeader,
   type ArchiveSegment,
@@ -34,6 +34,7 @@ import {
   type StateCheck,
 } from './segments.js';
 import { type CutVersions, type HeldCut, ShardLogReader } from './store-cuts.js';
+import { advanced, beginsSpan, type Timeline } from './timeline.js';
 
 export interface ShipperDeps {
   readonly archive: ArchiveObjects;
@@ -43,6 +44,7 @@ export interface ShipperDeps {
   /** Whether the logs have the writes of the archive. */
   readonly sharesWrites: boolean;
   readonly author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>;
+  readonly retentionMs: number;
   /** Called for each object that is durable. */
   readonly shipped: (bytes: number) => void;
 }
@@ -53,14 +55,15 @@ interface ShippedShard {
 }
 
 /**
- * Invariants: the times of moments rise strictly, and every large value of a moment is archived, or
- * noted as lacking, before the moment is marked.
+ * Invariants: a segment has moments of one span only, and every large value of a moment is
+ * archived, or noted as lacking, before the moment is marked.
  */
 export class Shipper {
   head: ArchiveSegment | null;
   readonly chain: number;
-  /** The time of the newest moment, which may not be durable yet. */
-  timeMs: number;
+  readonly origin: ArchiveHeader['origin'];
+  /** Up to the newest moment, which may not be durable yet; null in a new archive. */
+  line: Timeline | null;
   /** The state hash for the header of the next segment. */
   check: StateCheck | null;
   /** Whether the log had a large value. Shipping one needs the snapshot of a cut. */
@@ -71,6 +74,8 @@ export class Shipper {
   readonly #large = new Map<string, CommandOperation>();
   /** A key of `#large` whose value was overwritten before it could be copied. */
   #lostLarge: string | null = null;
+  /** The cut of the newest moment, if this shipper has marked it. */
+  #marked: CutVersions | null = null;
   #floor: string | null;
   readonly #commands = new ReusedBytes();
   readonly #sealed = new ReusedBytes();
@@ -82,7 +87,9 @@ export class Shipper {
     this.#deps = deps;
     this.head = head;
     this.chain = continued?.chain ?? (head?.number ?? 0) + 1;
-    this.timeMs = head?.header.timeMs ?? 0;
+    this.origin = continued?.origin;
+    const { span, gaps } = continued ?? {};
+    this.line = head && { timeMs: head.header.timeMs, ageMs: head.header.ageMs, span, gaps };
     this.check = continued?.check ?? null;
     this.#floor = head?.header.floor ?? null;
     for (const { group, marked, history } of continued?.shards ?? []) {
@@ -107,7 +114,7 @@ export class Shipper {
     for (const [group, start] of await Promise.all(starts)) {
       this.#addShard(group, start.upTo, start).marked = start.upTo;
     }
-    this.#mark(cut);
+    await this.#mark(cut);
   }
 
   /**
@@ -115,6 +122,7 @@ export class Shipper {
    * the cut cannot be a moment: the archive is past it, or `held` lacks one of its large values.
    */
   async add(cut: CutVersions, held: HeldCut | null): Promise<boolean> {
+    if (cut === this.#marked) return true;
     if (this.#isPast(cut)) return false;
     for (const [group, version] of cut.versions) {
       const shard = this.#shards.get(group) ?? (await this.#addSplit(group));
@@ -127,22 +135,24 @@ export class Shipper {
     if (this.#large.size > 0 && (held === null || !(await this.#shipLarge(cut, held)))) {
       return false;
     }
-    for (const shard of this.#shards.values()) shard.marked = shard.reader.version;
-    this.#mark(cut);
+    await this.#mark(cut);
     return true;
   }
 
   /** Writes a segment. Throws THEMIS_ARCHIVE_UNAVAILABLE if another writer has taken its number. */
-  async flush(): Promise<ArchiveSegment> {
-    const { archive, author, histories, shipped } = this.#deps;
-    const { head, chain, timeMs, check } = this;
+  async flush(dueMs: number = limits.archiveIdleMs): Promise<ArchiveSegment> {
+    const { archive, author, histories, retentionMs, shipped } = this.#deps;
+    const { head, chain, origin, check } = this;
     const floor = this.#floor;
     const before = head?.header.chain === chain ? head.header.chainBytes : 0;
     const header = {
       ...author,
+      ...must(this.line, 'a chain begins with a moment'),
       fenced: head?.header.fenced ?? [],
       chain,
-      timeMs,
+      origin,
+      retentionMs,
+      dueMs,
       check,
       floor,
       restored: head?.header.restored,
@@ -185,12 +195,29 @@ export class Shipper {
     );
   }
 
-  #mark({ timeMs, floor }: CutVersions): void {
+  async #mark(cut: CutVersions): Promise<void> {
     assert(this.#large.size === 0, 'a moment has no large value left to ship');
-    this.#floor = floor;
-    // Moments must rise, even if the clock steps back or the next leader's clock is behind.
-    this.timeMs = Math.max(timeMs, this.timeMs + 1);
-    this.#moments.push({ timeMs: this.timeMs, end: this.#commands.length });
+    const { timeMs, takenMs, later } = cut;
+    const line = this.line ?? { timeMs: timeMs - 1 };
+    const elapsedMs = takenMs - (this.#marked?.takenMs ?? -Infinity);
+    if (beginsSpan(line, { timeMs, elapsedMs })) {
+      if (this.#moments.length > 0) await this.flush();
+      this.check = null;
+    }
+    const shards = [...this.#shards.values()];
+    const isWritten = ({ reader, marked }: ShippedShard): boolean => {
+      return reader.history.point.written > (marked ?? -1);
+    };
+    this.line = advanced(line, {
+      timeMs,
+      segment: (this.head?.number ?? 0) + 1,
+      elapsedMs,
+      hasWrites: later.length > 0 || shards.some(isWritten),
+      retentionMs: this.#deps.retentionMs,
+    });
+    for (const shard of shards) shard.marked = shard.reader.version;
+    [this.#marked, this.#floor] = [cut, cut.floor];
+    this.#moments.push({ timeMs: this.line.timeMs, end: this.#commands.length });
   }
 
   #addShard(group: number, after: number, start: HistoryPoint): ShippedShard {
@@ -214,9 +241,12 @@ export class Shipper {
     return this.#addShard(group, origin, found?.history ?? originPoint(origin));
   }
 
+  /** Leaves out a run of probes, so that an idle store has no changes. */
   async #append(commands: Uint8Array, mayHaveLarge: boolean): Promise<void> {
     if (mayHaveLarge || this.#large.size > 0) this.#trackLarge(commands);
-    await this.#push(commands);
+    for (const command of commandsIn(commands)) {
+      if (changesData(command)) return this.#push(commands);
+    }
   }
 
   async #push(commands: Uint8Array): Promise<void> {

@@ -114,5 +114,5 @@ export class SortedLog {
 async function newScratch(): Promise<ArchiveObjects> {
   const location = await makeTemporaryFolder();
   const access = { location, objects: objectFolder(location), secret: randomBytes(32) };
-  return new ArchiveObjects(access, 'scratch');
+  return new ArchiveObjects(access, 'scratch', 1);
 }

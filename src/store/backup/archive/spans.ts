@@ -1,23 +1,35 @@
 /** The times that an archive can restore. */
 import { isoTimeOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import { type ArchiveObjects, newBaseAdvice } from './archive-objects.js';
-import { type BaseName, hasExpired, listBases } from './bases.js';
-import { type ArchiveSegment, allSegments, newestNumber, readSegment } from './segments.js';
+import { hasExpired, listBases } from './bases.js';
+import {
+  type ArchiveSegment,
+  allSegments,
+  type BaseName,
+  newestNumber,
+  type ReplayRoute,
+  readSegment,
+  type WholeSegment,
+} from './segments.js';
+import type { TimeSpan } from './timeline.js';
 
-/** From the first base of a chain to its last moment. */
-export interface ArchiveSpan {
-  readonly fromMs: number;
-  readonly toMs: number;
-  /** Oldest first; never empty. */
+/** Moments with rising times, in one chain: see Timeline. */
+export interface ArchiveSpan extends TimeSpan {
+  /** Oldest first; never empty. Each leads to the moments from its time on. */
+  readonly routes: readonly (ReplayRoute & { readonly fromMs: number })[];
+  /** The bases of its own moments. */
   readonly bases: readonly BaseName[];
+  /** The number of its first segment, which may have expired. */
+  readonly first: number;
   readonly last: ArchiveSegment;
 }
 
 export interface ArchiveContents {
   /** The newest readable segment. `newest` is the number of the newest segment, readable or not. */
-  readonly head: ArchiveSegment | null;
+  readonly head: WholeSegment | null;
   readonly newest: number;
-  /** Oldest first. */
+  /** In the order in which they were written. Their times overlap after a clock was set back. */
   readonly spans: readonly ArchiveSpan[];
   /** The error of the newest unreadable segment that would have ended a span. */
   readonly damage: ThemisError | null;
@@ -25,7 +37,7 @@ export interface ArchiveContents {
   readonly isEndDamaged: boolean;
 }
 
-/** Reads the last segment of each chain, or the last one that is not damaged. */
+/** Reads the last segment of each span, or the last one that is not damaged. */
 export async function readContents(archive: ArchiveObjects): Promise<ArchiveContents> {
   for (;;) {
     const bases = await listBases(archive);
@@ -41,7 +53,7 @@ async function contentsWith(archive: ArchiveObjects, listed: BaseName[]): Promis
   // A base's segment exists, unless the end of the log was lost.
   const newest = Math.max(await newestNumber(archive), left.at(-1)?.segment ?? 0);
   const spans: ArchiveSpan[] = [];
-  let head: ArchiveSegment | null = null;
+  let head: WholeSegment | null = null;
   let damage: ThemisError | null = null;
   let isEndDamaged = false;
   // Listed after the first error, so that missing segments are not requested one by one.
@@ -49,13 +61,13 @@ async function contentsWith(archive: ArchiveObjects, listed: BaseName[]): Promis
   for (let number = newest; number >= (left[0]?.segment ?? Math.max(1, newest)); number--) {
     if (present?.has(number) === false) continue;
     try {
-      const { commands: _, ...last } = await readSegment(archive, number);
-      const { chain, timeMs: toMs } = last.header;
-      const bases = left.filter(({ segment }) => segment >= chain && segment <= last.number);
-      if (bases[0] !== undefined) spans.unshift({ fromMs: bases[0].timeMs, toMs, bases, last });
-      head ??= last;
-      left = left.filter(({ segment }) => segment < chain);
-      number = chain;
+      const whole = await readSegment(archive, number);
+      const { commands: _, ...last } = whole;
+      const first = last.header.span?.segment ?? last.header.chain;
+      spans.unshift(...spanUpTo(last, first, left));
+      head ??= whole;
+      left = left.filter(({ segment }) => segment < first);
+      number = first;
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
       damage ??= error;
@@ -66,7 +78,30 @@ async function contentsWith(archive: ArchiveObjects, listed: BaseName[]): Promis
   return { head, newest, spans, damage, isEndDamaged };
 }
 
-/** The time to which the archive's owner was restored; null once that store has written a base. */
+/** None if no base leads to it. */
+function spanUpTo(last: ArchiveSegment, first: number, listed: BaseName[]): ArchiveSpan[] {
+  const { chain, span, origin, timeMs: toMs } = last.header;
+  const bases = listed.filter(({ segment }) => segment >= first && segment <= last.number);
+  const routes: ArchiveSpan['routes'][number][] = bases.map((base) => {
+    return { base, skips: [], fromMs: base.timeMs };
+  });
+  const earlier = listed.filter(({ segment }) => segment < first);
+  const route = newestRoute(earlier, { chain, origin });
+  if (span !== undefined && route !== null) routes.unshift({ ...route, fromMs: span.timeMs });
+  return routes[0] ? [{ fromMs: routes[0].fromMs, toMs, routes, bases, first, last }] : [];
+}
+
+/** The shortest route from one of these bases to the end of a chain. */
+export function newestRoute(
+  bases: readonly BaseName[],
+  { chain, origin }: Pick<ArchiveSegment['header'], 'chain' | 'origin'>,
+): ReplayRoute | null {
+  const base = bases.at(-1);
+  if (base !== undefined && base.segment >= chain) return { base, skips: [] };
+  return origin && bases.some(({ segment }) => segment === origin.base.segment) ? origin : null;
+}
+
+/** The time to which 0.1.0c restored the archive's owner; null once that store has a base. */
 export function restoredMsOf({ head, spans }: ArchiveContents): number | null {
   const restored = head?.header.restored;
   if (restored === undefined) return null;
@@ -78,17 +113,24 @@ export function timeText(ms: number): string {
 }
 
 /**
- * The span that contains `atMs`, or the newest for null. Throws THEMIS_ARCHIVE_SPAN and _CORRUPT.
+ * The newest span that contains `atMs`, or the newest for null. Throws THEMIS_ARCHIVE_SPAN and
+ * _CORRUPT.
  */
 export function spanAt(
   location: string,
   contents: ArchiveContents,
   atMs: number | null,
+  allowsGap = false,
 ): ArchiveSpan {
   const { spans, damage, isEndDamaged } = contents;
-  const span = spans.findLast(({ fromMs, toMs }) => {
-    return atMs === null ? !isEndDamaged : atMs >= fromMs && atMs <= toMs;
-  });
+  const before = spans.filter(({ fromMs }) => (atMs === null ? !isEndDamaged : fromMs <= atMs));
+  let span = before.findLast(({ toMs }) => atMs === null || atMs <= toMs);
+  const earlier = before.sort((a, b) => a.toMs - b.toMs).at(-1);
+  // A step of the clock ends a span between two moments, so the last one stands for a while.
+  const endMs = earlier?.toMs ?? Number.NaN;
+  const hasStepped = spans.some(({ last }) => last.header.span?.beforeMs === endMs);
+  const isNear = hasStepped && (atMs ?? 0) - endMs <= limits.archiveGapMs;
+  if (damage === null && (allowsGap || isNear)) span ??= earlier;
   if (span !== undefined) return span;
   const texts = spans
     .slice(-5)
@@ -100,7 +142,7 @@ export function spanAt(
   const advice =
     spans.length === 0
       ? ' Its store writes one when it runs with this archive.'
-      : ' Choose such a time, or none for the newest moment.';
+      : ' Choose such a time, or none for the newest moment; --allow-gap takes the last one before.';
   throw new ThemisError(
     'THEMIS_ARCHIVE_SPAN',
     `The archive ${location} cannot restore ${wanted}. ${has}${advice}`,

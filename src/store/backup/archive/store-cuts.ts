@@ -2,13 +2,15 @@
 
 import { groupOf } from '../../../protocols/metadata/index.js';
 import type { CommandOperation } from '../../../protocols/transaction/index.js';
-import { assert, must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { type Clock, pause } from '../../../runtime/io/index.js';
 import {
   asInternal,
   BlobReference,
   belongsToData,
+  historyKeysStart,
   type StoreEntry,
+  userRange,
   versionFloorKey,
 } from '../../../storage/state/index.js';
 import {
@@ -34,10 +36,29 @@ export function logsOf({ watches }: ArchivedStore): WatchedLogs {
   return must(watches.logs, 'the store is in this process');
 }
 
+/** Whether the store has no entries and has never had an archive. False if it cannot be read. */
+export async function isBlank(store: ArchivedStore): Promise<boolean> {
+  const records = { gte: historyKeysStart, lt: Buffer.concat([historyKeysStart, Buffer.of(0xff)]) };
+  for (const range of [records, userRange({})]) {
+    const cursor = store.iterate(asInternal(range));
+    try {
+      if ((await cursor.nextv(1)).length > 0) return false;
+    } catch (error) {
+      if (isThemisError(error)) return false;
+      throw error;
+    } finally {
+      await cursor.close();
+    }
+  }
+  return true;
+}
+
 /** A consistent cut: one version of each shard. It holds no snapshot. */
 export interface CutVersions {
   /** The cut has no write that was called after this time. */
   readonly timeMs: number;
+  /** The same time by the monotonic clock. */
+  readonly takenMs: number;
   /** By group, ascending: a shard comes after the one that it was split from. */
   readonly versions: ReadonlyMap<number, number>;
   /** Writes of committed transactions that their shards log after these versions. */
@@ -74,14 +95,14 @@ export class HeldCut {
       const byShard = await logsOf(store).start(start);
       const pairs = Array.from(byShard, ([shard, version]) => [groupOf(shard), version] as const);
       const versions = new Map(pairs.sort(([a], [b]) => a - b));
-      const timeMs = Math.ceil(clock.wallMs());
+      const [timeMs, takenMs] = [Math.ceil(clock.wallMs()), clock.monotonicMs()];
       const [record, restore] = await Promise.all([
         store.get(versionFloorKey, snapshot),
         unfinishedRestore(store, snapshot),
       ]);
       refuseHalfRestored(restore);
       const floor = record?.toString('base64') ?? null;
-      return new HeldCut(store, snapshot, { timeMs, versions, later, floor });
+      return new HeldCut(store, snapshot, { timeMs, takenMs, versions, later, floor });
     } catch (error) {
       store.releaseSnapshot(snapshot);
       throw error;

@@ -26,6 +26,13 @@ export const archiveRestoreFlags: readonly Flag[] = [
     kind: 'switch',
     description: 'leave the archive to its store; otherwise that store is fenced from it',
   },
+  {
+    key: 'allowGap',
+    kind: 'switch',
+    description: 'if the archive lacks the time of --at, take the last moment before it',
+  },
+  { key: 'dryRun', kind: 'switch', description: 'say what an archive would change, and stop' },
+  { key: 'yes', kind: 'switch', description: 'take the archive from a running store unasked' },
 ];
 
 const archiveArgument: CommandArgument = {
@@ -41,13 +48,23 @@ const shared = {
 
 const status = command('archive status', async () => (await import('./run.js')).status, {
   ...shared,
+  flags: [
+    ...shared.flags,
+    {
+      key: 'maxAge',
+      kind: 'text',
+      placeholder: 'age',
+      description: 'exit with code 3 if the newest moment is older, such as 5m',
+    },
+  ],
   summary: 'show the times that an archive can restore',
   about:
-    'Shows the spans of time that can be restored, the bases, and the store that may write to ' +
+    'Shows the times that can be restored, the gaps, the bases, and the store that may write to ' +
     'the archive. It finds missing segments by their names; themis archive verify reads all.',
   examples: [
     { line: 'themis archive status /mnt/nas/archive', what: 'in a folder' },
     { line: 'themis archive status s3://backups/shop -o json', what: 'in a bucket, for programs' },
+    { line: 'themis archive status s3://backups/shop --max-age 5m', what: 'as a check' },
   ],
 });
 
@@ -66,11 +83,16 @@ const verify = command('archive verify', async () => (await import('./run.js')).
 
 const release = command('archive release', async () => (await import('./run.js')).release, {
   ...shared,
-  summary: 'let a store that was rolled back write to its archive again',
+  flags: [
+    ...shared.flags,
+    { key: 'to', kind: 'text', placeholder: 'store', description: 'the id of a former owner' },
+  ],
+  summary: 'let a store that was rolled back or fenced write to its archive again',
   about:
     'A store that lacks writes which its archive has does not write to it. After this, the ' +
     'next copy of that store that runs with the archive goes on in it from a new base, so stop ' +
-    'all other copies first. Earlier moments stay until they expire.',
+    'all other copies first. Earlier moments stay until they expire. After a restore whose ' +
+    'store has not run with the archive yet, it gives the archive back to the former store.',
   examples: [
     { line: 'themis archive release /mnt/nas/archive', what: 'after a return to a snapshot' },
     { line: 'themis archive release s3://backups/shop --archive-key-file key', what: 'encrypted' },

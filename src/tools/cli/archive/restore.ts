@@ -6,7 +6,7 @@ import {
   storeOf,
   type Themis,
 } from '../../../api/database/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { ThemisError, untilAborted } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
 import { type KeyRange, userRange } from '../../../storage/state/index.js';
 import {
@@ -21,6 +21,8 @@ import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { keyOf } from '../common/key-argument.js';
 import { afterPrefix } from '../common/key-range.js';
+import { endpointsOf } from '../common/with-store.js';
+import { countText, durationText } from '../text/units-text.js';
 import { withArchive } from './run.js';
 
 /** Also true for an archive that lost its descriptor, or if archive-only flags are given. */
@@ -28,6 +30,7 @@ export function isArchiveRestore(context: CommandContext): boolean {
   const { words, settings, environment } = context;
   const [word = ''] = words;
   if (isUrl(word) || settings.text('at') !== null || settings.text('prefix') !== null) return true;
+  if (settings.isOn('dryRun') || settings.isOn('allowGap')) return true;
   const folder = absolute(context, word);
   const { fileSystem } = environment;
   if (fileSystem.stat(folder)?.kind !== 'directory') return false;
@@ -46,26 +49,58 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
   const atMs = at === null ? null : parseTime(at);
   const range = rangeOfPrefix(context);
   const takesOver = range === null && !settings.isOn('copy');
+  const [isDryRun, allowsGap] = [settings.isOn('dryRun'), settings.isOn('allowGap')];
+  const readsOnce = range === null && endpointsOf(context) === null && !settings.isOn('skipLost');
   return withArchive(context, async (archive) => {
-    const point = await restorePointAt(archive, { atMs, range, takesOver });
+    const point = await restorePointAt(archive, { atMs, range, takesOver, allowsGap, readsOnce });
     const { source, beforeFinish } = point;
     const own = range === null ? { beforeFinish } : { range };
-    const answer = await run((target, options) => {
-      if (range !== null && typeof target !== 'string') {
-        warnIfForeign(context, point, target);
-      }
-      return restoreFrom(source, target, { ...options, ...own });
-    }, range !== null).finally(() => point.close());
+    const restore = async (): Promise<Answer> => {
+      for (const warning of point.warnings) context.terminal.note(`warning: ${warning}\n`);
+      if (takesOver) await confirmTakeover(context, point);
+      return run((target, options) => {
+        if (range !== null && typeof target !== 'string') warnIfForeign(context, point, target);
+        return restoreFrom(source, target, { ...options, ...own, isDryRun });
+      }, range !== null);
+    };
+    const answer = await restore().finally(() => point.close());
     const moment = timeText(point.timeMs);
-    const fenced = takesOver
-      ? '\nThe archive belongs to this store; the former one is fenced.'
-      : '';
+    const fenced = isDryRun
+      ? `\nIt would take the archive from the store ${point.owners[0]}.`
+      : '\nThe archive belongs to this store; the former one is fenced.';
+    const text = isDryRun ? dryRunText(answer.value as BackupReport) : answer.text;
+    const facts = { at: moment, isTakenOver: takesOver && !isDryRun, isDryRun };
     return {
       ...answer,
-      value: Object.assign({ at: moment, isTakenOver: takesOver }, answer.value),
-      text: `${answer.text}, as of ${moment}${fenced}`,
+      value: Object.assign(facts, answer.value),
+      text: `${text}, as of ${moment}${takesOver ? fenced : ''}`,
     };
   });
+}
+
+function dryRunText({ folder, entries, written, deleted }: BackupReport): string {
+  const changes = `write ${countText(written)} of ${countText(entries)} entries`;
+  return `dry run: it would ${changes} and delete ${countText(deleted)} in ${folder}`;
+}
+
+/** Warns before a running store loses its archive, and asks on a terminal. Throws THEMIS_ABORTED. */
+async function confirmTakeover(context: CommandContext, point: RestorePoint): Promise<void> {
+  const { terminal, settings, environment, signal } = context;
+  const { runningAtMs, owners, source } = point;
+  if (runningAtMs === null) return;
+  const ago = durationText(Math.max(0, environment.clock.wallMs() - runningAtMs));
+  terminal.note(
+    `warning: the store ${owners[0]} wrote to this archive ${ago} ago, and has not closed it. ` +
+      'Without --copy this restore takes the archive from it; ' +
+      `"themis archive release ${source.location} --to ${owners[0]}" gives it back\n`,
+  );
+  if (settings.isOn('yes') || settings.isOn('dryRun') || !environment.isInteractive()) return;
+  terminal.note('Take the archive over? [y/N] ');
+  const { stdin } = environment;
+  const line = untilAborted(signal, stdin[Symbol.asyncIterator]().next());
+  const { value = [] } = await line.finally(() => stdin.destroy?.());
+  if (/^y(es)?$/i.test(Buffer.from(value).toString().trim())) return;
+  throw new ThemisError('THEMIS_ABORTED', 'Nothing was restored; --copy leaves the archive alone.');
 }
 
 /** Only a warning: a restored copy has its own id, and importing keys may be intended. */

@@ -1,4 +1,5 @@
 /** themis archive status, verify and release. */
+import { ThemisError } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
 import { holdProcess } from '../../../runtime/io/index.js';
 import {
@@ -9,7 +10,7 @@ import {
   readContents,
   rehearse,
   releaseArchive,
-  restoredMsOf,
+  restoreWriter,
   type TimeSpan,
   timeText,
   wholeTimes,
@@ -19,7 +20,7 @@ import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { startProgress } from '../text/progress.js';
 import { type Pair, renderPairs } from '../text/table.js';
-import { durationText, plural } from '../text/units-text.js';
+import { ageMsOf, durationText, plural } from '../text/units-text.js';
 
 /** Opens the archive that the command names. */
 export async function withArchive<T>(
@@ -40,6 +41,7 @@ export async function withArchive<T>(
 }
 
 export function status(context: CommandContext): Promise<Answer> {
+  const ageMsMax = maxAgeOf(context);
   return withArchive(context, async (archive) => {
     const { location, isEncrypted } = archive;
     const contents = await readContents(archive);
@@ -50,18 +52,20 @@ export function status(context: CommandContext): Promise<Answer> {
     const newestMs = times.at(-1)?.toMs;
     const ageMs = newestMs === undefined ? null : context.environment.clock.wallMs() - newestMs;
     const bases = spans.flatMap((span) => span.bases).map(({ timeMs }) => timeText(timeMs));
-    const problem = damage?.message ?? (ageMs === null ? 'It has no complete base.' : null);
+    const problem = damage?.message ?? whyStale(ageMs, ageMsMax);
+    const gaps = gapsBetween(times);
     const pairs: Pair[] = [
       ['archive', `${location}${isEncrypted ? ', encrypted' : ''}`],
       ['store', owner ?? 'none yet'],
       ...spanPairs(times),
+      ...gaps.map(timesOf).map(({ from, to }): Pair => ['gap', `after ${from}, before ${to}`]),
     ];
     if (ageMs !== null) {
       pairs.push(['newest', `${durationText(Math.max(0, ageMs))} ago`]);
       pairs.push(['bases', `${bases.length}, the newest of ${bases.at(-1)}`]);
     }
-    const restoredMs = restoredMsOf(contents);
-    const restoredTo = restoredMs === null ? null : timeText(restoredMs);
+    const restored = head?.header.writer === restoreWriter ? head.header.restored : undefined;
+    const restoredTo = restored === undefined ? null : timeText(restored.timeMs);
     if (restoredTo !== null) pairs.push(['restored', `to ${restoredTo}, and not continued yet`]);
     const keys = await lackingKeys(archive);
     if (keys.length > 0) pairs.push(['lacks', `at some moments, ${keysText(keys)}`]);
@@ -72,6 +76,7 @@ export function status(context: CommandContext): Promise<Answer> {
         isEncrypted,
         owner,
         spans: times.map(timesOf),
+        gaps: gaps.map(timesOf),
         ageMs,
         bases,
         problem,
@@ -82,6 +87,33 @@ export function status(context: CommandContext): Promise<Answer> {
       exitCode: problem === null ? exitCodes.ok : exitCodes.unhealthy,
     };
   });
+}
+
+/** Throws THEMIS_USAGE. */
+function maxAgeOf({ settings }: CommandContext): number {
+  const text = settings.text('maxAge');
+  const ms = text === null ? Number.POSITIVE_INFINITY : ageMsOf(text);
+  if (ms !== null) return ms;
+  const message = `--max-age is ${JSON.stringify(text)}; write an age such as 90s, 5m or 2h`;
+  throw new ThemisError('THEMIS_USAGE', message);
+}
+
+/** A moment in the future would pass the check long after its store has stopped. */
+function whyStale(ageMs: number | null, ageMsMax: number): string | null {
+  if (ageMs === null) return 'It has no complete base.';
+  if (Math.abs(ageMs) <= ageMsMax) return null;
+  const distance = `${durationText(Math.abs(ageMs))} ${ageMs < 0 ? 'ahead of this clock' : 'old'}`;
+  return `Its newest moment is ${distance}, which exceeds --max-age. See the health of its store.`;
+}
+
+function gapsBetween(times: readonly TimeSpan[]): TimeSpan[] {
+  const gaps: TimeSpan[] = [];
+  let endMs: number | null = null;
+  for (const { fromMs, toMs } of times.toSorted((a, b) => a.fromMs - b.fromMs)) {
+    if (endMs !== null && fromMs > endMs) gaps.push({ fromMs: endMs, toMs: fromMs });
+    endMs = Math.max(endMs ?? toMs, toMs);
+  }
+  return gaps;
 }
 
 export function verify(context: CommandContext): Promise<Answer> {
@@ -120,7 +152,7 @@ export function verify(context: CommandContext): Promise<Answer> {
 export function release(context: CommandContext): Promise<Answer> {
   return withArchive(context, async (archive) => {
     const { location } = archive;
-    const owner = await releaseArchive(archive);
+    const owner = await releaseArchive(archive, context.settings.text('to') ?? undefined);
     const next = `the next copy of the store ${owner} that runs with it goes on from a new base`;
     const text = `${context.terminal.style.good('released')} ${location}: ${next}`;
     return { value: { location, owner }, isLine: true, text };

@@ -3,9 +3,8 @@ import { isoTimeOf, ThemisError } from '../../../runtime/base/index.js';
 import type { EventLevel, ThemisEvent } from '../../../runtime/events/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { renderTable } from '../text/table.js';
+import { ageMsOf } from '../text/units-text.js';
 import { withObserver } from './read.js';
-
-const unitMs: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3600e3, d: 86_400e3 };
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { settings, terminal } = context;
@@ -31,8 +30,8 @@ export async function run(context: CommandContext): Promise<Answer> {
 function sinceOf({ settings, environment }: CommandContext): number | undefined {
   const text = settings.text('since');
   if (text === null) return undefined;
-  const [, count, unit = ''] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
-  if (count !== undefined) return environment.clock.wallMs() - Number(count) * (unitMs[unit] ?? 0);
+  const ageMs = ageMsOf(text);
+  if (ageMs !== null) return environment.clock.wallMs() - ageMs;
   const time = isoTimeOf(text);
   if (time?.hasZone) return time.ms;
   const advice = 'write an age such as 30m, or a time with its zone such as 2026-06-01T12:00Z';

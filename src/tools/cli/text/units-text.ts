@@ -52,3 +52,11 @@ function short(value: number): string {
   if (value >= 99.95) return countText(value);
   return value >= 9.995 ? String(Number(value.toFixed(1))) : String(Number(value.toFixed(2)));
 }
+
+const unitMs: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3600e3, d: 86_400e3 };
+
+/** The milliseconds of an age such as `30m`; null for any other string. */
+export function ageMsOf(text: string): number | null {
+  const [, count, unit = ''] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
+  return count === undefined ? null : Number(count) * (unitMs[unit] ?? 0);
+}

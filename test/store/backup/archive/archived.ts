@@ -5,10 +5,20 @@ import { openAnyStore } from '../../../../src/api/database/open-any-store.js';
 import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
-import { nodeClock, nodeTimers, systemRandom } from '../../../../src/runtime/io/index.js';
+import {
+  holdProcess,
+  nodeClock,
+  nodeTimers,
+  systemRandom,
+} from '../../../../src/runtime/io/index.js';
 import { BlobReference, pagesOf, userRange } from '../../../../src/storage/state/index.js';
 import type { ArchiveOptions } from '../../../../src/store/backup/archive/archiver.js';
-import { Archiver, openArchive, restorePointAt } from '../../../../src/store/backup/index.js';
+import {
+  Archiver,
+  openArchive,
+  type RestorePoint,
+  restorePointAt,
+} from '../../../../src/store/backup/index.js';
 import type { PublicStore } from '../../../../src/store/contract/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
@@ -40,7 +50,7 @@ export class Stepped {
   readonly store: PublicStore;
   readonly archiver: Archiver;
   readonly events = new EventLog(nodeClock());
-  readonly time: { nowMs: number; tick: () => void };
+  readonly time: { nowMs: number; wrongMs: number; tick: () => void };
 
   private constructor(store: PublicStore, archiver: Archiver, time: Stepped['time']) {
     this.store = store;
@@ -55,15 +65,16 @@ export class Stepped {
     nowMs = Date.now(),
     term = 0,
   ): Promise<Stepped> {
-    const time = { nowMs, tick: (): void => undefined };
+    const time = { nowMs, wrongMs: 0, tick: (): void => undefined };
     const every = (_: number, tick: () => void) => {
       time.tick = tick;
       return { cancel: () => undefined };
     };
     const archiver = await Archiver.of(folder, archive, {
-      clock: { wallMs: () => time.nowMs, monotonicMs: () => time.nowMs },
+      clock: { wallMs: () => time.nowMs + time.wrongMs, monotonicMs: () => time.nowMs },
       timers: { ...nodeTimers(), every },
       random: systemRandom(),
+      hold: holdProcess,
     });
     const store = await openAnyStore(validateOptions(folder, optionsFor(options)));
     const stepped = new Stepped(store, must(archiver, 'it has an archive'), time);
@@ -102,10 +113,10 @@ export class Stepped {
 export async function stateAt(
   location: string,
   atMs: number | null,
-  { keyFile, sortBytes = 64 * MiB }: { keyFile?: string; sortBytes?: number } = {},
+  { keyFile, ...choice }: { keyFile?: string; sortBytes?: number; allowsGap?: boolean } = {},
 ): Promise<Record<string, string>> {
   const archive = await openArchive(location, { keyFile });
-  const point = await restorePointAt(archive, { atMs, range: null, takesOver: false, sortBytes });
+  const point = await restorePointAt(archive, { atMs, range: null, takesOver: false, ...choice });
   const state: Record<string, string> = {};
   try {
     for await (const page of pagesOf(point.source.iterate(userRange({})), 100)) {
@@ -120,6 +131,12 @@ export async function stateAt(
   } finally {
     await point.close();
   }
+}
+
+/** Gives the archive to an empty store in `folder`, as the end of a restore does. */
+export async function handOver({ beforeFinish }: RestorePoint, folder: string): Promise<void> {
+  const heir = await openAnyStore(validateOptions(folder, small));
+  await beforeFinish(heir).finally(() => heir.close());
 }
 
 export function shown(value: Buffer): string {

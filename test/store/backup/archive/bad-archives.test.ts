@@ -1,5 +1,6 @@
 /** Archives that are cut, altered, foreign or lack a piece, wrong keys, and wrong times. */
 import * as fs from 'node:fs';
+import { brotliDecompressSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/api/database/index.js';
@@ -13,7 +14,7 @@ import {
   rehearse,
   restorePointAt,
 } from '../../../../src/store/backup/index.js';
-import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.js';
+import { bytes, codeFrom, handOver, inFolder, Stepped, small, stateAt } from './archived.js';
 
 const verify = async (location: string, keyFile?: string) => {
   return rehearse(await openArchive(location, { keyFile }), () => undefined);
@@ -38,6 +39,19 @@ function filesOf(archive: string): string[] {
   return names.map((name) => `${archive}/${name}`).filter((path) => fs.statSync(path).isFile());
 }
 
+/** Looks at the bytes of an object, and at its contents as an envelope without a cipher has them. */
+function showsSecret(file: string): boolean {
+  const sealed = fs.readFileSync(file);
+  try {
+    return (
+      sealed.includes('a secret') ||
+      brotliDecompressSync(sealed.subarray(8, -32)).includes('a secret')
+    );
+  } catch {
+    return false;
+  }
+}
+
 for (const isEncrypted of [false, true]) {
   test(`damage to any object is found${isEncrypted ? ', with encryption' : ''}`, () =>
     inFolder(async (at) => {
@@ -47,10 +61,7 @@ for (const isEncrypted of [false, true]) {
       await written(at('db'), archive, keyFile);
       const files = filesOf(archive);
       const newest = files.findLast((file) => file.includes('/log/'));
-      assert.is(
-        files.some((file) => fs.readFileSync(file).includes('a secret')),
-        !isEncrypted,
-      );
+      assert.is(files.some(showsSecret), !isEncrypted);
       for (const [index, file] of files.entries()) {
         const whole = fs.readFileSync(file);
         const flipped = whole.map((byte, place) => (place === whole.length >> 1 ? byte ^ 1 : byte));
@@ -108,7 +119,7 @@ test('of two restores at once, one takes the archive', () =>
     const archive = await openArchive(at('archive'));
     const choice = { atMs: null, range: null, takesOver: true };
     const points = [await restorePointAt(archive, choice), await restorePointAt(archive, choice)];
-    const codes = points.map((point, heir) => codeFrom(point.beforeFinish(`${heir}`)));
+    const codes = points.map((point, heir) => codeFrom(handOver(point, at(`${heir}`))));
     assert.equal((await Promise.all(codes)).sort(), ['THEMIS_ARCHIVE_FENCED', 'ok']);
   }));
 

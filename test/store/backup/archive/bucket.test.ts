@@ -7,7 +7,7 @@ import { open, restoreFrom } from '../../../../src/api/database/index.js';
 import { KiB, messageOf } from '../../../../src/runtime/base/index.js';
 import { openArchive, rehearse, restorePointAt } from '../../../../src/store/backup/index.js';
 import { runCli } from '../../../tools/cli/spawn-cli.js';
-import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.js';
+import { bytes, codeFrom, handOver, inFolder, Stepped, small, stateAt } from './archived.js';
 import { type Fault, impostors, isReal, keys, startBucket, type TestBucket } from './s3-servers.js';
 
 type At = (name: string) => string;
@@ -34,7 +34,7 @@ async function throughFaults(bucket: TestBucket, at: At): Promise<void> {
   if (isReal) await stepped.stepUntil(() => (stepped.archiver.status().earliestMs ?? 0) > first);
   const objects = await openArchive(archive, { keyFile });
   const point = await restorePointAt(objects, { atMs: null, range: null, takesOver: true });
-  await point.beforeFinish('heir');
+  await handOver(point, at('heir'));
   await stepped.store.put(bytes('n'), bytes('3'));
   await stepped.stepUntil(() => stepped.archiver.status().state === 'fenced');
   await stepped.close();

@@ -139,16 +139,23 @@ test('nothing is shipped into an empty folder that stands in for the archive', (
     assert.equal(await stateAt(archive, times[2] as number), { n: '2' });
   }));
 
-test('a clock that was ahead is a problem until the time has caught up', () =>
+test('times follow a clock that steps either way, and none is lost', () =>
   inFolder(async (at) => {
-    const stepped = await Stepped.open(at('db'), { archive: at('archive') });
-    await stepped.store.put(bytes('n'), bytes('ahead'));
-    await stepped.step(240_000);
-    stepped.time.nowMs -= 240_000;
-    assert.match(stepped.archiver.status().problem ?? '', 'times are 240 s ahead');
-    await stepped.step(240_000);
-    assert.is(stepped.archiver.status().problem, null);
+    const archive = at('archive');
+    const stepped = await Stepped.open(at('db'), { archive, archiveRetentionSeconds: 3_600 });
+    const times: number[] = [];
+    for (const [n, wrongMs] of [0, 3e10, 3e10, 0, -3e10, 0].entries()) {
+      stepped.time.wrongMs = wrongMs;
+      await stepped.store.put(bytes('n'), bytes(`${n}`));
+      times.push((await stepped.step()) + wrongMs);
+      assert.is(stepped.archiver.status().problem, null);
+    }
     await stepped.close();
+    for (const [n, timeMs] of times.entries()) {
+      assert.equal(await stateAt(archive, timeMs), { n: `${n}` });
+    }
+    assert.equal(await stateAt(archive, (times[0] as number) + 500), { n: '0' });
+    assert.is((await verify(archive)).spans.length, 5);
   }));
 
 test('a log that was truncated before it was shipped leaves a gap, and a new base follows', () =>

@@ -8,6 +8,7 @@ import { connect, type Themis } from '../../../../src/index.js';
 import type { Attempt } from '../../../../src/protocols/transaction/index.js';
 import { must } from '../../../../src/runtime/base/index.js';
 import {
+  holdProcess,
   nodeClock,
   nodeTimers,
   systemRandom,
@@ -16,9 +17,12 @@ import {
 import { readSegment } from '../../../../src/store/backup/archive/segments.js';
 import {
   Archiver,
+  fillStore,
   openArchive,
+  Pace,
   readContents,
   rehearse,
+  restorePointAt,
 } from '../../../../src/store/backup/index.js';
 import type { PublicStore } from '../../../../src/store/contract/index.js';
 import { clientOf } from '../../../api/server/client-of.js';
@@ -27,7 +31,7 @@ import { NodeWorld } from '../../../cluster/member/node-world.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { until } from '../../../promises/trial.js';
 import { startCli } from '../../../tools/cli/spawn-cli.js';
-import { bytes, stateAt } from './archived.js';
+import { bytes, Stepped, stateAt } from './archived.js';
 
 const accounts = 24;
 const tickMs = 60;
@@ -57,7 +61,7 @@ test('every moment has whole transfers, and the last one all of them', async () 
   const writer = () => [...archivers].find(([, one]) => one.status().state === 'shipping');
   try {
     for (const node of [1, 2, 3]) {
-      const deps = { clock: nodeClock(), timers, random: systemRandom() };
+      const deps = { clock: nodeClock(), timers, random: systemRandom(), hold: holdProcess };
       world.archiver = await Archiver.of(world.folder(node), { archive }, deps);
       archivers.set(node, must(world.archiver, 'it has an archive'));
       await world.start(node);
@@ -113,6 +117,48 @@ async function checkMoments(location: string): Promise<void> {
   }
   await rehearse(archive, () => undefined);
 }
+
+test('nodes that were restored through a client continue the archive without a base', async () => {
+  const world = new NodeWorld(3);
+  const archive = `${world.root}/archive`;
+  const former = await Stepped.open(`${world.root}/former`, { archive });
+  await former.store.put(bytes('before'), bytes('1'));
+  await former.close();
+  const timing = { clock: nodeClock(), timers: nodeTimers() };
+  const archivers: Archiver[] = [];
+  try {
+    for (const node of [1, 2, 3]) {
+      const deps = { ...timing, random: systemRandom(), hold: holdProcess };
+      world.archiver = await Archiver.of(world.folder(node), { archive }, deps);
+      archivers.push(must(world.archiver, 'it has an archive'));
+      await world.start(node);
+    }
+    await world.until(() => archivers.some((one) => one.status().state === 'failing'));
+    const store = await clientOf(world);
+    const choice = { atMs: null, range: null, takesOver: true };
+    const { source, beforeFinish } = await restorePointAt(await openArchive(archive), choice);
+    const pace = new Pace(timing, {});
+    await fillStore({
+      ...timing,
+      source,
+      store,
+      location: 'nodes',
+      range: null,
+      pace,
+      beforeFinish,
+    });
+    pace.end();
+    await store.put(bytes('after'), bytes('2'));
+    const writtenMs = Date.now();
+    await world.until(() => archivers.some((one) => (one.status().archivedMs ?? 0) > writtenMs));
+    await store.close();
+    assert.equal(await stateAt(archive, null), { after: '2', before: '1' });
+    const { spans } = await readContents(await openArchive(archive));
+    assert.is(spans.flatMap(({ bases }) => bases).length, 1);
+  } finally {
+    await world.close();
+  }
+});
 
 const lackingMsMax = 5_000;
 const loadMs = 15_000;

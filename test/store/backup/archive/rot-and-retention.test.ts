@@ -101,7 +101,11 @@ test('the retention may overtake a reader at any read', () =>
     }
     const atMs = must(bases[1], 'it has three').timeMs - 1;
     for (const reads of [0, 1, 3, 5]) {
-      const restored = restorePointAt(await overtaken(reads), { ...newest, atMs }).then((point) => {
+      const restored = restorePointAt(await overtaken(reads), {
+        ...newest,
+        atMs,
+        allowsGap: true,
+      }).then((point) => {
         return restoreFrom(point.source, at('new'), { store: small, onLost: () => undefined });
       });
       assert.is(await codeFrom(restored), 'THEMIS_ARCHIVE_SPAN', `after ${reads} reads`);
@@ -116,7 +120,10 @@ test('the times that need a missing segment or part are not shown as restorable'
     const location = at('archive');
     await withThreeBases(at('db'), location);
     const archive = await openArchive(location);
-    const { spans } = await readContents(archive);
+    // The gaps between the steps are another matter.
+    const spans = (await readContents(archive)).spans.map(({ last, ...span }) => {
+      return { ...span, last: { ...last, header: { ...last.header, gaps: [] } } };
+    });
     const { fromMs, toMs, bases } = must(spans[0], 'it has a span');
     const [first, second, third] = bases;
     assert.equal(await wholeTimes(archive, spans), { times: [{ fromMs, toMs }], damage: null });

@@ -36,7 +36,7 @@ export const impostors = {
 export interface TestBucket {
   /** Of the proxy. */
   readonly endpoint: string;
-  faultOf: (method: string) => Fault;
+  faultOf: (method: string, url: string) => Fault;
   /** Lists that had a next page. */
   pagedLists: number;
   close(): Promise<void>;
@@ -46,7 +46,7 @@ export async function startBucket(folder: string): Promise<TestBucket> {
   const upstream = isReal ? await startWeed(folder) : await listen(memoryBucket());
   const proxy = await listen(async (incoming, body) => {
     const { method = '', url = '' } = incoming;
-    const fault = bucket.faultOf(method);
+    const fault = bucket.faultOf(method, url);
     if (fault === 'hang') return new Promise(() => undefined);
     if (fault === 'throttle') return [503, '<Error><Code>SlowDown</Code></Error>'];
     if (fault === 'timeout') return [400, '<Error><Code>RequestTimeout</Code></Error>'];

@@ -6,7 +6,12 @@ import { open } from '../../../../src/api/database/index.js';
 import { messageOf } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
-import { nodeClock, nodeTimers, systemRandom } from '../../../../src/runtime/io/index.js';
+import {
+  holdProcess,
+  nodeClock,
+  nodeTimers,
+  systemRandom,
+} from '../../../../src/runtime/io/index.js';
 import { Archiver } from '../../../../src/store/backup/index.js';
 import { bytes, inFolder, Stepped, small, stateAt } from './archived.js';
 
@@ -80,24 +85,14 @@ test('until the new base is there, the lag is that of the last whole moment', ()
   inFolder(async (at) => {
     const archive = at('archive');
     const stepped = await written(at('db'), archive);
-    let look = (): void => undefined;
-    const standby = await Archiver.of(
-      at('db'),
-      { archive },
-      {
-        clock: { wallMs: () => stepped.time.nowMs, monotonicMs: () => stepped.time.nowMs },
-        timers: {
-          ...nodeTimers(),
-          every: (_, tick) => {
-            look = tick;
-            return { cancel: () => undefined };
-          },
-        },
-        random: systemRandom(),
-      },
-    );
-    const standbyShows = async (timeMs: number | null): Promise<void> => {
-      while (standby?.status().archivedMs !== timeMs) await new Promise(setImmediate).then(look);
+    const { time } = stepped;
+    const clock = { wallMs: () => time.nowMs, monotonicMs: () => time.nowMs };
+    const deps = { clock, timers: nodeTimers(), random: systemRandom(), hold: holdProcess };
+    const standby = await Archiver.of(at('db'), { archive }, deps);
+    const requireSameAtStandby = (): void => {
+      const status = stepped.archiver.status();
+      standby?.observe([{ phase: 'ready', archive: status }]);
+      assert.equal(standby?.status(), { ...status, state: 'standby', problem: null });
     };
     standby?.start({
       events: new EventLog(nodeClock()),
@@ -105,7 +100,7 @@ test('until the new base is there, the lag is that of the last whole moment', ()
       term: () => null,
     });
     try {
-      await standbyShows(stepped.archiver.status().archivedMs);
+      requireSameAtStandby();
       const lostMs = stepped.time.nowMs;
       losses['a segment in the middle']?.(archive);
       assert.match(await stateAt(archive, null).then(String, messageOf), /--at.*new base/);
@@ -120,7 +115,7 @@ test('until the new base is there, the lag is that of the last whole moment', ()
       assert.is(lagMs, stepped.time.nowMs - archivedMs);
       assert.ok(await stateAt(archive, archivedMs));
       assert.match(problem ?? '', /log\/0+\/\d+ is missing/);
-      await standbyShows(archivedMs);
+      requireSameAtStandby();
       for (const path of taken) rmSync(path);
       await stepped.stepUntil(() => stepped.archiver.status().problem === null);
       assert.equal(await stateAt(archive, null), { n: '5' });

@@ -1,16 +1,13 @@
 /** Objects in an S3 bucket. The signer is loaded with the first request. */
 import { createHash } from 'node:crypto';
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
-import type { BucketLocation } from '../../../runtime/config/index.js';
-import {
-  type ObjectStore,
-  pause,
-  type RandomStream,
-  retryDelayMs,
-  type Timers,
-} from '../../../runtime/io/index.js';
+import { messageOf, ThemisError } from '../base/index.js';
+import type { BucketLocation } from '../config/index.js';
+import { pause, type Timers } from './clock.js';
+import type { ObjectStore } from './object-store.js';
+import type { RandomStream } from './random.js';
+import { retryDelayMs } from './retry.js';
 
-export interface BucketDeps {
+interface BucketDeps {
   readonly timers: Timers;
   readonly random: RandomStream;
   /** Ends all requests. */
@@ -42,6 +39,17 @@ const bodyMs = 120_000;
 const transient: ReadonlySet<number> = new Set([408, 409, 429, 500, 502, 503, 504]);
 /** Codes that S3 and its relatives send with the status 400. */
 const transientCode = /<Code>(RequestTimeout|IncompleteBody|SlowDown|\w*Throttl)/;
+/** The setting that a failure most likely concerns; the first match applies. */
+const settings: readonly (readonly [RegExp, string])[] = [
+  [/SignatureDoesNotMatch/, 'AWS_SECRET_ACCESS_KEY'],
+  [/InvalidAccessKeyId/, 'AWS_ACCESS_KEY_ID'],
+  [/ExpiredToken|InvalidToken/, 'AWS_SESSION_TOKEN'],
+  [/RequestTimeTooSkewed/, 'the clock of this machine'],
+  [/AuthorizationHeaderMalformed|answers 30\d/, 'AWS_REGION'],
+  [/NoSuchBucket/, 'the bucket that the setting archive names'],
+  [/answers 403/, 'the permissions of AWS_ACCESS_KEY_ID'],
+  [/^(?!the server answers)/, 'the network, and AWS_ENDPOINT_URL or AWS_REGION'],
+];
 
 export class BucketObjects implements ObjectStore {
   readonly #place: BucketLocation;
@@ -104,7 +112,9 @@ export class BucketObjects implements ObjectStore {
         answer = `${refusalOf(answer)} ${doubt}; check the endpoint and any gateway before it`;
       }
       if (!isTransient(answer) || attempt === attemptsMax || signal.aborted) {
-        throw failed(typeof answer === 'string' ? answer : refusalOf(answer));
+        const why = typeof answer === 'string' ? answer : refusalOf(answer);
+        const setting = settings.find(([pattern]) => pattern.test(why))?.[1];
+        throw failed(setting === undefined ? why : `${why.replace(/\.$/, '')}; check ${setting}`);
       }
       await pause(timers, retryDelayMs(random, attempt - 1, retryMs, retryMsMax));
     }

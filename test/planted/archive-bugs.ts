@@ -1,0 +1,48 @@
+/** Bugs of the archive that the simulator must find in its profile `archive`. */
+import type { SimulatedBug } from './find-by-seeds.js';
+
+function bug(name: string, file: string, find: string, replace: string): SimulatedBug {
+  const edits = [{ file: `src/store/backup/archive/${file}.js`, find, replace }];
+  return { name, profile: 'archive', edits };
+}
+
+export const archiveBugs: readonly SimulatedBug[] = [
+  bug(
+    'a restored store inherits the writes that its restore has undone',
+    'ownership',
+    'header.chainBytes === chainBytes',
+    'true',
+  ),
+  bug(
+    'a chain without a base counts as shipped',
+    'archive-writer',
+    'this.keeper.routeTo(this.#link.shipper) !== null',
+    'true',
+  ),
+  bug(
+    'a leader overwrites the record of the chain that another has begun',
+    'histories',
+    'isStart && this.#term > 0',
+    'false',
+  ),
+  bug(
+    'an empty store opens before its archive answers',
+    'archiver',
+    'await isBlank(store)',
+    'false',
+  ),
+  bug(
+    'retention trusts the wall clock',
+    'base-keeper',
+    'ageAt(header) - ageAt(base) < retentionMs + marginMs',
+    'false',
+  ),
+  bug('a gap is not recorded', 'timeline', 'next.hasWrites && stepMs', 'false && stepMs'),
+  bug(
+    'a jump of the clock between two processes passes for downtime',
+    'moment',
+    'const isJump = ',
+    'const isJump = false && ',
+  ),
+  bug('a failing archive has no problem', 'archiver', 'this.#problem(lagMs)', 'null'),
+];

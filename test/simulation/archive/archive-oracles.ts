@@ -1,0 +1,100 @@
+/** What a store held at each true time, and what its archive must therefore restore. */
+import { isThemisError } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { pagesOf, userRange } from '../../../src/storage/state/index.js';
+import { type RestorePoint, restorePointAt } from '../../../src/store/backup/index.js';
+import type { SimLife } from '../nodes/sim-life.js';
+import type { SimBucket } from './sim-bucket.js';
+
+export type Contents = Readonly<Record<string, string>>;
+
+/** A write takes effect before it is acknowledged, and a time is rounded up. */
+const slackMs = 200;
+
+export async function contentsOf({ source }: RestorePoint): Promise<Contents> {
+  const pairs: string[][] = [];
+  for await (const page of pagesOf(source.iterate(userRange({})), 100)) {
+    pairs.push(...page.map(([key, value]) => [String(Buffer.from(key)), String(value)]));
+  }
+  return Object.fromEntries(pairs);
+}
+
+function textOf(contents: Contents): string {
+  return JSON.stringify(Object.entries(contents).sort());
+}
+
+export class ArchiveOracles {
+  contents: Contents = {};
+  readonly #bucket: SimBucket;
+  /** Its clock is always right. */
+  readonly #operator: SimLife;
+  readonly #retentionMs: number;
+  readonly #history: { readonly fromMs: number; readonly text: string }[] = [];
+  /** Moments that were restored once, and whose time is right. */
+  readonly #witnesses: { readonly atMs: number; readonly text: string }[] = [];
+
+  constructor(bucket: SimBucket, operator: SimLife, retentionMs: number) {
+    this.#bucket = bucket;
+    this.#operator = operator;
+    this.#retentionMs = retentionMs;
+    this.changed({});
+  }
+
+  get nowMs(): number {
+    return this.#operator.clock.wallMs();
+  }
+
+  changed(contents: Contents): void {
+    this.contents = contents;
+    this.#history.push({ fromMs: this.nowMs, text: textOf(contents) });
+  }
+
+  /** Null if the archive refuses that time. */
+  async pointAt(atMs: number | null, takesOver = false): Promise<RestorePoint | null> {
+    const archive = await this.#bucket.open(this.#operator);
+    const choice = { atMs, range: null, takesOver, readsOnce: true };
+    try {
+      return archive && (await restorePointAt(archive, choice, this.#operator.clock));
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_ARCHIVE_SPAN')) return null;
+      throw error;
+    }
+  }
+
+  /** The newest moment has every write that is older than the lag that its writer reports. */
+  async checkNewest(lagMs: number): Promise<void> {
+    const point = await this.pointAt(null);
+    const text = point && textOf(await contentsOf(point));
+    if (point === null || text === null || !this.#held(text, this.nowMs - lagMs, this.nowMs)) {
+      throw new Error(`shipped: with a lag of ${lagMs} ms the archive has ${text}`);
+    }
+    const isRight = Math.abs(point.timeMs - this.nowMs) < 10 * limits.archiveIdleMsMax;
+    if (isRight) this.#witnesses.push({ atMs: point.timeMs, text });
+  }
+
+  async checkRetention(): Promise<void> {
+    const young = this.#witnesses.filter(({ atMs }) => this.nowMs - atMs < this.#retentionMs);
+    for (const { atMs, text } of young.slice(0, 2)) {
+      const point = await this.pointAt(atMs);
+      const found = point && textOf(await contentsOf(point));
+      if (found === text) continue;
+      throw new Error(
+        `retention: the moment of ${this.nowMs - atMs} ms ago has ${found}, not ${text}`,
+      );
+    }
+  }
+
+  async checkTime(atMs: number): Promise<void> {
+    const point = await this.pointAt(atMs);
+    const text = point && textOf(await contentsOf(point));
+    if (text === null || this.#held(text, atMs - limits.archiveGapMs, atMs)) return;
+    throw new Error(`that time: ${this.nowMs - atMs} ms ago the store did not hold ${text}`);
+  }
+
+  #held(text: string, fromMs: number, toMs: number): boolean {
+    return this.#history.some((one, at) => {
+      const endMs = this.#history[at + 1]?.fromMs ?? Number.POSITIVE_INFINITY;
+      return one.text === text && one.fromMs <= toMs + slackMs && endMs >= fromMs - slackMs;
+    });
+  }
+}

@@ -1,0 +1,80 @@
+/** Seeds of the profile `archive`, and the archive of three nodes in virtual time. */
+// The diffs of uvu read the clock, which a simulation refuses.
+import assert from 'node:assert/strict';
+import { test } from 'uvu';
+import { must } from '../../../src/runtime/base/index.js';
+import { seededRandom } from '../../../src/runtime/io/index.js';
+import type { Archiver } from '../../../src/store/backup/index.js';
+import { DirectedCluster } from '../nodes/directed-cluster.js';
+import type { SimLife } from '../nodes/sim-life.js';
+import type { Scheduler } from '../scheduler.js';
+import { testSeeds } from '../seed-tests.js';
+import { SimBucket } from './sim-bucket.js';
+
+testSeeds(test, 'an archive keeps its invariants', {
+  profile: 'archive',
+  seeds: 4,
+  twiceEvery: 4,
+});
+
+test('idle nodes cost under $0.50 a month, and only the writer reports a problem', () => {
+  let made: SimBucket | undefined;
+  const archivers = new Map<string, Archiver>();
+  const archiverFor = async (life: SimLife, scheduler: Scheduler): Promise<Archiver> => {
+    made ??= new SimBucket(scheduler, seededRandom(1).stream('bucket'));
+    const archiver = await made.archiverFor(life);
+    archivers.set(life.host, archiver);
+    return archiver;
+  };
+  const statuses = () => [...archivers.values()].map((archiver) => archiver.status());
+  const script = (cluster: DirectedCluster): void => {
+    const bucket = must(made, 'the nodes have started');
+    cluster.wait(cluster.db.put('tea', '3'));
+    cluster.pass(500_000);
+    bucket.requests.length = 0;
+    cluster.pass(600_000);
+    const dollars = bucket.dollars * 6 * 24 * 30;
+    console.log(`Three idle nodes cost $${dollars.toFixed(2)} a month.`);
+    assert.ok(dollars < 0.5);
+    assert.deepEqual(
+      statuses()
+        .map(({ state }) => state)
+        .sort(),
+      ['shipping', 'standby', 'standby'],
+    );
+    assert.ok(statuses().every(({ lagMs, problem }) => lagMs < 20_000 && problem === null));
+
+    const writer = cluster.leaderOf(0);
+    writer.end('killed');
+    archivers.delete(writer.address);
+    cluster.pass(10_000);
+    assert.deepEqual(
+      statuses()
+        .map(({ state }) => state)
+        .sort(),
+      ['shipping', 'standby'],
+    );
+    bucket.awaySinceMs = cluster.nowMs;
+    cluster.pass(40_000);
+    const { findings } = cluster.wait(cluster.db.health());
+    assert.match(
+      findings.filter((one) => one.includes('archive')).join('\n'),
+      /^[^\n]* reading \S+ failed[^\n]*$/,
+    );
+    assert.ok(statuses().every(({ lagMs }) => lagMs > 25_000));
+  };
+  return DirectedCluster.with(1, script, {}, { isObserved: true, archiverFor });
+});
+
+test('the event of a clear names its client', () =>
+  DirectedCluster.with(1, (cluster) => {
+    cluster.wait(cluster.db.put('tea', '3').then(() => cluster.db.clear()));
+    const events = cluster.machines.flatMap((machine) => machine.events);
+    const cleared = events.find(({ event, level }) => event === 'keys cleared' && level === 'info');
+    assert.match(
+      cleared?.message ?? '',
+      new RegExp(` by ${cleared?.details['client']}, deleted 1 key`),
+    );
+  }));
+
+test.run();

@@ -1,0 +1,287 @@
+/** The invariants of archive-states.ts, and the costs of an archive, with real stores and commands. */
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open, restoreFrom } from '../../../../src/api/database/index.js';
+import { KiB, messageOf } from '../../../../src/runtime/base/index.js';
+import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
+import {
+  openArchive,
+  rehearse,
+  restorePointAt,
+  timeText,
+} from '../../../../src/store/backup/index.js';
+import { Machine } from '../../../tools/cli/in-process.js';
+import { runCli } from '../../../tools/cli/spawn-cli.js';
+import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
+import { keys, startBucket } from './s3-servers.js';
+
+const dayMs = 86_400_000;
+const verify = async (location: string) => rehearse(await openArchive(location), () => undefined);
+
+async function restoreTo(
+  archive: string,
+  atMs: number | null,
+  folder: string,
+  store: ThemisOptions = small,
+) {
+  const choice = { atMs, range: null, takesOver: true };
+  const { source, beforeFinish } = await restorePointAt(await openArchive(archive), choice);
+  await restoreFrom(source, folder, { store, beforeFinish, onLost: () => undefined });
+}
+
+async function put(stepped: Stepped, key: string, value: string, stepMs?: number): Promise<number> {
+  await stepped.store.put(bytes(key), bytes(value));
+  const timeMs = await stepped.step(stepMs);
+  await stepped.archiver.job;
+  return timeMs;
+}
+
+test('restored stores continue without a base, in any layout and from any time', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const first = await Stepped.open(at('first'), { archive }, {}, Date.now() - 3_000);
+    await first.store.put(bytes('lost'), Buffer.alloc(99 * KiB, 1));
+    await first.step();
+    const [lost] = fs.readdirSync(`${archive}/values`);
+    await first.store.put(bytes('large'), Buffer.alloc(99 * KiB, 2));
+    const atMs = await put(first, 'n', 'kept');
+    await put(first, 'n', 'undone');
+    await first.close();
+    const value = fs.readFileSync(`${archive}/values/${lost}`);
+    fs.rmSync(`${archive}/values/${lost}`);
+    const expected: Record<string, string> = { large: '101376 x 2', n: 'kept' };
+    for (const [name, layout] of Object.entries({
+      second: { replicas: 3, shards: 2 },
+      third: {},
+    })) {
+      await restoreTo(archive, name === 'second' ? atMs : null, at(name), optionsFor(layout));
+      const db = await open(at(name), { ...optionsFor(layout), archive });
+      await db.put(name, 'paid');
+      await db.close();
+      expected[name] = 'paid';
+      assert.equal(await stateAt(archive, null), expected);
+    }
+    assert.is(fs.readdirSync(`${archive}/bases`).length, 1);
+    fs.writeFileSync(`${archive}/values/${lost}`, value);
+    assert.is((await verify(archive)).entries, 4);
+  }));
+
+for (const layout of [{}, { replicas: 3, shards: 2 }]) {
+  test(`without an answer only a used store opens, and warns, ${JSON.stringify(layout)}`, () =>
+    inFolder(async (at) => {
+      const options = { ...optionsFor(layout), archive: at('archive') };
+      await (await open(at('used'), options)).close();
+      fs.rmSync(options.archive, { recursive: true });
+      fs.writeFileSync(options.archive, 'not a folder');
+      const refusal = await open(at('empty'), options).then(String, messageOf);
+      assert.match(refusal, /reading themis-archive.json failed: .*setting archive/);
+      const warnings: string[] = [];
+      const { emitWarning } = process;
+      process.emitWarning = (warning) => void warnings.push(String(warning));
+      try {
+        await (await open(at('used'), options)).close();
+      } finally {
+        process.emitWarning = emitWarning;
+      }
+      assert.match(warnings.join('\n'), /cannot be used.*\n.*may lack writes/s);
+    }));
+}
+
+test('short processes keep the retention of the archive, until one shortens it', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    let nowMs = Date.now();
+    const run = async (archiveRetentionSeconds?: number): Promise<Stepped> => {
+      nowMs += dayMs + 1_000;
+      const stepped = await Stepped.open(at('db'), { archive, archiveRetentionSeconds }, {}, nowMs);
+      await stepped.close();
+      return stepped;
+    };
+    const first = await Stepped.open(
+      at('db'),
+      { archive, archiveRetentionSeconds: 30 * 86_400 },
+      {},
+      nowMs,
+    );
+    const firstMs = await put(first, 'n', '1');
+    for (let day = 0; day < 10; day++)
+      await first.step(dayMs + 1_000).then(() => first.archiver.job);
+    await first.close();
+    nowMs = first.time.nowMs - dayMs;
+    assert.not((await run()).eventNames.includes('archive retention shortened'));
+    assert.equal(await stateAt(archive, firstMs), { n: '1' });
+    assert.ok((await run(2 * 86_400)).eventNames.includes('archive retention shortened'));
+    assert.is(await codeFrom(stateAt(archive, firstMs)), 'THEMIS_ARCHIVE_SPAN');
+  }));
+
+test('retention keeps the base from which a restored store began', () =>
+  inFolder(async (at) => {
+    const options = { archive: at('archive'), archiveRetentionSeconds: 86_400 };
+    const [{ archive }, stepMs] = [options, 6.5 * 3_600_000];
+    const former = await Stepped.open(at('former'), options, {}, Date.now() - 4.2 * stepMs);
+    const atMs = await put(former, 'n', 'restored');
+    for (const value of '1234') await put(former, 'n', value, stepMs);
+    await former.close();
+    await restoreTo(archive, atMs, at('heir'));
+    const restoredMs = Date.now();
+    const heir = await Stepped.open(at('heir'), options, {}, restoredMs + 60_000);
+    await heir.archiver.job;
+    for (const value of '567') await put(heir, 'n', value, stepMs);
+    for (const value of '89') await put(heir, 'n', value);
+    await heir.close();
+    assert.equal(await stateAt(archive, restoredMs), { n: 'restored' });
+  }));
+
+test('an unchanged store sends its compressed base once, unless that is damaged', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const stepped = await Stepped.open(at('db'), { archive, archiveRetentionSeconds: 86_400 });
+    for (let n = 0; n < 4; n++) await stepped.store.put(bytes(`${n}`), Buffer.alloc(50 * KiB, n));
+    await stepped.store.put(bytes('large'), Buffer.alloc(99 * KiB, 7));
+    const days = async (count: number): Promise<string[]> => {
+      for (let step = 0; step < 4 * count; step++) {
+        await stepped.step(dayMs / 4);
+        await stepped.archiver.job;
+      }
+      return fs.readdirSync(`${archive}/parts`);
+    };
+    const parts = await days(1);
+    const firstMs = stepped.time.nowMs;
+    assert.ok(fs.statSync(`${archive}/parts/${parts[0]}`).size < 10 * KiB);
+    assert.equal(await days(4), parts);
+    assert.is(await codeFrom(stateAt(archive, firstMs)), 'THEMIS_ARCHIVE_SPAN');
+    assert.is((await verify(archive)).entries, 5);
+    fs.truncateSync(`${archive}/parts/${parts[0]}`, 10);
+    assert.not.equal(await days(3), parts);
+    await stepped.close();
+    assert.is((await verify(archive)).entries, 5);
+  }));
+
+test('a gap is shown, refused unless allowed, and a dry run changes nothing', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const first = await Stepped.open(at('db'), { archive }, {}, Date.now() - 3_600_000);
+    const beforeMs = (await put(first, 'order/1', 'shipped')) - 1;
+    await first.archiver.abort();
+    await first.store.put(bytes('order/2'), bytes('in the gap'));
+    await first.store.close();
+    await (await Stepped.open(at('db'), { archive }, {}, beforeMs + 60_000)).close();
+    // Downtime without writes is no gap.
+    await (await Stepped.open(at('db'), { archive }, {}, beforeMs + 120_000)).close();
+    assert.is(Object.keys(await stateAt(archive, beforeMs + 90_000)).length, 2);
+    const status = (age: string) =>
+      new Machine().run(['archive', 'status', archive, '--max-age', age, '--json']);
+    const [fresh, stale, wrong] = await Promise.all(['2h', '5m', '5'].map(status));
+    assert.equal([fresh?.exit, stale?.exit, wrong?.exit], [0, 3, 2]);
+    const [gap, ...others] = JSON.parse(fresh?.out ?? '').gaps;
+    assert.equal([gap.to, others], [timeText(beforeMs + 60_000), []]);
+
+    const words = ['restore', archive, '--at', timeText(beforeMs + 30_000), '--prefix', 'order/'];
+    const restore = (...more: string[]) => {
+      return runCli([...words, '--dir', 'db', '--segment-bytes', '1MiB', ...more], { cwd: at('') });
+    };
+    assert.match(
+      (await restore()).err,
+      /--allow-gap.*THEMIS_ARCHIVE_SPAN|THEMIS_ARCHIVE_SPAN.*--allow-gap/s,
+    );
+    const dry = await restore('--allow-gap', '--dry-run');
+    assert.match(dry.err, /^warning: .* has no moment after/);
+    assert.match(dry.out, 'would write 0 of 1 entries and delete 1');
+    assert.match((await restore('--allow-gap')).out, '(0 written, 1 deleted)');
+  }));
+
+test('a restore asks or warns before it fences a running store, and release undoes it', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    // With its clock ahead, it is not overdue however long the commands take.
+    const running = await Stepped.open(at('db'), { archive }, {}, Date.now() + dayMs);
+    const time = timeText((await put(running, 'n', '1')) - 1);
+    const restore = (name: string, answer?: string, ...more: string[]) => {
+      const words = [
+        'restore',
+        archive,
+        '--at',
+        time,
+        '--dir',
+        at(name),
+        '--segment-bytes',
+        '1MiB',
+      ];
+      const terminal = answer === undefined ? {} : { stdin: [answer], isInteractive: true };
+      return new Machine().run([...words, ...more], terminal);
+    };
+    assert.match((await restore('dry', '', '--dry-run')).out, 'would take the archive from');
+    assert.match((await restore('refused', '\n')).err, /\[y\/N\].*Nothing was restored/s);
+    assert.not(['dry', 'refused'].some((name) => fs.existsSync(at(name))));
+    await running.step();
+    assert.is(running.archiver.status().state, 'shipping');
+    assert.match((await restore('drill')).err, /^warning: .*--copy/);
+    assert.equal([(await restore('again', '\n')).err], [''], 'nothing runs with the archive now');
+    await running.stepUntil(() => running.archiver.status().state === 'fenced');
+    await new Machine().run(['archive', 'release', archive]);
+    await running.store.put(bytes('n'), bytes('2'));
+    await running.stepUntil(() => running.archiver.status().state === 'shipping');
+    assert.equal(await stateAt(archive, null), { n: '2' });
+    assert.is((await restore('agreed', 'y\n')).exit, 0);
+    await running.close();
+  }));
+
+test('an archive of format 1 gets an envelope of version 2 only where 0.1.0c would misread', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const fields = { format: 1, id: 'a'.repeat(32), keyCheck: null };
+    const sha256 = createHash('sha256').update(JSON.stringify(fields)).digest('hex');
+    fs.mkdirSync(archive);
+    fs.writeFileSync(`${archive}/themis-archive.json`, JSON.stringify({ ...fields, sha256 }));
+    const versions = (folder: string): number[] => {
+      const names = fs.readdirSync(`${archive}/${folder}`).sort();
+      return names.map((name) => fs.readFileSync(`${archive}/${folder}/${name}`).readUInt8(4));
+    };
+    const first = await Stepped.open(at('first'), { archive });
+    const atMs = await put(first, 'n', '1');
+    await put(first, 'n', '2');
+    await first.close();
+    await restoreTo(archive, atMs, at('second'));
+    assert.equal([...new Set([...versions('log/000000000'), ...versions('bases')])], [1]);
+    const second = await Stepped.open(at('second'), { archive });
+    for (let day = 0; day < 4; day++)
+      await second.step(dayMs + 1_000).then(() => second.archiver.job);
+    await second.close();
+    assert.equal([versions('log/000000000').at(-1), versions('bases').at(-1)], [2, 2]);
+  }));
+
+test('a restore downloads each object once', () =>
+  inFolder(async (at) => {
+    const bucket = await startBucket(at('weed'));
+    const env = {
+      AWS_ENDPOINT_URL_S3: bucket.endpoint,
+      AWS_ACCESS_KEY_ID: keys.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: keys.secretAccessKey,
+    };
+    Object.assign(process.env, env);
+    const archive = 's3://backups/once';
+    try {
+      const db = await open(at('db'), small);
+      for (const key of ['small', 'large'])
+        await db.put(key, 'x'.repeat(key === 'large' ? 99 * KiB : 1));
+      await db.close();
+      await (await open(at('db'), { ...small, archive })).close();
+      for (const [name, flags] of Object.entries({ streamed: [], spooled: ['--skip-lost'] })) {
+        const read: string[] = [];
+        bucket.faultOf = (method, url) => {
+          if (method === 'GET' && /once\/(parts|values|log)/.test(url)) read.push(url);
+          return 'none';
+        };
+        const words = ['restore', archive, '--dir', at(name), '--segment-bytes', '1MiB', ...flags];
+        assert.match((await new Machine().run(words)).out, '2 entries (2 written)');
+        assert.ok(read.length > 2);
+        assert.equal(read, [...new Set(read)], name);
+      }
+    } finally {
+      await bucket.close();
+    }
+  }));
+
+test.run();
