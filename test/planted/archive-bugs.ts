@@ -10,7 +10,7 @@ export const archiveBugs: readonly SimulatedBug[] = [
   bug(
     'a restored store inherits the writes that its restore has undone',
     'ownership',
-    'header.chainBytes === chainBytes',
+    'position.segment === number && header.chainBytes === chainBytes',
     'true',
   ),
   bug(

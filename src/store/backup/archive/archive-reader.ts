@@ -14,7 +14,7 @@ import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objec
 import { listNotes } from './large-values.js';
 import { ArchiveMoment } from './moment.js';
 import { handOver, seemsRunning } from './ownership.js';
-import { readContents, restoredMsOf, spanAt, timeText } from './spans.js';
+import { type ArchiveSpan, readContents, restoredMsOf, spanAt, timeText } from './spans.js';
 
 export interface ArchiveReading {
   readonly keyFile?: string | undefined;
@@ -83,7 +83,7 @@ export async function restorePointAt(
 ): Promise<RestorePoint> {
   const contents = await readContents(archive);
   const wantedMs = chosenMs ?? (contents.isEndDamaged ? null : restoredMsOf(contents));
-  const span = spanAt(archive.location, contents, wantedMs, allowsGap);
+  const chosen = spanAt(archive.location, contents, wantedMs, allowsGap);
   const head = must(contents.head, 'a span has segments');
   if (takesOver && contents.damage !== null && head.number !== contents.newest) {
     const advice = 'Restore with --copy, and give the restored store a new archive.';
@@ -91,19 +91,27 @@ export async function restorePointAt(
     throw new ThemisError('THEMIS_ARCHIVE_CORRUPT', message);
   }
   if (takesOver) await requireWritable(archive);
-  const atMs = Math.min(wantedMs ?? span.toMs, span.toMs);
-  const route = must(
-    span.routes.findLast(({ fromMs }) => fromMs <= atMs),
-    'a span begins with a route',
-  );
   // With lacking values, `requireWhole` is another pass over the base.
   const isStreamed = !archive.isFolder && readsOnce && (await listNotes(archive)).length === 0;
   const spool =
     archive.isFolder || isStreamed ? null : spooledObjects(archive.store, /^(parts|values)/);
   const from = spool === null ? archive : archive.through(spool);
-  const later = contents.spans.slice(contents.spans.indexOf(span) + 1).map(({ fromMs }) => fromMs);
-  const around = { known: head, later: [...later, clock.wallMs()] };
-  const moment = await ArchiveMoment.read(from, { ...choice, ...around, span, route, atMs });
+  const readIn = async (span: ArchiveSpan) => {
+    const atMs = Math.min(wantedMs ?? span.toMs, span.toMs);
+    const found = span.routes.findLast(({ fromMs }) => fromMs <= atMs);
+    const route = must(found, 'a span begins with a route');
+    const after = contents.spans.slice(contents.spans.indexOf(span) + 1);
+    const later = [...after.map(({ fromMs }) => fromMs), clock.wallMs()];
+    const read = { ...choice, span, route, atMs, later, known: head };
+    return { span, route, atMs, after, moment: await ArchiveMoment.read(from, read) };
+  };
+  const first = await readIn(chosen);
+  // After a clock that was ahead, a later span may end inside the gap.
+  const nearer = first.after.findLast(({ toMs }) => {
+    return first.moment.gapEndMs !== null && first.moment.timeMs < toMs && toMs < first.atMs;
+  });
+  if (nearer !== undefined) await first.moment.close();
+  const { span, route, atMs, moment } = nearer === undefined ? first : await readIn(nearer);
   const close = () => moment.close().finally(() => spool?.close());
   const warnings: string[] = [];
   if (moment.gapEndMs !== null || (wantedMs ?? atMs) - atMs > limits.archiveGapMs) {
@@ -130,8 +138,8 @@ export async function restorePointAt(
     warnings,
     runningAtMs: seemsRunning(head, clock.wallMs()) ? head.header.timeMs : null,
     beforeFinish: async (heir, lost = []) => {
-      const [{ chain }, nowMs] = [span.last.header, clock.wallMs()];
-      if (takesOver) await handOver(archive, { head, moment, chain, route, heir, lost, nowMs });
+      const nowMs = clock.wallMs();
+      if (takesOver) await handOver(archive, { head, moment, route, heir, lost, nowMs });
     },
     close,
   };

@@ -150,7 +150,7 @@ export class Archiver implements RunningArchive {
       .flatMap(({ archive, phase }) => (phase === 'starting' ? [] : (archive ?? [])))
       .find(({ state }) => state !== 'standby');
     this.#cluster = {
-      isMixed: reports.some(({ version }) => version === undefined),
+      isMixed: reports.some(({ version = '0.1.0' }) => version === '0.1.0'),
       hasProblem: (writer?.problem ?? null) !== null,
       unwrittenMs: writer ? Infinity : Math.min(this.#cluster.unwrittenMs, reportedMs),
       reportedMs,

@@ -102,8 +102,6 @@ export interface Handover {
   /** The newest segment when the restore began. */
   readonly head: ArchiveSegment;
   readonly moment: ArchiveMoment;
-  /** The moment's chain, and the route to it. */
-  readonly chain: number;
   readonly route: ReplayRoute;
   readonly heir: ArchivedStore;
   /** The keys that the restore has left out. */
@@ -158,11 +156,8 @@ export async function handOver(archive: ArchiveObjects, handover: Handover): Pro
   throw archiveAway(archive.location, 'it could not be handed over; stop its store first');
 }
 
-/** The heir continues the chain if it has all of its commands. Otherwise it skips the rest. */
-function courseAfter(
-  { header, number }: ArchiveSegment,
-  { moment, chain, route, nowMs }: Handover,
-) {
+/** The heir continues the chain if its moment is at the end. Otherwise it skips the rest. */
+function courseAfter({ header, number }: ArchiveSegment, { moment, route, nowMs }: Handover) {
   const { chainBytes, ...position } = moment.position;
   const segment = number + 1;
   const line = advanced(header, {
@@ -173,7 +168,7 @@ function courseAfter(
     hasWrites: true,
     retentionMs: header.retentionMs ?? limits.archiveRetentionSeconds * 1_000,
   });
-  if (header.chain === chain && header.chainBytes === chainBytes) return line;
+  if (position.segment === number && header.chainBytes === chainBytes) return line;
   const base = { segment: route.base.segment, timeMs: route.base.timeMs };
   const origin = { base, skips: [...route.skips, { ...position, next: segment }] };
   const span = { segment, timeMs: line.timeMs, beforeMs: header.timeMs };

@@ -125,8 +125,9 @@ export async function appendSegment(
   const header = { ...fields, previous: head?.fingerprint ?? '' };
   const text = Buffer.from(`\0\0\0\0${JSON.stringify(header)}`);
   text.writeUInt32LE(text.length - 4);
-  // 0.1.0c ignores `span`, which misleads it only once a store has added to the span.
-  const isNew = header.span !== undefined && header.writer !== restoreWriter;
+  // 0.1.0c ignores `span`. That is harmless only in a takeover that begins a chain.
+  const isTakeover = header.writer === restoreWriter && header.chain === number;
+  const isNew = header.span !== undefined && !isTakeover;
   const name = segmentName(number);
   const fingerprint = await archive.write(name, [text, ...commands], { room, isNew });
   return fingerprint === null ? null : { number, header, fingerprint };

@@ -250,6 +250,36 @@ test('an archive of format 1 gets an envelope of version 2 only where 0.1.0c wou
       await second.step(dayMs + 1_000).then(() => second.archiver.job);
     await second.close();
     assert.equal([versions('log/000000000').at(-1), versions('bases').at(-1)], [2, 2]);
+    // This clock is behind the archive's, and the chain continues.
+    await restoreTo(archive, null, at('third'));
+    assert.is(versions('log/000000000').at(-1), 2);
+  }));
+
+test('a time after the newest moment does not fall into the jump of an earlier clock', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const startMs = Date.now() - 3_600_000;
+    for (const nowMs of [startMs, startMs + 365 * dayMs]) {
+      await (await Stepped.open(at('db'), { archive }, {}, nowMs)).close();
+    }
+    const right = await Stepped.open(at('db'), { archive }, {}, startMs + 60_000);
+    const atMs = (await put(right, 'n', 'later')) + 30_000;
+    await right.close();
+    assert.is(await codeFrom(stateAt(archive, atMs)), 'THEMIS_ARCHIVE_SPAN');
+    assert.equal(await stateAt(archive, atMs, { allowsGap: true }), { n: 'later' });
+  }));
+
+test('a restored store does not depend on idle segments after its moment', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const former = await Stepped.open(at('former'), { archive }, {}, Date.now() - 60_000);
+    const atMs = await put(former, 'n', '1');
+    for (let idle = 0; idle < 4; idle++) await former.step();
+    await former.close();
+    const log = `${archive}/log/000000000`;
+    fs.truncateSync(`${log}/${fs.readdirSync(log).sort().at(-2)}`, 10);
+    await restoreTo(archive, atMs, at('heir'));
+    assert.equal(await stateAt(archive, null), { n: '1' });
   }));
 
 test('a restore downloads each object once', () =>
