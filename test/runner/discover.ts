@@ -65,6 +65,7 @@ function describe(name: string, path: string, source: string): TestFile {
     kind: 'tests',
     lane: realTime === null && virtualTime.test(name) ? 'virtual' : 'shared',
     realTime,
+    failsAssertions: /^\/\/ fails assertions: \S/m.test(source),
     seconds: usualSeconds[isLong ? 'long' : realTime === null ? 'other' : 'realTime'],
     suite: isLong ? 'long' : isQuick ? 'quick' : 'files',
   };

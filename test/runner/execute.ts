@@ -103,7 +103,10 @@ async function runIn(
   }
   const isClean = killed === null && code === 0;
   const counts = part.kind === 'tests' ? readCounts(output) : readScriptCounts(output, isClean);
-  const fault = killed === null ? faultOf(code, signal, counts) : `${killed}, killed`;
+  const fault =
+    killed === null
+      ? (faultOf(code, signal, counts) ?? failedAssertionOf(part, output))
+      : `${killed}, killed`;
   const failed = counts.failed + (fault === null ? 0 : 1);
   const verdict = failed > 0 ? 'failed' : 'passed';
   return { part, verdict, counts: { ...counts, failed }, seconds, output, fault };
@@ -114,6 +117,12 @@ function faultOf(code: number | null, signal: string | null, counts: Counts): st
   if (signal !== null) return `ended by ${signal}`;
   if (code !== 0) return `exit code ${code}`;
   return counts.defect;
+}
+
+/** A caught assertion leaves only its warning, and the tests of the part may well pass. */
+function failedAssertionOf({ failsAssertions }: Part, output: string): string | null {
+  if (failsAssertions === true) return null;
+  return /\[THEMIS_ASSERTION\] ThemisWarning: (.*)/.exec(output)?.[1] ?? null;
 }
 
 /** Times a running part, and kills it when it hangs or the run stops. */
