@@ -13,6 +13,7 @@ import { limits } from '../../../runtime/config/index.js';
 import type { Timers } from '../../../runtime/io/index.js';
 import type { KeyLocks } from '../common/key-locks.js';
 import { covers, isInSpans, type KeySpan, nameOf } from '../common/key-span.js';
+import { withOrderKeys } from '../common/ordered-keys.js';
 import type { Reads } from '../common/recent-writes.js';
 import type { HeldExpiries } from '../common/write-check.js';
 
@@ -46,7 +47,8 @@ export class LeaderTurns {
   /** Resolves with the ticket of the turn, when earlier turns and locks of its keys have ended. */
   async take({ keys, spans }: Reads): Promise<number> {
     const locks = this.#locks;
-    const claim = locks.claim({ keys, spans });
+    // Released clients name no order keys, and their commits need those locks, too.
+    const claim = locks.claim({ keys: withOrderKeys([...keys]), spans });
     const { names: writes, ticket } = claim;
     const held: HeldRanges = { spans: claim.spans, seenMs: 0 };
     let isClaimed = true;
