@@ -171,8 +171,10 @@ export class ReplicaService implements ShardService {
     try {
       const { store } = holder;
       const { version, wallMs } = at;
+      const shard = store.transactionShard;
+      // A value that only another node's clock has expired could still be read here afterwards.
       const hasExpired =
-        wallMs === undefined ? undefined : store.transactionShard.expiredBy(wallMs);
+        wallMs === undefined ? undefined : shard.expiredBy(Math.min(wallMs, shard.wallMs));
       const cursor = store.iterate(range, version, hasExpired);
       return readBy(cursor, (count) => this.#ofHolder(holder, () => cursor.nextv(count)));
     } catch (error) {
