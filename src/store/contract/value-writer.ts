@@ -26,6 +26,7 @@ import { type FencedStore, RestoreFences } from './restore-fences.js';
 import type { StreamExpiry, StreamSource } from './stream-source.js';
 import {
   checkKey,
+  checkOperationCount,
   checkPieceBytes,
   copyOf,
   keysOf,
@@ -176,9 +177,8 @@ export class ValueWriter {
     hooks: WriteHooks | undefined,
     check: WriteCheck | undefined,
   ): Promise<void> {
-    const { committer, blobs } = this.#deps;
-    // The committer refuses it.
-    if (operations.length > limits.batchOperationsMax) return committer.write(operations);
+    const { blobs } = this.#deps;
+    checkOperationCount(operations);
     for (const operation of operations) {
       checkKey(operation.key);
       if (operation.type === 'put') checkPieceBytes(operation.value.length);

@@ -32,17 +32,22 @@ export function sizeOf(
   return { count: operations.length, bytes, isDelete, isPromised };
 }
 
-/** Bytes of the command; throws when it exceeds a limit. */
-export function checkedBytes(
-  operations: readonly WriteOperation[],
-  commandBytesMax: number,
-): number {
+/** Throws THEMIS_BATCH_TOO_LARGE. */
+export function checkOperationCount(operations: readonly WriteOperation[]): void {
   const surplus = operations.length - limits.batchOperationsMax;
   // The last write of a transaction also changes its record, and must never be refused.
   if (surplus > 1 || (surplus === 1 && !operations.some(({ key }) => staysWithShard(key)))) {
     const message = `A batch of ${operations.length} operations exceeds the limit of ${limits.batchOperationsMax}; split it.`;
     throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
   }
+}
+
+/** Bytes of the command; throws when it exceeds a limit. */
+export function checkedBytes(
+  operations: readonly WriteOperation[],
+  commandBytesMax: number,
+): number {
+  checkOperationCount(operations);
   let bytes = commandHeaderBytes;
   for (const operation of operations) {
     checkKey(operation.key);
