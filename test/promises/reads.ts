@@ -426,13 +426,15 @@ export const reads: Topic = {
   },
 
   'so do scans of an empty range': async ({ db, range }) => {
-    await db.keys(range).all();
-    let hasTurned = false;
-    setImmediate(() => {
-      hasTurned = true;
-    });
-    for (let scans = 0; scans < 1_000 && !hasTurned; scans++) await db.keys(range).all();
-    assert.ok(hasTurned);
+    for (const empty of [range, { gt: range.gte, lte: range.gte }]) {
+      await db.keys(empty).all();
+      let hasTurned = false;
+      setImmediate(() => {
+        hasTurned = true;
+      });
+      for (let scans = 0; scans < 1_000 && !hasTurned; scans++) await db.keys(empty).all();
+      assert.ok(hasTurned, JSON.stringify(empty));
+    }
   },
 
   'snapshots and iterators that are closed unread are not used up': async ({ db, keys: [a] }) => {

@@ -54,6 +54,7 @@ export class VersionedCursor {
   /** Opened when the cache has no more entries. */
   #records: VersionedRecords | null = null;
   #hasMoved = false;
+  #hasRead = false;
   /** Remaining entries that may be read from or added to the cache. */
   #cacheable: number = cachedEntriesMax;
   #closed = false;
@@ -87,8 +88,10 @@ export class VersionedCursor {
         await this.#records?.close();
         this.#records = null;
       }
+      const isFirst = !this.#hasRead;
+      this.#hasRead = true;
       if (this.#records === null) {
-        if (this.#rest === null) return [];
+        if (this.#rest === null && !isFirst) return [];
         const entries = this.#cached(form, count);
         // An empty range costs, too: a caller may poll it in a loop.
         if (entries.length > 0 || this.#rest === null) {
