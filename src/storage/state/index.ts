@@ -50,6 +50,7 @@ export type {
   KeyValueStore,
   KeyValueStores,
 } from './key-value-store.js';
+/** @internal The declarations of classic-level do not compile under strict options. */
 export { classicLevel } from './key-value-store-classic.js';
 export { levelStores, openLevelStore } from './key-value-store-leveldb.js';
 export { volatileStores } from './key-value-store-volatile.js';
