@@ -45,7 +45,9 @@ const usedImportsOnly = {
       return { path: resolve(resolveDir, path), sideEffects: false };
     });
     onResolve({ filter: /^[^.]/ }, ({ path }) => {
-      return path in dependencies ? { path, external: true, sideEffects: false } : null;
+      // No thread opens a bucket.
+      const isLeftOut = path in dependencies || path.startsWith('@aws-sdk/');
+      return isLeftOut ? { path, external: true, sideEffects: false } : null;
     });
   },
 };
@@ -62,6 +64,10 @@ async function writeSplit(entryPoints) {
     entryPoints,
     format: 'esm',
     splitting: true,
+    // The unused parts of the AWS SDK can be dropped from its ES modules only.
+    mainFields: ['module', 'main'],
+    // The SDK warns that later versions need a newer Node.js, but users cannot replace this one.
+    define: { 'process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED': '"true"' },
     outExtension: { '.js': '.cjs' },
     write: false,
     metafile: true,
@@ -112,8 +118,9 @@ function writeLicenses(files) {
     const license = readdirSync(root).find((name) => /^licen[cs]e/i.test(name));
     const notice = /^(?:\/\/.*\n)+/.exec(readFileSync(path, 'utf8'))?.[0];
     const text = license === undefined ? notice : readFileSync(join(root, license), 'utf8');
-    if (text === undefined) throw new Error(`${path} has no license`);
-    texts.add(text);
+    const { name, license: id } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+    if (text === undefined && id !== 'Apache-2.0') throw new Error(`${path} has no license`);
+    texts.add(text ?? `${name} is under the Apache License, Version 2.0.`);
   }
   // Notices name the Apache License, which must be there in full.
   texts.add(readFileSync('node_modules/@grpc/grpc-js/LICENSE', 'utf8'));

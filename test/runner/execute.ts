@@ -20,6 +20,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { messageOf, must } from '../../src/runtime/base/index.js';
+import { withoutCloud } from '../fixtures/without-cloud.js';
 import { type Counts, noCounts, readCounts, readScriptCounts } from './counts.js';
 import { reduceCoverage } from './coverage.js';
 import type { Part, PartResult } from './part.js';
@@ -44,7 +45,7 @@ const inherited =
 
 export function childEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const kept = Object.entries(env).filter(([name]) => inherited.test(name));
-  return { ...Object.fromEntries(kept), NO_COLOR: '1' };
+  return { ...Object.fromEntries(kept), ...withoutCloud, NO_COLOR: '1' };
 }
 
 /** With `othersDone`, the part has the lowest priority, and its time limit counts from then. */

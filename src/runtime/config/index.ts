@@ -7,7 +7,9 @@ export {
   type ArchiveLocation,
   archiveLocationOf,
   archiveOptionNames,
+  type BucketKeys,
   type BucketLocation,
+  isRegion,
   isUrl,
 } from './archive-location.js';
 export { type BalancerName, balancerNames } from './balancer-names.js';

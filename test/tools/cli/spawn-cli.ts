@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
+import { withoutCloud } from '../../fixtures/without-cloud.js';
 
 export const program = fileURLToPath(new URL('../../../bundle/admin/cli/main.js', import.meta.url));
 
@@ -27,7 +28,7 @@ export interface CliOptions {
  */
 function cleanEnvironment(extra: Readonly<Record<string, string>>): NodeJS.ProcessEnv {
   const own = Object.entries(process.env).filter(([name]) => !name.startsWith('THEMIS_'));
-  return { ...Object.fromEntries(own), THEMIS_SEGMENT_BYTES: '8MiB', ...extra };
+  return { ...Object.fromEntries(own), ...withoutCloud, THEMIS_SEGMENT_BYTES: '8MiB', ...extra };
 }
 
 export function startCli(words: readonly string[], options: CliOptions): ChildProcess {

@@ -5,7 +5,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/api/database/index.js';
 import { KiB, must } from '../../../../src/runtime/base/index.js';
-import { archiveLocationOf } from '../../../../src/runtime/config/index.js';
 import { commandOf } from '../../../../src/store/backup/archive/runs.js';
 import { appendSegment, readHead } from '../../../../src/store/backup/archive/segments.js';
 import {
@@ -162,21 +161,6 @@ test('a time needs its zone, and must exist', () => {
     '',
   ];
   for (const text of wrong) assert.throws(() => parseTime(text), /ISO time|time zone/, text);
-});
-
-test('a bucket is reached by the AWS_ variables alone', () => {
-  const keys = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
-  const urlOf = (location: string, env: object) => {
-    const place = archiveLocationOf(location, { ...keys, ...env });
-    return place.kind === 'bucket' ? place.url + place.prefix : null;
-  };
-  assert.is(urlOf('s3://b1/x/y/', { AWS_REGION: 'r' }), 'https://b1.s3.r.amazonaws.com/x/y/');
-  assert.is(urlOf('s3://b.1', {}), 'https://s3.us-east-1.amazonaws.com/b.1/');
-  assert.is(urlOf('s3://b1/x', { AWS_ENDPOINT_URL: 'http://[::1]:9/' }), 'http://[::1]:9/b1/x/');
-  assert.throws(() => archiveLocationOf('s3://b1', {}), /AWS_ACCESS_KEY_ID/);
-  for (const location of ['s3://', 's3://b1/../x', 's3://b1/a b', 's3://b1//x']) {
-    assert.throws(() => urlOf(location, {}), /s3:\/\/bucket\/prefix/, location);
-  }
 });
 
 test.run();

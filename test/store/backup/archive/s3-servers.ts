@@ -11,6 +11,9 @@ import { buffer } from 'node:stream/consumers';
 import { AwsClient } from 'aws4fetch';
 import { nodeTimers, pause } from '../../../../src/runtime/io/index.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
+import { leaveCloud } from '../../../fixtures/without-cloud.js';
+
+leaveCloud();
 
 export const isReal = process.env['THEMIS_TEST_S3'] === 'weed';
 export const keys = { accessKeyId: 'themis', secretAccessKey: 'only for this test' };
