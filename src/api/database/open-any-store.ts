@@ -35,6 +35,7 @@ import {
   requireWritable,
   unchangingStore,
 } from '../../store/core/index.js';
+import { recordRestore, restoreIfMissing } from './restore-missing.js';
 import { serveFolder } from './served-folder.js';
 
 export const openAnyStore: OpenStore = async (given, use = {}) => {
@@ -53,12 +54,17 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
   const archiver = await Archiver.of(location, options, deps);
   let store: EmbeddedStore | null = null;
   try {
-    const opened = await openEmbedded(options, use);
+    const ports = { ...deps, openStore: openAnyStore, fileSystem: nodeFileSystem() };
+    const restored = await restoreIfMissing(ports, options);
+    const flags = restored === null ? {} : { errorIfExists: false };
+    const opened = await openEmbedded({ ...options, ...flags }, use);
     store = opened;
     if (archiver === null || opened.archive === undefined) return opened;
     opened.archive.running = archiver;
     const { events } = opened.archive;
-    await archiver.startFor(opened, options.onEvent === undefined ? warning(events) : events);
+    const recorder = options.onEvent === undefined ? warning(events) : events;
+    if (restored !== null) recordRestore(recorder, restored);
+    await archiver.startFor(opened, recorder);
     return opened;
   } catch (error) {
     await archiver?.abort();

@@ -1,5 +1,6 @@
 /** Bounds of the archive. */
 import { GiB, MiB } from '../base/index.js';
+import { shareOfMemory } from './memory.js';
 
 /** Interval between two moments that can be restored. */
 export const archiveCutMs = 1_000;
@@ -53,4 +54,4 @@ export const archiveCutsMax = 4_096;
 /** Bytes of transactions in doubt that those cuts hold. */
 export const archiveCutBytesMax = 32 * MiB;
 /** Memory in which a restore sorts the log; the rest goes to temporary files. */
-export const archiveSortBytes = 192 * MiB;
+export const archiveSortBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 192 * MiB });

@@ -249,6 +249,11 @@ const rows = {
     default: null,
     help: `how far back the archive restores (when absent: as before, or ${limits.archiveRetentionSeconds}, a week)`,
   },
+  restore: {
+    range: { kind: 'choice', choices: ['never', 'if-missing'] },
+    default: 'never',
+    help: 'whether a folder without a store is restored from the archive',
+  },
   metricsPort: {
     range: { kind: 'integer', min: 0, max: 65_535 },
     default: null,

@@ -157,6 +157,11 @@ export interface ThemisOptions {
   readonly archiveKeyFile?: string | undefined;
   /** How far back the archive can restore, in seconds. Default: as before, or a week. */
   readonly archiveRetentionSeconds?: number | undefined;
+  /**
+   * With `if-missing`, a folder without a store is restored from `archive`, and takes it over. If
+   * the archive is new, so is the store. Default `never`.
+   */
+  readonly restore?: 'never' | 'if-missing' | undefined;
   /** Port that serves metrics; 0 takes a free one. Default: none is served. */
   readonly metricsPort?: number | undefined;
   /** Address that the metrics are served on. Default 127.0.0.1. */

@@ -55,6 +55,7 @@ export type { FileHandle, FileSystem, OpenOptions, Space } from './file-system.j
 export { nodeFileSystem } from './file-system-node.js';
 export { volatileFileSystem } from './file-system-volatile.js';
 export { copyFolder, makeTemporaryFolder, removeFolder, shadowFolder } from './folder-copy.js';
+export { giveToOwner } from './folder-owner.js';
 export { folderBytes } from './folder-size.js';
 export { answerCalls, callOwner } from './folder-socket.js';
 export { type FrameListener, type FramePort, noListener } from './frame-port.js';

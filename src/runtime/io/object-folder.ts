@@ -2,12 +2,15 @@
  * Objects as files. An object is written in `partial/` and gets its name by a hard link, which
  * fails if the name is taken, also on NFS. Calls run one at a time, so that a folder that hangs
  * takes one of libuv's threads and leaves the others to the store.
+ *
+ * Root gives its objects to the owner of `partial/`, the first writer, who must read them.
  */
 import { randomUUID } from 'node:crypto';
 import { link, mkdir, open, readdir, readFile, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf, SerialQueue } from '../base/index.js';
 import { syncHandle, syncPath } from './background-files-node.js';
+import { type FileOwner, giveEntry, otherOwnerOf } from './folder-owner.js';
 import { isIgnoredName } from './ignored-names.js';
 import type { ObjectStore } from './object-store.js';
 
@@ -39,18 +42,23 @@ export function objectFolder(root: string): ObjectStore {
 
 async function create(root: string, name: string, bytes: Uint8Array): Promise<boolean> {
   const folders = name.split('/').slice(0, -1);
-  if (folders.length === 0) await makeFolders(dirname(root), [root.slice(dirname(root).length)]);
-  await makeFolders(root, [partialFolder]);
+  if (folders.length === 0) {
+    await makeFolders(dirname(root), [root.slice(dirname(root).length)], null);
+  }
+  const owner = await otherOwnerOf(
+    await makeFolders(root, [partialFolder], await otherOwnerOf(root)),
+  );
   const partial = join(root, partialFolder, randomUUID());
   try {
     const handle = await open(partial, 'wx', 0o600);
     try {
       await handle.writeFile(bytes);
+      if (owner !== null) await giveEntry(partial, owner);
       await syncHandle(handle);
     } finally {
       await handle.close();
     }
-    const folder = await makeFolders(root, folders);
+    const folder = await makeFolders(root, folders, owner);
     if ((await unless(['EEXIST'], link(partial, join(root, name)))) === null) return false;
     await syncPath(folder);
     return true;
@@ -60,11 +68,15 @@ async function create(root: string, name: string, bytes: Uint8Array): Promise<bo
 }
 
 /** Creates nested folders, and returns the innermost. */
-async function makeFolders(top: string, names: readonly string[]): Promise<string> {
+async function makeFolders(top: string, names: readonly string[], owner: FileOwner | null) {
   let parent = top;
   for (const name of names) {
-    if ((await unless(['EEXIST'], mkdir(join(parent, name)))) !== null) await syncPath(parent);
-    parent = join(parent, name);
+    const path = join(parent, name);
+    if ((await unless(['EEXIST'], mkdir(path))) !== null) {
+      if (owner !== null) await giveEntry(path, owner);
+      await syncPath(parent);
+    }
+    parent = path;
   }
   return parent;
 }

@@ -7,6 +7,7 @@ import { isThemisError, ThemisError, untilAborted } from '../../runtime/base/ind
 import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
 import {
   type FileSystem,
+  giveToOwner,
   heldPause,
   holdProcess,
   retrying,
@@ -32,8 +33,8 @@ import {
   unfinishedRestore,
   writeVersionFloor,
 } from '../contract/index.js';
-import { givingUp, workFolderOf } from '../core/index.js';
-import { BackupFolder, checkFolder } from './backup-folder.js';
+import { givingUp } from '../core/index.js';
+import { BackupFolder, checkFolder, workFolderFor } from './backup-folder.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { digestOf, EntryDigest, isCopyOf, Mirror } from './mirror.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
@@ -169,20 +170,26 @@ async function copyTo(
   const { fileSystem } = ports;
   const { source, target, isBackup: replaces } = plan;
   const { folder } = target;
+  const where = { fileSystem, source: source.location, folder, replaces };
   let place: BackupFolder | null = null;
   try {
-    place = await BackupFolder.take({ fileSystem, source: source.location, folder, replaces });
+    place = await BackupFolder.take(where);
     const copy = new Copy(ports, place.store, target, plan.pace);
     const progress = await copy.write(source, plan.onLost);
     copied();
     await copy.verify(progress);
     if (!plan.isBackup) fileSystem.unlink(`${place.store}/${backupName}`);
     await place.finish();
+    const { devices = [], spares = [] } = validateOptions(folder, target.options);
+    for (const path of [folder, ...devices, ...spares]) {
+      if (!replaces && fileSystem.stat(path) !== null) await giveToOwner(path);
+    }
     return progress;
   } catch (error) {
     const failure = systemFailure(`The copy to ${folder}`, error);
-    if (fileSystem.stat(workFolderOf(folder)) === null) throw failure;
-    throw unfinished(failure, fileSystem, folder);
+    const work = workFolderFor(where);
+    if (fileSystem.stat(work) === null) throw failure;
+    throw unfinished(failure, fileSystem, folder, work);
   } finally {
     await place?.release();
   }
@@ -316,7 +323,7 @@ async function scrubLarge(store: PublicStore): Promise<void> {
 }
 
 /** Appends advice on how to continue or abandon the copy. */
-function unfinished(error: unknown, fileSystem: FileSystem, folder: string): unknown {
+function unfinished(error: unknown, fileSystem: FileSystem, folder: string, work: string): unknown {
   if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
   // Another call may be working there.
   if (error.code === 'LEVEL_LOCKED') return error;
@@ -326,8 +333,7 @@ function unfinished(error: unknown, fileSystem: FileSystem, folder: string): unk
   }
   const next = `The next call goes on from here; ${givingUp(folder, 'to give up')}.`;
   // The full disk may also be the source's.
-  const isFull =
-    error.code === 'THEMIS_DISK_FULL' && isShortOfSpace(fileSystem, workFolderOf(folder), 2);
+  const isFull = error.code === 'THEMIS_DISK_FULL' && isShortOfSpace(fileSystem, work, 2);
   const message = isFull ? `The disk of ${folder} is full; make room on it.` : error.message;
   const cause = error.code === 'THEMIS_ABORTED' ? error.cause : error;
   return new ThemisError(error.code, `${message} ${next}`, cause);

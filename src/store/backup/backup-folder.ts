@@ -5,6 +5,9 @@
  *   <folder>.themis-new/lock        held by the running call
  *   <folder>.themis-new/store       the copy in progress; the next call continues it
  *   <folder>.themis-new/earlier     the previous copy, while the two are swapped
+ *
+ * A restore keeps a folder that exists: it may be a mount point, and has its owner. The work folder
+ * is then `<folder>/.themis-new`, and the entries of the complete copy move up one by one.
  */
 import { basename, dirname, relative, sep } from 'node:path';
 import { MiB, ThemisError } from '../../runtime/base/index.js';
@@ -16,7 +19,15 @@ import {
   makeFolder,
   removeFolder,
 } from '../../runtime/io/index.js';
-import { acquireFolderLock, type FolderLock, isNameOfData, workFolderOf } from '../core/index.js';
+import {
+  acquireFolderLock,
+  completesStore,
+  type FolderLock,
+  isBeingFilled,
+  isNameOfData,
+  workFolderOf,
+  workName,
+} from '../core/index.js';
 import { backupName } from './copied-values.js';
 
 export interface BackupFolderOptions {
@@ -32,12 +43,14 @@ export class BackupFolder {
   readonly store: string;
   readonly #options: BackupFolderOptions;
   readonly #work: string;
+  readonly #isInPlace: boolean;
   readonly #earlier: string;
   readonly #locks: FolderLock[] = [];
 
   private constructor(options: BackupFolderOptions) {
     this.#options = options;
-    this.#work = workFolderOf(options.folder);
+    this.#work = workFolderFor(options);
+    this.#isInPlace = dirname(this.#work) === options.folder;
     this.store = `${this.#work}/store`;
     this.#earlier = `${this.#work}/earlier`;
   }
@@ -61,6 +74,7 @@ export class BackupFolder {
   /** Renames the complete copy, and removes the previous one. */
   async finish(): Promise<void> {
     const { fileSystem, folder } = this.#options;
+    if (this.#isInPlace) return this.#moveUp();
     if (fileSystem.stat(folder) !== null) fileSystem.rename(folder, this.#earlier);
     fileSystem.rename(this.store, folder);
     fileSystem.syncDirectory(dirname(folder));
@@ -76,6 +90,9 @@ export class BackupFolder {
     const { fileSystem, folder } = this.#options;
     makeFolder(fileSystem, this.#work);
     this.#locks.push(await acquireFolderLock(this.#work));
+    // Another call may have finished meanwhile.
+    checkFolder(this.#options);
+    if (this.#isInPlace) return this.#takeBack();
     if (fileSystem.stat(this.#earlier) !== null) {
       if (fileSystem.stat(folder) === null) fileSystem.rename(this.#earlier, folder);
       else await this.#removeEarlier();
@@ -83,6 +100,37 @@ export class BackupFolder {
     if (fileSystem.stat(`${folder}/${backupName}`) === null) return;
     this.#locks.push(await acquireFolderLock(folder));
     if (fileSystem.stat(`${this.store}/${backupName}`) === null) await this.#copyEarlier();
+  }
+
+  /** The folder is an unfinished copy until the last rename, and a store from then on. */
+  async #moveUp(): Promise<void> {
+    const { fileSystem, folder } = this.#options;
+    const [stray] = this.#entries();
+    if (stray !== undefined) throw invalid(folder, `has got "${stray}" during the restore`);
+    const names = fileSystem.list(this.store);
+    const early = names.filter((name) => !completesStore(name));
+    for (const group of [early, names.filter(completesStore)]) {
+      for (const name of group) fileSystem.rename(`${this.store}/${name}`, `${folder}/${name}`);
+      fileSystem.syncDirectory(folder);
+    }
+    await removeFolder(this.#work);
+  }
+
+  /** Undoes an interrupted `#moveUp`. */
+  #takeBack(): void {
+    const { fileSystem, folder } = this.#options;
+    const isCutOff = fileSystem.stat(this.store) !== null;
+    for (const name of this.#entries()) {
+      const isOwn = isCutOff && fileSystem.stat(`${this.store}/${name}`) === null;
+      if (!isOwn) throw invalid(folder, `is not empty: it has "${name}"`);
+      fileSystem.rename(`${folder}/${name}`, `${this.store}/${name}`);
+      fileSystem.syncDirectory(this.store);
+    }
+  }
+
+  #entries(): string[] {
+    const { fileSystem, folder } = this.#options;
+    return fileSystem.list(folder).filter((name) => name !== workName && !isIgnoredName(name));
   }
 
   /** Moves the user's own files to the complete copy first. */
@@ -105,6 +153,15 @@ export class BackupFolder {
     await copyFolder(this.#options.folder, copying, isNeverChanged, gapBytesOf, isOfBackup);
     this.#options.fileSystem.rename(copying, this.store);
   }
+}
+
+/** A copy that was begun beside its folder is continued there. */
+export function workFolderFor({ fileSystem, folder, replaces }: BackupFolderOptions): string {
+  const beside = workFolderOf(folder);
+  if (replaces || fileSystem.stat(folder)?.kind !== 'directory') return beside;
+  const inside = `${folder}/${workName}`;
+  const isBegunBeside = fileSystem.stat(inside) === null && fileSystem.stat(beside) !== null;
+  return isBegunBeside ? beside : inside;
 }
 
 /** Throws THEMIS_FOLDER_INVALID, before the URL is taken for a path. */
@@ -147,10 +204,12 @@ export function checkFolder({ fileSystem, source, folder, replaces }: BackupFold
     throw invalid(folder, 'is a link that leads nowhere, perhaps to a drive that is not mounted');
   }
   if (found.kind !== 'directory') throw invalid(folder, 'is not a folder');
-  if (fileSystem.space(folder).fileSystemId !== fileSystem.space(parent).fileSystemId) {
+  if (replaces && fileSystem.space(folder).fileSystemId !== fileSystem.space(parent).fileSystemId) {
     throw invalid(folder, 'is a drive of its own; a folder on the drive will do');
   }
-  const first = fileSystem.list(folder).find((name) => !isIgnoredName(name));
+  const names = fileSystem.list(folder);
+  if (!replaces && isBeingFilled(names)) return;
+  const first = names.find((name) => !isIgnoredName(name));
   if (first === undefined) return;
   if (!replaces) throw invalid(folder, `is not empty: it has "${first}"`);
   if (fileSystem.stat(`${folder}/${backupName}`) !== null) return;

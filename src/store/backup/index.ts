@@ -10,7 +10,12 @@
  */
 
 export { type ArchiveObjects, descriptorName } from './archive/archive-objects.js';
-export { openArchive, type RestorePoint, restorePointAt } from './archive/archive-reader.js';
+export {
+  newestPoint,
+  openArchive,
+  type RestorePoint,
+  restorePointAt,
+} from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';
 export { wholeTimes } from './archive/holes.js';
 export { keysText, lackingKeys } from './archive/lacking-values.js';
@@ -19,7 +24,13 @@ export { rehearse } from './archive/rehearsal.js';
 export { restoreWriter } from './archive/segments.js';
 export { parseTime, readContents, timeText } from './archive/spans.js';
 export type { TimeSpan } from './archive/timeline.js';
-export { type BackupReport, backUp, HeldSource, restoreToFolder } from './back-up.js';
+export {
+  type BackupPorts,
+  type BackupReport,
+  backUp,
+  HeldSource,
+  restoreToFolder,
+} from './back-up.js';
 export { refuseUrl } from './backup-folder.js';
 export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';

@@ -24,8 +24,10 @@ export { checkFolderAt, decisionAt, givingUp, rejoinAdvice } from './backend/fol
 export {
   auditFileName,
   clusterName,
+  completesStore,
   identityName,
   inspectFolder,
+  isBeingFilled,
   isEmptyFolder,
   isNameOfData,
   isNameOfNewFolder,
@@ -34,6 +36,7 @@ export {
   memberName,
   nodeFileName,
   workFolderOf,
+  workName,
 } from './backend/folder-kind.js';
 export {
   acquireFolderLock,

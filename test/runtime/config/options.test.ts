@@ -48,6 +48,7 @@ test('absent options have the defaults of the table, and the result is frozen', 
     ringBytes: 64 * MiB,
     snapshotLogBytes: 1024 * MiB,
     metricsHost: '127.0.0.1',
+    restore: 'never',
     tracing: false,
     compression: true,
   });

@@ -24,8 +24,29 @@ export interface ArchiveReading {
 /** The caller keeps the process alive. Throws THEMIS_ARCHIVE_FOREIGN, _KEY and _UNAVAILABLE. */
 export async function openArchive(
   location: string,
-  { keyFile, signal = new AbortController().signal }: ArchiveReading = {},
+  reading: ArchiveReading = {},
 ): Promise<ArchiveObjects> {
+  const archive = await findArchive(location, reading);
+  if (archive === null) throw noArchive(archiveLocationOf(location).location, 'has no archive');
+  return archive;
+}
+
+/** The newest moment, for a store that takes the archive over. Null if it has had no store. */
+export async function newestPoint(
+  location: string,
+  keyFile?: string,
+): Promise<RestorePoint | null> {
+  const archive = await findArchive(location, { keyFile });
+  if (archive === null) return null;
+  const folders = await Promise.all(['log', 'bases'].map((name) => archive.store.list(name)));
+  if (folders.flat().length === 0) return null;
+  return restorePointAt(archive, { atMs: null, range: null, takesOver: true, readsOnce: true });
+}
+
+async function findArchive(
+  location: string,
+  { keyFile, signal = new AbortController().signal }: ArchiveReading,
+): Promise<ArchiveObjects | null> {
   const place = archiveLocationOf(location);
   const deps = {
     clock: nodeClock(),
@@ -33,10 +54,7 @@ export async function openArchive(
     random: systemRandom(),
     hold: holdProcess,
   };
-  const access = accessTo(place, await readSecret(keyFile), deps, signal);
-  const archive = await ArchiveObjects.find(access);
-  if (archive === null) throw noArchive(place.location, 'has no archive');
-  return archive;
+  return ArchiveObjects.find(accessTo(place, await readSecret(keyFile), deps, signal));
 }
 
 export interface RestorePoint {

@@ -1,7 +1,7 @@
 /** The state of a store at one moment of its archive: a base, and the log after it. */
 
 import { type CommandOperation, isInRange, nameOf } from '../../../protocols/transaction/index.js';
-import { assert, bufferOf, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
+import { assert, bufferOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   BlobReference,
@@ -48,8 +48,11 @@ interface OpenCommands {
   readonly commands: Buffer | null;
 }
 
-const openBytesMax = 64 * MiB;
-const segmentsAhead = 12;
+const openBytesMax = limits.archiveSortBytes / 3;
+const segmentsAhead = Math.max(
+  2,
+  Math.floor(limits.archiveSortBytes / 4 / limits.archiveObjectBytes),
+);
 
 export class ArchiveMoment {
   timeMs: number;

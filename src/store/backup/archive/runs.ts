@@ -53,7 +53,12 @@ export function* commandsIn(memory: Uint8Array): Generator<Uint8Array> {
   }
 }
 
-export async function writeRun(to: ArchiveObjects, name: string, run: Run): Promise<StoredRun> {
+export async function writeRun(
+  to: ArchiveObjects,
+  name: string,
+  run: Run,
+  partBytesMax = limits.archiveObjectBytes,
+): Promise<StoredRun> {
   const stored = { name, firstKeys: [] as string[], entries: 0, bytes: 0 };
   let part: CommandOperation[] = [];
   let partBytes = 0;
@@ -70,7 +75,7 @@ export async function writeRun(to: ArchiveObjects, name: string, run: Run): Prom
       if (part.length === 0) stored.firstKeys.push(nameOf(operation.key));
       part.push(operation);
       partBytes += commandOperationBytes(operation);
-      if (partBytes >= limits.archiveObjectBytes) await flush();
+      if (partBytes >= partBytesMax) await flush();
     }
   }
   if (part.length > 0) await flush();

@@ -9,6 +9,7 @@ import {
   nameOf,
   readCommand,
 } from '../../../protocols/transaction/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import {
   makeTemporaryFolder,
   objectFolder,
@@ -23,6 +24,8 @@ import { commandsIn, mergedRuns, type Run, readRun, type StoredRun, writeRun } f
 const operationOverheadBytes = 320;
 /** This many stored runs of one level are merged into one run of the next level. */
 const fanIn = 8;
+/** A merge holds three parts of each stored run. */
+const partBytes = limits.archiveSortBytes / 64;
 const pageEntries = 4_096;
 
 export class SortedLog {
@@ -100,7 +103,8 @@ export class SortedLog {
   async #store(run: Run, level: number): Promise<void> {
     this.#scratch ??= await newScratch();
     const scratch = this.#scratch;
-    this.#stored.push({ run: await writeRun(scratch, `runs/${this.#written++}`, run), level });
+    const name = `runs/${this.#written++}`;
+    this.#stored.push({ run: await writeRun(scratch, name, run, partBytes), level });
     if (this.#stored.at(-fanIn)?.level !== level) return;
     const merged = this.#stored.splice(-fanIn).map((one) => one.run);
     const runs = merged.map((one) => readRun(scratch, one)) as [Run, ...Run[]];

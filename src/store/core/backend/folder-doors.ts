@@ -9,6 +9,7 @@ import {
   isUnusablePath,
   nodeFileName,
   workFolderOf,
+  workName,
 } from './folder-kind.js';
 
 /**
@@ -173,6 +174,9 @@ function noBackup(path: string): ThemisError {
 
 /** Advice on an unfinished copy. While a backup is replaced, the work folder has the old one. */
 export function givingUp(folder: string, purpose: string): string {
+  if (nodeFileSystem().stat(`${folder}/${workName}`) !== null) {
+    return `${purpose}, remove all files in ${folder}, including ${workName}`;
+  }
   const work = workFolderOf(folder);
   if (nodeFileSystem().stat(`${work}/earlier`) === null) return `${purpose}, remove ${work}`;
   return `keep ${work}, which may hold the only backup`;

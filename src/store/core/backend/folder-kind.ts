@@ -14,6 +14,7 @@
  *   shards/       of a node: `group-<g>/` has the state and the snapshots of each replica
  *   lost/         of a node: its former files, after it rejoined without them
  *   cluster       of a store with replicas, beside `node-<n>/` for each of its nodes
+ *   .themis-new/  of a restore into this folder, which brings `identity` or `cluster` last
  */
 import { codeOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -25,6 +26,7 @@ export const nodeFileName = 'node';
 export const memberName = 'member';
 export const clusterName = 'cluster';
 export const lostName = 'lost';
+export const workName = '.themis-new';
 /** A node's log of administrative calls; full files get a number. It may precede the identity. */
 export const auditFileName = 'audit.log';
 export const subfolders = ['log', 'snapshots', 'state', 'aside', 'lock'] as const;
@@ -46,7 +48,7 @@ export type FolderKind =
   | { readonly kind: 'empty' }
   /** `name` is not a file of Themis. */
   | { readonly kind: 'foreign'; readonly name: string }
-  /** A backup or a restore is to be renamed to this path. */
+  /** A backup or a restore is to be renamed to this path, or to be moved into it. */
   | { readonly kind: 'unfinished copy' }
   /** Has no data, but `name` is left from an interrupted creation of that form, or a rejoin. */
   | { readonly kind: 'partial store' | 'partial replicas'; readonly name: string }
@@ -80,6 +82,7 @@ export function inspectFolder(fileSystem: FileSystem, path: string): FolderKind 
 
 /** The first rule that applies decides, so a node stays one whatever lies beside its files. */
 function classify(folder: FolderListing): FolderKind {
+  if (isBeingFilled(folder.names)) return { kind: 'unfinished copy' };
   const hasIdentity = folder.names.includes(identityName);
   const node = nodeKindOf(folder);
   if (node === null && holdsReplicas(folder)) {
@@ -92,6 +95,15 @@ function classify(folder: FolderListing): FolderKind {
   const namesake = namesakeIn(folder);
   if (namesake !== undefined) return { kind: 'foreign', name: namesake };
   return hasIdentity ? { kind: node ?? 'store' } : classifyWithoutIdentity(folder, node !== null);
+}
+
+/** Whether a restore into the folder with these entries has begun, and has not completed a store. */
+export function isBeingFilled(names: readonly string[]): boolean {
+  return names.includes(workName) && !names.some(completesStore);
+}
+
+export function completesStore(name: string): boolean {
+  return name === identityName || name === clusterName;
 }
 
 function nodeKindOf(folder: FolderListing) {
@@ -216,7 +228,7 @@ export function isNodeName(name: string): boolean {
 
 /** The folder in which a backup or a restore writes its copy, before the rename to `folder`. */
 export function workFolderOf(folder: string): string {
-  return `${folder}.themis-new`;
+  return folder + workName;
 }
 
 /** Whether a system error is about the path or its permissions, and not about the drive. */

@@ -3,6 +3,7 @@
 import { type RestoreOptions, restore, type Themis } from '../../../api/database/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import { archiveOptionNames } from '../../../runtime/config/index.js';
+import { giveToOwner } from '../../../runtime/io/index.js';
 import type { BackupReport } from '../../../store/backup/index.js';
 import { isArchiveRestore, restoreArchive } from '../archive/restore.js';
 import { refuseSeveralClusters } from '../cluster/read.js';
@@ -38,7 +39,9 @@ async function restoreInto(
   const context = withoutOwnArchive(given, isLive);
   if (isLive || endpointsOf(context) !== null) {
     const fill = (db: Themis) => copied(context, 'Restore', (options) => work(db, options));
-    return withStore(context, fill, { restoring: true });
+    const answer = await withStore(context, fill, { restoring: true });
+    if (endpointsOf(context) === null) await giveToOwner(storeFolder(context));
+    return answer;
   }
   const folder = storeFolder(context);
   const store = engineOptions(context.settings);

@@ -20,6 +20,7 @@ const left: ReadonlySet<string> = new Set([
   'errorIfExists',
   'readOnly',
   'shared',
+  'restore',
   'keyEncoding',
   'valueEncoding',
   'passive',

@@ -1,0 +1,121 @@
+/** Restores as containers need them: at the open, into a volume, and by root. */
+// real-time: `close` waits only seconds for the archive
+import { spawnSync } from 'node:child_process';
+import { chownSync, mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open, restore, type ThemisOptions } from '../../../../src/index.js';
+import { KiB } from '../../../../src/runtime/base/index.js';
+import { program, runCli } from '../../../tools/cli/spawn-cli.js';
+import { codeFrom, inFolder, optionsFor, small } from './archived.js';
+
+const large = 'x'.repeat(99 * KiB);
+const nobody = 65_534;
+
+/** Opens a store, counts this run in it, and returns the count. */
+async function run(folder: string, options: ThemisOptions): Promise<number> {
+  const db = await open(folder, optionsFor(options));
+  try {
+    const runs = Number((await db.get('runs')) ?? 0) + 1;
+    if (runs === 1) await db.put('large', large);
+    assert.is(await db.get('large'), large);
+    await db.put('runs', String(runs));
+    return runs;
+  } finally {
+    await db.close();
+  }
+}
+
+test('if-missing creates, restores or opens, and each run has the writes of the last', () =>
+  inFolder(async (at) => {
+    const events: string[] = [];
+    const options: ThemisOptions = {
+      archive: at('archive'),
+      restore: 'if-missing',
+      onEvent: ({ level, event }) => event === 'archive restored' && events.push(level),
+    };
+    const first = { ...options, createIfMissing: false };
+    assert.is(await codeFrom(run(at('a'), first)), 'THEMIS_FOLDER_INVALID');
+    assert.is(await run(at('a'), options), 1);
+    assert.is(await run(at('new/b'), { ...first, errorIfExists: true }), 2);
+    assert.is(await run(at('new/b'), options), 3);
+    mkdirSync(at('c'));
+    assert.is(await run(at('c'), { ...options, replicas: 3 }), 4);
+    const running = await open(at('d'), { ...small, ...options });
+    assert.is(await run(at('e'), options).finally(() => running.close()), 5);
+    assert.equal(events, ['info', 'info', 'info', 'warn']);
+  }));
+
+test('if-missing makes no empty store in place of one that it cannot restore', () =>
+  inFolder(async (at) => {
+    const options = { archive: at('archive'), restore: 'if-missing' } as const;
+    assert.is(await codeFrom(open(at('b'), { restore: 'if-missing' })), 'THEMIS_CONFIG_INVALID');
+    await run(at('a'), options);
+    for (const name of ['bases', 'values']) {
+      renameSync(at(`archive/${name}`), at(name));
+      assert.match(`${await codeFrom(run(at('b'), options))}`, /^THEMIS_ARCHIVE_(CORRUPT|SPAN)$/);
+      renameSync(at(name), at(`archive/${name}`));
+    }
+    assert.is(await run(at('b'), options), 2);
+  }));
+
+test('a restore into an existing folder can be cut off after each of its renames', () =>
+  inFolder(async (at) => {
+    await run(at('a'), {});
+    const [folder, store] = [at('volume'), at('volume/.themis-new/store')];
+    mkdirSync(folder);
+    const { ino } = statSync(folder);
+    await restore(at('a'), folder, { store: small });
+    const count = readdirSync(folder).length;
+    for (const moved of [0, 2, count - 1]) {
+      const names = readdirSync(folder).filter((name) => name !== 'identity');
+      mkdirSync(store, { recursive: true });
+      for (const name of [...names.slice(moved), 'identity']) {
+        renameSync(`${folder}/${name}`, `${store}/${name}`);
+      }
+      assert.is(await codeFrom(open(folder)), 'THEMIS_RESTORE_UNFINISHED');
+      await restore(at('a'), folder, { store: small });
+    }
+    assert.is(statSync(folder).ino, ino);
+    assert.not(readdirSync(folder).includes('.themis-new'));
+    // The crash came after the last rename.
+    mkdirSync(store, { recursive: true });
+    assert.is(await codeFrom(restore(at('a'), folder)), 'THEMIS_FOLDER_INVALID');
+    assert.is(await run(folder, {}), 2);
+  }));
+
+const canMount = spawnSync('unshare', ['-rm', 'true']).status === 0;
+
+(canMount ? test : test.skip)('a restore fills a mount point', () =>
+  inFolder(async (at) => {
+    await run(at('a'), { archive: at('archive') });
+    mkdirSync(at('volume'));
+    const script = `mount -t tmpfs tmpfs volume &&
+      "$@" restore archive --dir volume --segment-bytes 1MiB >&2 && "$@" get runs --dir volume`;
+    const words = ['-rm', 'sh', '-c', script, 'sh', process.execPath, program];
+    const { stdout, stderr } = spawnSync('unshare', words, { cwd: at(''), encoding: 'utf8' });
+    assert.is(stdout.trim(), '1', stderr);
+  }),
+);
+
+(process.geteuid?.() === 0 ? test : test.skip)('root leaves no file of its own behind', () =>
+  inFolder(async (at) => {
+    for (const name of ['archive', 'volume']) {
+      mkdirSync(at(name));
+      chownSync(at(name), nobody, nobody);
+    }
+    writeFileSync(at('volume/.keep'), '');
+    await run(at('a'), { archive: at('archive') });
+    const ofRoot = (folder: string) => {
+      const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+      return names.filter((name) => statSync(`${folder}/${name}`).uid !== nobody);
+    };
+    for (const flags of [[], ['--prefix', 'r']]) {
+      const words = ['restore', at('archive'), '--dir', at('volume'), ...flags];
+      assert.match((await runCli(words, { cwd: at('') })).out, 'complete');
+      assert.equal([ofRoot(at('archive')), ofRoot(at('volume'))], [[], ['.keep']], `${flags}`);
+    }
+  }),
+);
+
+test.run();
