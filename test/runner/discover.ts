@@ -65,7 +65,8 @@ function describe(name: string, path: string, source: string): TestFile {
     kind: 'tests',
     lane: realTime === null && virtualTime.test(name) ? 'virtual' : 'shared',
     realTime,
-    failsAssertions: /^\/\/ fails assertions: \S/m.test(source),
+    // Tests on the real clock run whole stores. Those of one class also try its assertions.
+    failsAssertions: realTime === null,
     seconds: usualSeconds[isLong ? 'long' : realTime === null ? 'other' : 'realTime'],
     suite: isLong ? 'long' : isQuick ? 'quick' : 'files',
   };

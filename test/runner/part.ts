@@ -16,7 +16,7 @@ export interface Part {
   readonly lane: 'shared' | 'virtual' | 'alone';
   /** Why a busy machine can fail it; null if it cannot. */
   readonly realTime: string | null;
-  /** It breaks invariants on purpose. Any other part fails by the warning of an assertion. */
+  /** It may break invariants on purpose. Any other part fails by the warning of an assertion. */
   readonly failsAssertions?: boolean;
   /** Expected duration on two slow cores. */
   readonly seconds: number;

@@ -55,14 +55,14 @@ test('counts passes of several files and ends with the verdict alone', async () 
   assert.is(filtered.lines.at(-1), '1 passed, 0 failed');
 });
 
-test('an assertion of Themis that was caught fails its file, unless the file expects it', async () => {
+test('an assertion of Themis that was caught fails a file on the real clock', async () => {
   const base = new URL('../../src/runtime/base/index.js', import.meta.url);
   const catching = uvuFile(`import { assert } from '${base}';
     test('one', () => { try { assert(false, 'it holds'); } catch {} });`);
   const folder = write('asserting', {
     'package.json': '{"type":"module"}',
-    'a.test.js': catching,
-    'b.test.js': `// fails assertions: on purpose\n${catching}`,
+    'a.test.js': `// real-time: it runs a store\n${catching}`,
+    'b.test.js': catching,
   });
   const { lines } = await run(folder);
   assert.is(lines.at(-1), '2 passed, 1 failed');
