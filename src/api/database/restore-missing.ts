@@ -1,6 +1,6 @@
 /** The option `restore: 'if-missing'`: a folder without a store gets one from its archive. */
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
-import type { ValidatedOptions } from '../../runtime/config/index.js';
+import { isUrl, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
 import { holdProcess, makeWithParents, parentOf, systemFailure } from '../../runtime/io/index.js';
 import {
@@ -29,6 +29,11 @@ export async function restoreIfMissing(
     return found.kind === 'unfinished copy' || decisionAt(door, found) === 'create';
   };
   if (!isMissing()) return null;
+  // Otherwise an archive whose drive is away would pass for a new one.
+  if (!isUrl(archive) && ports.fileSystem.stat(parentOf(archive)) === null) {
+    const message = `The folder above the archive ${archive} is missing; mount or create it.`;
+    throw new ThemisError('THEMIS_ARCHIVE_UNAVAILABLE', message);
+  }
   const release = holdProcess();
   try {
     const point = await newestPoint(archive, archiveKeyFile);

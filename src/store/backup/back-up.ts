@@ -174,11 +174,14 @@ async function copyTo(
   let place: BackupFolder | null = null;
   try {
     place = await BackupFolder.take(where);
-    const copy = new Copy(ports, place.store, target, plan.pace);
+    const own = replaces ? target : withDevicesIn(place.store, target);
+    const copy = new Copy(ports, place.store, own, plan.pace);
     const progress = await copy.write(source, plan.onLost);
     copied();
     await copy.verify(progress);
     if (!plan.isBackup) fileSystem.unlink(`${place.store}/${backupName}`);
+    // Also before the renames, since a crash after them leaves a complete store.
+    if (!replaces && fileSystem.stat(folder) !== null) await giveToOwner(folder);
     await place.finish();
     const { devices = [], spares = [] } = validateOptions(folder, target.options);
     for (const path of [folder, ...devices, ...spares]) {
@@ -193,6 +196,16 @@ async function copyTo(
   } finally {
     await place?.release();
   }
+}
+
+/** Devices inside the store's folder are written inside its copy, and move with that. */
+function withDevicesIn(copy: string, target: BackupTarget): BackupTarget {
+  const { folder, options } = target;
+  const { devices, spares } = validateOptions(folder, options);
+  const inCopy = (path: string): string =>
+    path.startsWith(`${folder}/`) ? copy + path.slice(folder.length) : path;
+  const moved = { devices: devices?.map(inCopy), spares: spares?.map(inCopy) };
+  return { ...target, options: { ...options, ...moved } };
 }
 
 /** The snapshot that is copied. */

@@ -49,6 +49,7 @@ test('absent options have the defaults of the table, and the result is frozen', 
     snapshotLogBytes: 1024 * MiB,
     metricsHost: '127.0.0.1',
     restore: 'never',
+    shared: false,
     tracing: false,
     compression: true,
   });

@@ -135,7 +135,8 @@ export function spanAt(
   const texts = spans
     .slice(-5)
     .map(({ fromMs, toMs }) => `${timeText(fromMs)} to ${timeText(toMs)}`);
-  const has = `It has ${texts.join(', ') || 'no complete base, so nothing can be restored'}.`;
+  const none = 'no complete base, so nothing can be restored; a new store needs an empty archive';
+  const has = `It has ${texts.join(', ') || none}.`;
   if (damage !== null)
     throw new ThemisError(damage.code, `${damage.message} ${has} ${newBaseAdvice(location)}`);
   const wanted = atMs === null ? 'a moment' : timeText(atMs);

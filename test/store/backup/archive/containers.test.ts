@@ -50,6 +50,8 @@ test('if-missing makes no empty store in place of one that it cannot restore', (
   inFolder(async (at) => {
     const options = { archive: at('archive'), restore: 'if-missing' } as const;
     assert.is(await codeFrom(open(at('b'), { restore: 'if-missing' })), 'THEMIS_CONFIG_INVALID');
+    const away = { ...options, archive: at('unmounted/archive') };
+    assert.is(await codeFrom(run(at('b'), away)), 'THEMIS_ARCHIVE_UNAVAILABLE');
     await run(at('a'), options);
     for (const name of ['bases', 'values']) {
       renameSync(at(`archive/${name}`), at(name));
@@ -57,6 +59,17 @@ test('if-missing makes no empty store in place of one that it cannot restore', (
       renameSync(at(name), at(`archive/${name}`));
     }
     assert.is(await run(at('b'), options), 2);
+  }));
+
+test('devices inside the folder are restored with it', () =>
+  inFolder(async (at) => {
+    const options = { archive: at('archive'), restore: 'if-missing' } as const;
+    await run(at('a'), options);
+    mkdirSync(at('volume'));
+    for (const [runs, name] of [[2, 'volume'] as const, [3, 'new'] as const]) {
+      const devices = [at(`${name}/one`), at(`${name}/two`)];
+      assert.is(await run(at(name), { ...options, devices }), runs);
+    }
   }));
 
 test('a restore into an existing folder can be cut off after each of its renames', () =>
