@@ -22,7 +22,7 @@ async function outcomeAt({ tracked, committed, receipt, hasEnded = false }: Play
     // One entry a page.
     history: async (after: number) => {
       const upTo = Math.min(after + 1, committed);
-      return { upTo, commands: upTo === receipt ? [receipt] : [] };
+      return { upTo, commands: { length: upTo === receipt ? 1 : 0, versionAt: () => upTo } };
     },
   };
   const leader = {
