@@ -123,7 +123,13 @@ function faultOf(code: number | null, signal: string | null, counts: Counts): st
 /** A caught assertion leaves only its warning, and the tests of the part may well pass. */
 function failedAssertionOf({ failsAssertions }: Part, output: string): string | null {
   if (failsAssertions === true) return null;
-  return /\[THEMIS_ASSERTION\] ThemisWarning: (.*)/.exec(output)?.[1] ?? null;
+  for (const warning of output.split('[THEMIS_ASSERTION] ThemisWarning: ').slice(1)) {
+    const [message = '', ...lines] = warning.split('\n');
+    const caller = lines.find((line) => /^ +at (?!(defect|assert|must|unreachable) )/.test(line));
+    // Fixtures and benchmarks use the same functions for checks of their own.
+    if (!/\/dist\/(test|bench)\//.test(caller ?? '')) return message;
+  }
+  return null;
 }
 
 /** Times a running part, and kills it when it hangs or the run stops. */
