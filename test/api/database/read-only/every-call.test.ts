@@ -61,6 +61,8 @@ const refused: Record<string, Call> = {
   'put with a condition': ({ db }) => db.put('c', '2', { ifAbsent: true }),
   'put with an expiry': ({ db }) => db.put('c', '2', { ttlMs: 1_000 }),
   'put in a sublevel': ({ db }) => db.sublevel('s').put('a', '2'),
+  putVersioned: ({ db }) => db.putVersioned('a', '2'),
+  batchVersioned: ({ db }) => db.batchVersioned([{ type: 'del', key: 'a' }]),
   putStream: ({ db, effect }) => {
     const source = async function* () {
       yield effect();
