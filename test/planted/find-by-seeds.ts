@@ -12,7 +12,7 @@ const budgets: Readonly<Partial<Record<Profile, SeedBudget>>> = {
   reads: { from: 1, seeds: 40 },
   nodes: { from: 1_001, seeds: 41 }, // Seed 1042 fails without a bug.
 };
-const usualBudget: SeedBudget = { from: 1, seeds: 300 };
+const usualBudget: SeedBudget = { from: 1, seeds: 500 };
 
 interface SeedBudget {
   readonly from: number;
