@@ -61,7 +61,7 @@ testIfWanted('the commands of the tutorial work', async () => {
     'Lose a node': () => site.stop(3),
     'Lose a disk': () => site.stop(3, 'SIGINT'),
   };
-  for (const [title, blocks] of commandsOf('docs/TUTORIAL.md')) {
+  for (const [title, blocks] of commandsOf('docs/run/TUTORIAL.md')) {
     await before[title]?.();
     for (const line of blocks.flat()) {
       const words = line.replace('$THEMIS_ENDPOINTS', site.demo.endpoints.join()).split(' ');

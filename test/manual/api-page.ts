@@ -1,19 +1,19 @@
-/** The text of docs/API.md: everything that src/index.ts exports, and the types that this names. */
+/** The text of docs/reference/API.md: everything that src/index.ts exports, and the types that this names. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { type Declaration, type Documented, readDeclarations } from './declarations.js';
 
 const entry = fileURLToPath(new URL('../../src/index.d.ts', import.meta.url));
 
-export const apiUrl = new URL('../../../docs/API.md', import.meta.url);
+export const apiUrl = new URL('../../../docs/reference/API.md', import.meta.url);
 
 /** The page is edited by hand up to this line. */
 const marker = '<!-- `npm run docs` writes the rest from the types. -->';
 
 /** Types that another page lists. */
 const elsewhere: Readonly<Record<string, string>> = {
-  ThemisOptions: 'REFERENCE.md#options-of-open',
-  ErrorCode: 'REFERENCE.md#errors',
+  ThemisOptions: 'OPTIONS.md#options-of-open',
+  ErrorCode: 'OPTIONS.md#errors',
 };
 
 /** Plumbing of the types, and `Results`, which is a type parameter here. */

@@ -1,4 +1,4 @@
-/** The manual names only what the product has, and docs/API.md all that it exports. */
+/** The manual names only what the product has, and docs/reference/API.md all that it exports. */
 import { EventEmitter } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { apiPage, exportedNames, listedTypes } from './api-page.js';
 import { blocksOf, pages, root } from './pages.js';
 
-const api = pages.get('docs/API.md') ?? '';
+const api = pages.get('docs/reference/API.md') ?? '';
 const flags = [...globalFlags, ...commands.flatMap((command) => command.flags)];
 
 function spansOf(text: string): string[] {
@@ -74,7 +74,7 @@ test('every command line of the manual has a command, and flags of that command'
 /** Flags of npm, esbuild, Helm and Node.js. */
 const foreignFlags = ['--ignore-scripts', '--external', '--set', '--wait', '--max-semi-space-size'];
 /** Their flags belong to scripts of the repository. */
-const scriptPages = ['docs/DEVELOPMENT.md', 'docs/SIMULATION.md'];
+const scriptPages = ['docs/internals/DEVELOPMENT.md', 'docs/internals/SIMULATION.md'];
 
 test('every flag that stands by itself is one of a command', () => {
   const known = [...flags.map(flagName), '--help', ...foreignFlags];
@@ -91,7 +91,7 @@ test('every npm script exists, and DEVELOPMENT lists all', () => {
   const named = (text: string): string[] =>
     text.match(/(?<=npm (?:run )|npm (?=start|test))[\w:-]+/g) ?? [];
   assertNone((text) => named(text).filter((name) => !scripts.includes(name)));
-  const listed = ['prepare', 'prepack', ...named(pages.get('docs/DEVELOPMENT.md') ?? '')];
+  const listed = ['prepare', 'prepack', ...named(pages.get('docs/internals/DEVELOPMENT.md') ?? '')];
   assert.equal(
     scripts.filter((name) => !listed.includes(name)),
     [],
@@ -139,7 +139,7 @@ test('every error code, variable, metric, option and method is in the product', 
 });
 
 test('API is what `npm run docs` writes', () => {
-  assert.ok(api === apiPage(), 'docs/API.md is out of date: npm run docs');
+  assert.ok(api === apiPage(), 'docs/reference/API.md is out of date: npm run docs');
 });
 
 test('API names every export, and every member that a database has', () => {

@@ -14,9 +14,11 @@ export const pages: ReadonlyMap<string, string> = new Map(
   ),
 );
 
+const lesson = /^docs\/learn\/(?:recipes\/|(?:GETTING-STARTED|KEYS|ERRORS|RECIPES|PACKAGES)\.md)/;
+
 /** The programs of these pages have several files; scenario/learn.test.ts runs them. */
 export function isLesson(path: string): boolean {
-  return path.startsWith('docs/learn/');
+  return lesson.test(path);
 }
 
 /** The fenced blocks of a page in these languages. */

@@ -1,4 +1,4 @@
-/** docs/BACKUP.md, without the command line. */
+/** docs/run/BACKUP.md, without the command line. */
 import { existsSync, readdirSync, rmdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';

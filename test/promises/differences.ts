@@ -1,5 +1,5 @@
 /**
- * The table of differences in docs/REFERENCE.md is the suite's only source of them. Each row is
+ * The table of differences in docs/reference/OPTIONS.md is the suite's only source of them. Each row is
  * measured here, or names a value that other promises read with `meant`.
  */
 import { readFileSync } from 'node:fs';
@@ -41,9 +41,9 @@ function readTable(doc: string, heading: string): ReadonlyMap<string, readonly s
 }
 
 /** A cell for each of `kinds`. */
-export const table = readTable('REFERENCE', 'Differences between the forms');
+export const table = readTable('reference/OPTIONS', 'Differences between the forms');
 /** The rows in which a store in memory is not like a plain one. */
-export const memoryTable = readTable('TESTING', 'Differences from a plain store');
+export const memoryTable = readTable('learn/TESTING', 'Differences from a plain store');
 
 export function meantIn(kind: Access['kind']): (row: string) => string {
   return (row) => {

@@ -1,4 +1,4 @@
-/** docs/DURABILITY.md, as far as a process can show it; README.md names the tests of the rest. */
+/** docs/internals/DURABILITY.md, as far as a process can show it; README.md names the tests of the rest. */
 import * as assert from 'uvu/assert';
 import type { Transaction } from '../../src/index.js';
 import { codeOf } from '../../src/runtime/base/index.js';

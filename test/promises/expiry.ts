@@ -1,4 +1,4 @@
-/** docs/EXPIRY.md. The table of options covers which methods take a time. */
+/** docs/learn/EXPIRY.md. The table of options covers which methods take a time. */
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';

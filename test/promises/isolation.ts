@@ -1,4 +1,4 @@
-/** The guarantees of docs/TRANSACTIONS.md, and "One moment" of docs/CLIENT.md. */
+/** The guarantees of docs/learn/TRANSACTIONS.md, and "One moment" of docs/CLIENT.md. */
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
 import { steady } from './forms.js';

@@ -1,4 +1,4 @@
-/** docs/LEASES.md. The table of options covers which methods take a lease. */
+/** docs/learn/LEASES.md. The table of options covers which methods take a lease. */
 import { once as fired } from 'node:events';
 import * as assert from 'uvu/assert';
 import type { Lease, Themis } from '../../src/index.js';

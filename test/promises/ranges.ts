@@ -1,4 +1,4 @@
-/** "Ranges" of docs/REFERENCE.md: prefixes, absent bounds, counts and tuples. */
+/** "Ranges" of docs/reference/OPTIONS.md: prefixes, absent bounds, counts and tuples. */
 import fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import type { Themis, Tuple } from '../../src/index.js';

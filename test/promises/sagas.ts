@@ -1,4 +1,4 @@
-/** docs/SAGAS.md. */
+/** docs/learn/SAGAS.md. */
 import * as assert from 'uvu/assert';
 import { type SagaStep, type Themis, ThemisError, type Transaction } from '../../src/index.js';
 import { runChild } from './run-child.js';

@@ -1,4 +1,4 @@
-/** "Streams" of docs/LARGE-VALUES.md. */
+/** "Streams" of docs/learn/LARGE-VALUES.md. */
 import { PassThrough, Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,4 @@
-/** docs/WATCH.md. */
+/** docs/learn/WATCH.md. */
 import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { connect } from '../../src/index.js';

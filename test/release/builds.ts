@@ -18,7 +18,7 @@ import { childEnvironment } from '../runner/execute.js';
 type Feature = 'archive' | 'coordinator' | 'drain' | 'leases' | 'sagas in backups';
 
 export interface Release {
-  /** As in docs/UPGRADES.md. */
+  /** As in docs/run/UPGRADES.md. */
   readonly name: string;
   readonly commit: string;
   readonly lacks: readonly Feature[];

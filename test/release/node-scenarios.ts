@@ -157,7 +157,7 @@ async function verifyReleases(cluster: Cluster, current: Build, names: readonly 
 }
 
 /**
- * The steps of docs/UPGRADES.md, while a client of each build writes and holds a lease, and the
+ * The steps of docs/run/UPGRADES.md, while a client of each build writes and holds a lease, and the
  * nodes ship an archive. No call may fail. Only a release without a coordinator may leave the
  * outcome of a commit over several shards unknown.
  */

@@ -18,7 +18,7 @@ test('the first screen says how to run the demo and the tests', () => {
 /** Surrounds an example with the cluster or the folder that its page takes for granted. */
 const settings: Readonly<Record<string, (example: string) => string>> = {
   'docs/CLIENT.md': withNode,
-  'docs/MIGRATION.md': (example) => `
+  'docs/learn/MIGRATION.md': (example) => `
     const old = new ClassicLevel('./old');
     await old.put('tea', '3');
     await old.close();

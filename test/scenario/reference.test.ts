@@ -1,4 +1,4 @@
-/** The tables of docs/REFERENCE.md are those of the code: every option, and every error. */
+/** The tables of docs/reference/OPTIONS.md are those of the code: every option, and every error. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,7 +11,7 @@ import { flagDescription } from '../../src/tools/cli/common/flag.js';
 import { nodeEngineFlags, nodeFlags } from '../../src/tools/cli/node/flags.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const page = readFileSync(join(root, 'docs/REFERENCE.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/reference/OPTIONS.md'), 'utf8');
 
 function optionRow({ name, range, default: value, help }: Option): string {
   const byDefault = value === null ? '' : `; default ${sizeText(range.kind, value)}`;
@@ -25,7 +25,7 @@ function sizeText(kind: string, value: unknown): string {
 
 function assertListed(rows: readonly string[]): void {
   const missing = rows.filter((row) => !page.includes(`\n${row}\n`));
-  assert.is(missing.join('\n'), '', 'rows that docs/REFERENCE.md lacks');
+  assert.is(missing.join('\n'), '', 'rows that docs/reference/OPTIONS.md lacks');
 }
 
 /** The meaning of a code is the comment beside it. */

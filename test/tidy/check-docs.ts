@@ -8,9 +8,9 @@ const mapBlock = /<!-- layers -->\n```text\n([\s\S]*?)\n```/;
 export function checkLayerMap(tree: Tree): string[] {
   const exists = (folder: string): boolean => hasBelow(tree, `src/${folder}/`);
   const expected = printLayerMap(exists);
-  const written = mapBlock.exec(tree.get('docs/DEVELOPMENT.md')?.text ?? '')?.[1];
+  const written = mapBlock.exec(tree.get('docs/internals/DEVELOPMENT.md')?.text ?? '')?.[1];
   const problems =
-    written === expected ? [] : [`docs/DEVELOPMENT.md: the layer map must be\n${expected}`];
+    written === expected ? [] : [`docs/internals/DEVELOPMENT.md: the layer map must be\n${expected}`];
   const sources = [...tree.keys()].filter((path) => path.startsWith('src/'));
   const folders = new Set(sources.filter((path) => !path.endsWith('.md')).map(folderOf));
   for (const folder of folders) {
@@ -85,9 +85,9 @@ const drawing = /^ \*\s{3,}(?:\S+\s{2,}\S|\|.*\|)/m;
 /** A format is drawn in the header of the file that defines it; its index only points there. */
 export function checkFormats(tree: Tree): string[] {
   const problems: string[] = [];
-  const index = tree.get('docs/FORMATS.md')?.text ?? '';
+  const index = tree.get('docs/internals/FORMATS.md')?.text ?? '';
   const links = [...index.matchAll(/`(src\/[^`]*)`/g)].map((match) => match[1] as string);
-  if (links.length === 0) problems.push('docs/FORMATS.md: lists no format');
+  if (links.length === 0) problems.push('docs/internals/FORMATS.md: lists no format');
   for (const path of links) {
     const file = tree.get(path);
     if (file === undefined) continue;

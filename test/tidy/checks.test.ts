@@ -321,9 +321,9 @@ rejects(
     'src/runtime/base/a.ts': '',
     'src/runtime/odd/a.ts': '',
     'src/runtime/loose.ts': '',
-    'docs/DEVELOPMENT.md': '<!-- layers -->\n```text\n 0  base\n```',
+    'docs/internals/DEVELOPMENT.md': '<!-- layers -->\n```text\n 0  base\n```',
   },
-  `docs/DEVELOPMENT.md: the layer map must be\n${printLayerMap((folder) => /^runtime(\/base)?$/.test(folder))}`,
+  `docs/internals/DEVELOPMENT.md: the layer map must be\n${printLayerMap((folder) => /^runtime(\/base)?$/.test(folder))}`,
   'src/runtime/odd: has no line in test/tidy/layers.ts',
   'src/runtime/loose.ts: has no line in test/tidy/layers.ts',
   'src/runtime: has no README.md',
@@ -364,7 +364,7 @@ rejects(
   checkFormats,
   'a format that is listed and not drawn',
   {
-    'docs/FORMATS.md': '`src/storage/wal/record.ts` `src/storage/wal/batch.ts`',
+    'docs/internals/FORMATS.md': '`src/storage/wal/record.ts` `src/storage/wal/batch.ts`',
     'src/storage/wal/record.ts': '/** A record. */ const x = a | b | c;',
     'src/storage/wal/batch.ts': '/**\n *   | crc u32 | length u32 |\n */',
   },
@@ -373,8 +373,8 @@ rejects(
 rejects(
   checkFormats,
   'an empty index of formats',
-  { 'docs/FORMATS.md': '' },
-  'docs/FORMATS.md: lists no format',
+  { 'docs/internals/FORMATS.md': '' },
+  'docs/internals/FORMATS.md: lists no format',
 );
 rejects(
   checkPackageFiles,

@@ -1,7 +1,7 @@
 /**
  * The order of the groups of src and of their folders, as data. A folder imports only from earlier
  * groups and from earlier lines of its own; folders on one line never import each other; types
- * count. docs/DEVELOPMENT.md prints the table.
+ * count. docs/internals/DEVELOPMENT.md prints the table.
  */
 export interface Layer {
   readonly folder: string;
@@ -182,7 +182,7 @@ export function rankOf(folder: string): number {
   return order.findIndex((line) => line.includes(folder));
 }
 
-/** The map for docs/DEVELOPMENT.md: only groups and folders that exist, in their order. */
+/** The map for docs/internals/DEVELOPMENT.md: only groups and folders that exist, in their order. */
 export function printLayerMap(exists: (folder: string) => boolean): string {
   const rows: string[] = [];
   for (const { name, what, lines } of groups.filter((group) => exists(group.name))) {

@@ -35,7 +35,7 @@ export interface FailoverOptions {
   readonly lostAfterSeconds?: number | undefined;
   /** A ClusterLabs fence agent that powers silent nodes off: its path, or its name on the PATH. */
   readonly fenceAgent?: string | undefined;
-  /** File with the agent's options (docs/FAILOVER.md). Default: `plug={host}`. */
+  /** File with the agent's options (docs/run/FAILOVER.md). Default: `plug={host}`. */
   readonly fenceOptions?: string | undefined;
   /** Silence after which the agent is called. Default 30. */
   readonly fenceAfterSeconds?: number | undefined;

@@ -1,5 +1,5 @@
 /**
- * The acceptor role of every replica (docs/CONSENSUS.md): promises, serves entries, and accepts
+ * The acceptor role of every replica (docs/internals/CONSENSUS.md): promises, serves entries, and accepts
  * entries from the leader of the highest ballot. Every answer is durable before it is sent
  * (group-journal.ts). Lower ballots get a nack that names the promise.
  */

@@ -1,5 +1,5 @@
 /**
- * consensus: how commands become committed. A pure step function (docs/CONSENSUS.md has the rules)
+ * consensus: how commands become committed. A pure step function (docs/internals/CONSENSUS.md has the rules)
  * and the interfaces that it consumes. Invariants: indexes are contiguous; committed entries stay;
  * commits are in order; a replica sends only durable state. May import: base, config, io,
  * telemetry, kernel.

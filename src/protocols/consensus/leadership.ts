@@ -1,5 +1,5 @@
 /**
- * A leader (docs/CONSENSUS.md, Phase two): appends entries, sends them at once, counts durable
+ * A leader (docs/internals/CONSENSUS.md, Phase two): appends entries, sends them at once, counts durable
  * copies, commits, serves reads, transfers leadership, changes the membership, and steps down when
  * it cannot work.
  */

@@ -1,5 +1,5 @@
 /**
- * One replica of one group: Multi-Paxos as a pure step function (docs/CONSENSUS.md). This file
+ * One replica of one group: Multi-Paxos as a pure step function (docs/internals/CONSENSUS.md). This file
  * routes events to the role's rules and keeps their shared state; acceptor.ts has the rules of
  * every replica, candidacy.ts phase one, leadership.ts phase two.
  */

@@ -1,5 +1,5 @@
 /**
- * Phase one of a candidate (docs/CONSENSUS.md, Phase one): collects promises, takes over the best
+ * Phase one of a candidate (docs/internals/CONSENSUS.md, Phase one): collects promises, takes over the best
  * log, fills holes from any node that has the entries, and discards only slots that a never quorum
  * rules out.
  *

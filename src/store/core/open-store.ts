@@ -311,7 +311,7 @@ async function startLog(
   return started;
 }
 
-/** `auto` is `direct`, the fastest durable mode measured: see docs/ARCHITECTURE.md. */
+/** `auto` is `direct`, the fastest durable mode measured: see docs/internals/ARCHITECTURE.md. */
 function syncModeOf(options: ValidatedOptions) {
   if (options.durability === 'buffered') return 'buffered';
   return options.syncMode === 'auto' ? 'direct' : options.syncMode;

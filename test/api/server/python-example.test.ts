@@ -18,7 +18,7 @@ const hasGrpcio =
   existsSync(plugin) && spawnSync(python, ['-c', 'import grpc, google.protobuf']).status === 0;
 
 (hasGrpcio ? test : test.skip)('the example prints what its comments say', async () => {
-  const page = readFileSync(join(root, 'docs', 'GRPC.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/reference/GRPC.md'), 'utf8');
   const [, example = ''] = /```python\n([\s\S]*?)```/.exec(page) ?? [];
   const expected = [...example.matchAll(/# => (.*)$/gm)].map(([, line]) => line);
   assert.ok(expected.length > 0);

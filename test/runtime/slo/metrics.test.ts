@@ -14,13 +14,13 @@ import { documented, sumIn } from './scraped.js';
 
 test.after(holdProcess());
 
-const ordinary = documented('METRICS.md', 'In ordinary use').filter(([name]) => {
+const ordinary = documented('reference/METRICS.md', 'In ordinary use').filter(([name]) => {
   // These are 0 for a healthy store.
   return !name.startsWith('themis_health_');
 });
-const afterFaults = documented('METRICS.md', 'Under load and after faults');
-const gauges = documented('OBJECTIVES.md', 'Gauges');
-const ofCommits = documented('METRICS.md', 'Transactions over').filter(([name]) => {
+const afterFaults = documented('reference/METRICS.md', 'Under load and after faults');
+const gauges = documented('internals/OBJECTIVES.md', 'Gauges');
+const ofCommits = documented('reference/METRICS.md', 'Transactions over').filter(([name]) => {
   // These need a conflict, a lost coordinator, or a scrape during the commit.
   return !/aborts|timeouts|conflicts|intents|active|blocked/.test(name);
 });

@@ -1,4 +1,4 @@
-/** "Fake timers" of docs/TESTING.md, with the mock timers of node:test. */
+/** "Fake timers" of docs/learn/TESTING.md, with the mock timers of node:test. */
 import { mock } from 'node:test';
 import { scheduler } from 'node:timers/promises';
 // `metrics` loads it on use, which would take more turns than `soon` waits.
