@@ -4,7 +4,7 @@
  *   node dist/test/planted.js [part of a name ...] [--jobs n]
  *
  * Most are to be caught by a test; those of consensus and of the engine around it by the simulator:
- * the table of docs/internals/SIMULATION.md comes last.
+ * the table of the seeds that each needed comes last.
  * Exit code 0: each was caught. 1: one survived. 2: no such bug.
  */
 import { availableParallelism } from 'node:os';

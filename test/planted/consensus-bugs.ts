@@ -1,6 +1,6 @@
 /**
  * Bugs of the consensus core that the simulator must find. Each is what somebody got wrong in a
- * real system, or would: docs/internals/SIMULATION.md has the table of seeds needed and oracles.
+ * real system, or would: `npm run test:planted` prints the seeds needed and the oracles.
  */
 import type { SimulatedBug } from './find-by-seeds.js';
 

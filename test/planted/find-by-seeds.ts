@@ -90,7 +90,7 @@ function oracleIn(sentence: string): string {
   return sentence.replace(/^(Error|ThemisError): /, '').split(':')[0] ?? sentence;
 }
 
-/** A table for docs/internals/SIMULATION.md. */
+/** The seeds that each bug needed, and the oracle that found it. */
 export function tableOf(findings: readonly Finding[]): string {
   const rows = findings.map(({ bug, seeds, oracle }) => {
     return `| ${bug.name} | ${seeds ?? 'survived'} | ${oracle.split('\n')[0]} |`;

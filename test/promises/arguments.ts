@@ -1,4 +1,4 @@
-/** docs/internals/DURABILITY.md: each call has its arguments as they were when it was made. */
+/** docs/reference/GUARANTEES.md: each call has its arguments as they were when it was made. */
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';

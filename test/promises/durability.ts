@@ -1,4 +1,4 @@
-/** docs/internals/DURABILITY.md, as far as a process can show it; README.md names the tests of the rest. */
+/** Durability and call order of docs/reference/GUARANTEES.md; README.md names the other tests. */
 import * as assert from 'uvu/assert';
 import type { Transaction } from '../../src/index.js';
 import { codeOf } from '../../src/runtime/base/index.js';
