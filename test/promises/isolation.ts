@@ -1,4 +1,4 @@
-/** The guarantees of docs/learn/TRANSACTIONS.md, and "One moment" of docs/CLIENT.md. */
+/** The isolation of transactions and reads in docs/reference/GUARANTEES.md. */
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
 import { steady } from './forms.js';

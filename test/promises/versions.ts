@@ -1,4 +1,4 @@
-/** "One key" of docs/learn/TRANSACTIONS.md: writes that return their version. */
+/** "Conditional writes" of docs/learn/TRANSACTIONS.md: writes that return their version. */
 import * as assert from 'uvu/assert';
 import { open, openMemory } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
