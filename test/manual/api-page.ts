@@ -1,4 +1,4 @@
-/** The text of docs/reference/API.md: everything that src/index.ts exports, and the types that this names. */
+/** Writes docs/reference/API.md from what src/index.ts exports, and the types that this names. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { type Declaration, type Documented, readDeclarations } from './declarations.js';
@@ -13,8 +13,39 @@ const marker = '<!-- `npm run docs` writes the rest from the types. -->';
 /** Types that another page lists. */
 const elsewhere: Readonly<Record<string, string>> = {
   ThemisOptions: 'OPTIONS.md#options-of-open',
-  ErrorCode: 'OPTIONS.md#errors',
+  ConnectOptions: 'OPTIONS.md#options-of-connect',
+  ErrorCode: 'ERROR-CODES.md',
 };
+
+/** The types that get a section, by topic. The page only names all others. */
+const topics: Readonly<Record<string, readonly string[]>> = {
+  'The database': ['Themis', 'SublevelMethods', 'ThemisSnapshot', 'ThemisError', 'ErrorHints'],
+  'Values and streams': ['ValueEntry', 'CountOptions', 'PutStreamOptions', 'StreamOptions'],
+  Transactions: ['Transaction', 'TransactionOptions', 'TransactionList'],
+  Watches: ['WatchOptions', 'Watch', 'Commit', 'Change'],
+  Leases: ['LeaseOptions', 'Lease', 'LeaseList'],
+  Sagas: ['SagaDefinition', 'SagaStep', 'SagaContext', 'CompensationContext', 'SagaList'],
+  Backups: ['BackupOptions', 'RestoreOptions'],
+  Nodes: ['NodeOptions', 'RunningNode'],
+};
+const described = Object.values(topics).flat();
+
+/** Types whose section only names the members that they share with another type. */
+const likes: Readonly<Record<string, string>> = {
+  SublevelMethods: 'Themis',
+  Transaction: 'Themis',
+  CompensationContext: 'SagaContext',
+  RestoreOptions: 'BackupOptions',
+};
+
+/** The options that OPTIONS.md explains for all calls. A lease's `ttlMs` is another one. */
+const common =
+  /^(?:signal|(?:key|value)Encoding|sublevel|snapshot|[gl]te?|prefix|lease|ttlMs|expiresMs)\?:/;
+
+/** The head of the page describes these methods of a database. */
+const levelMethods = 'get getMany has hasMany put del batch clear iterator keys values'.split(' ');
+
+const columnsMax = 160;
 
 /** Plumbing of the types, and `Results`, which is a type parameter here. */
 const plumbing = new Set(['Results', 'Snapshot', 'Sublevel', 'TransactionLevel', 'Untyped']);
@@ -87,49 +118,77 @@ function typesIn(code: string): Declaration[] {
   );
 }
 
-function cell(text: string): string {
-  return text.replace(/\s+/g, ' ').trim().replaceAll('|', '\\|');
+/** Breaks a paragraph into lines, outside of code spans. */
+function wrapped(text: string, indent = '', margin = 0): string {
+  const lines: string[] = [];
+  for (const word of text.match(/(?:`[^`]*`|\S)+/g) ?? []) {
+    const longer = `${lines.at(-1)} ${word}`;
+    if (lines.length > 0 && longer.length + margin <= columnsMax) lines[lines.length - 1] = longer;
+    else lines.push(lines.length === 0 ? word : indent + word);
+  }
+  return lines.join('\n');
 }
 
-/** The first paragraph of a comment, without a sentence that leads on to the next. */
-function summary({ comment }: Documented): string {
-  return cell((comment.split('\n\n')[0] ?? '').replace(/[^.]*:$/, ''));
+function spans(all: readonly string[]): string {
+  return [...new Set(all)].map((name) => `\`${name}\``).join(', ');
 }
 
-function codeCell(code: string): string {
-  return code.includes('`') ? `\`\` ${cell(code)} \`\`` : `\`${cell(code)}\``;
+function link(name: string): string {
+  return `[${name}](${elsewhere[name] ?? `#${name.toLowerCase()}`})`;
 }
 
-function linkOf({ name, kind }: Declaration): string {
-  return elsewhere[name] ?? (kind === 'type' ? '#other-types' : `#${name.toLowerCase()}`);
+/** Without type parameters, and without the `undefined` of an optional member. */
+function signature(code: string): string {
+  return code
+    .replace(/^(?:abstract )?get (\w+)\(\)/, '$1')
+    .replace(/^function /, '')
+    .replace(/^(\w+)<[^(]*>\(/, '$1(')
+    .replace(/^(\w+\?: .*) \| undefined$/, '$1')
+    .replace('given?:', 'options?:');
 }
 
-/** Splits `name(parameters): result` and `name: type` at the colon outside of all brackets. */
-function row({ code, comment }: Documented): string {
-  let depth = 0;
-  const colon = code.split('').findIndex((char) => {
-    depth += Number('({'.includes(char)) - Number(')}'.includes(char));
-    return char === ':' && depth === 0;
-  });
-  const left = code
-    .slice(0, colon)
-    .replace(/^(?:abstract )?get (\w+)\(\)$/, '$1')
-    .replace(/^function /, '');
-  const right = code.slice(colon + 2);
-  const type = left.endsWith('?') ? right.replace(/ \| undefined$/, '') : right;
-  const [named] = typesIn(type);
-  const result = named === undefined ? codeCell(type) : `[${codeCell(type)}](${linkOf(named)})`;
-  return `| ${codeCell(left)} | ${result} | ${cell(comment)} |`;
+/** The functions, and the members of the database, get a paragraph each. */
+function item({ code, comment }: Documented, owner = 'Themis'): string {
+  const links = typesIn(code)
+    .map(({ name }) => name)
+    .filter((name) => name !== owner && (name in elsewhere || described.includes(name)));
+  // The overload with explicit types is shown, so its own sentence adds nothing.
+  const text = comment.replace(/ The same with explicit types:.*/s, '');
+  const see = links.length === 0 ? '' : `See ${links.map(link).join(', ')}.`;
+  const [first, rest] = [`- \`${signature(code)}\``, `${text} ${see}`.trim()];
+  if (rest === '') return first;
+  if (owner === 'Themis') return `${first}\n\n  ${wrapped(rest, '  ', 2)}\n`;
+  return wrapped(`${first}: ${rest}`, '  ');
 }
 
-function table(members: readonly Documented[]): string {
-  const hasMethod = members.some(({ code }) => /^[^:]*\(/.test(code));
-  const titles = hasMethod ? '| Member | Result | |' : '| Field | Type | |';
-  return [titles, '|---|---|---|', ...members.map(row)].join('\n');
-}
-
-function section(one: Declaration): string {
-  return [`### ${one.name}`, one.comment, table(membersOf(one))].filter(Boolean).join('\n\n');
+function section(name: string): string {
+  const one = byName.get(name);
+  if (one === undefined) throw new Error(`The API has no type ${name}.`);
+  if (one.kind === 'type') return `### ${name}\n\n\`${definition(one)}\``;
+  const like = byName.get(likes[name] ?? '');
+  const comments = like === undefined ? [] : ['', ...membersOf(like).map(({ comment }) => comment)];
+  const likeNames = like === undefined ? [] : [...membersOf(like).map(nameOf), ...levelMethods];
+  const all = membersOf(one);
+  const shared = all.filter(
+    (member) => likeNames.includes(nameOf(member)) && comments.includes(member.comment),
+  );
+  const usual = all.filter(
+    (member) =>
+      !shared.includes(member) &&
+      common.test(member.code) &&
+      `${name}.${nameOf(member)}` !== 'LeaseOptions.ttlMs',
+  );
+  const own = all.filter((member) => !shared.includes(member) && !usual.includes(member));
+  const callOptions = '[options of calls](OPTIONS.md#options-of-calls)';
+  return [
+    `### ${name}`,
+    wrapped(one.comment),
+    own.map((member) => item(member, name)).join('\n'),
+    like && wrapped(`As in ${link(like.name)}: ${spans(shared.map(nameOf))}.`),
+    usual.length > 0 && wrapped(`It also has these ${callOptions}: ${spans(usual.map(nameOf))}.`),
+  ]
+    .filter(Boolean)
+    .join('\n\n');
 }
 
 /** The exports and the types that they name, by name. */
@@ -137,18 +196,21 @@ function reached(functions: readonly Documented[]): Declaration[] {
   const found = new Set(exportedNames().flatMap((name) => byName.get(name) ?? []));
   for (const { code } of functions) for (const type of typesIn(code)) found.add(type);
   for (const one of found) {
-    if (one.name in elsewhere || one.kind === 'function') continue;
+    if (['ThemisOptions', 'ErrorCode'].includes(one.name) || one.kind === 'function') continue;
     const codes = one.kind === 'type' ? [definition(one)] : membersOf(one).map(({ code }) => code);
     for (const type of typesIn(codes.join(' '))) found.add(type);
   }
-  return [...found]
-    .filter(({ name }) => !(name in elsewhere))
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  return [...found].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The types that the page describes. */
+/** The types that the page describes or names. */
 export function listedTypes(): string[] {
   return reached(exportedFunctions()).map(({ name }) => name);
+}
+
+export function fieldsOf(type: string): string[] {
+  const one = byName.get(type);
+  return one === undefined ? [] : membersOf(one).map(nameOf);
 }
 
 function exportedFunctions(): Documented[] {
@@ -161,29 +223,21 @@ function exportedFunctions(): Documented[] {
 export function apiPage(): string {
   const head = readFileSync(apiUrl, 'utf8').split(marker)[0] + marker;
   const functions = exportedFunctions();
-  const types = reached(functions);
-  const shapes = types.filter(({ kind }) => kind === 'class' || kind === 'interface');
-  const groupOf = (one: Declaration): string => {
-    if (one.name === 'Themis') return 'The database';
-    if (/(?:Options|Context|Definition|Step|Registry)$/.test(one.name)) return 'Arguments';
-    const members = membersOf(one);
-    if (members.every(({ code }) => /^\w+\?:/.test(code)) && one.name !== 'ErrorHints') {
-      return 'Arguments';
-    }
-    return one.kind === 'class' || members.some(({ code }) => /^\w+[(<]/.test(code))
-      ? 'Objects'
-      : 'Results';
-  };
-  const groups = ['The database', 'Objects', 'Arguments', 'Results'].flatMap((title) => [
+  const sections = Object.entries(topics).flatMap(([title, types]) => [
     `## ${title}`,
-    ...shapes.filter((one) => groupOf(one) === title).map(section),
+    ...types.map(section),
   ]);
-  const aliases = types
-    .filter(({ kind }) => kind === 'type')
-    .map((one) => `| \`${one.name}\` | ${codeCell(definition(one))} | ${summary(one)} |`);
-  const links = Object.entries(elsewhere).map(
-    ([name, link]) => `| \`${name}\` | [listed here](${link}) | |`,
-  );
-  const others = ['| Type | Is | |', '|---|---|---|', ...aliases, ...links].join('\n');
-  return `${[head, '## Functions', table(functions), ...groups, '## Other types', others].join('\n\n')}\n`;
+  const others = reached(functions)
+    .filter(({ kind, name }) => kind !== 'function' && !described.includes(name))
+    .map(({ name }) => name);
+  const parts = [
+    head,
+    '## Functions',
+    functions.map((one) => item(one)).join('\n'),
+    ...sections,
+    '## Other types',
+    'The package also exports these types. Your editor shows their fields and comments.',
+    wrapped(`${spans(others)}.`),
+  ];
+  return `${parts.join('\n\n').replace(/\n{3,}/g, '\n\n')}\n`;
 }

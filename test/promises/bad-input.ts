@@ -1,4 +1,4 @@
-/** "Limits" and "Errors" of docs/reference/OPTIONS.md: a mistake gets its code, and writes nothing. */
+/** docs/reference/ERROR-CODES.md and the limits: a mistake gets its code, and writes nothing. */
 import * as assert from 'uvu/assert';
 import { type Themis, ThemisError, type Transaction } from '../../src/index.js';
 import { readDoc } from './differences.js';
@@ -153,7 +153,7 @@ export const badInput: Topic = {
       await outcome(db.get(a, { valueEncoding: 'json' })),
       await outcome(() => db.saga(prefix, null, wrong(undefined))),
     ];
-    const page = readDoc('reference/OPTIONS');
+    const page = readDoc('reference/ERROR-CODES');
     assert.equal(
       codes.filter((code) => !page.includes(`\`${code}\``)),
       [],

@@ -1,5 +1,5 @@
 /**
- * The table of differences in docs/reference/OPTIONS.md is the suite's only source of them. Each row is
+ * The table in docs/reference/FORMS.md is the suite's only source of differences. Each row is
  * measured here, or names a value that other promises read with `meant`.
  */
 import { readFileSync } from 'node:fs';
@@ -29,7 +29,7 @@ export function readDoc(name: string): string {
 /** The table under a heading: the other cells by the first cell of their row, as plain text. */
 function readTable(doc: string, heading: string): ReadonlyMap<string, readonly string[]> {
   return new Map(
-    (readDoc(doc).split(`## ${heading}`)[1]?.split('\n## ')[0] ?? '')
+    (readDoc(doc).split(`# ${heading}`)[1]?.split('\n## ')[0] ?? '')
       .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
       .replaceAll('`', '')
       .split('\n')
@@ -41,7 +41,7 @@ function readTable(doc: string, heading: string): ReadonlyMap<string, readonly s
 }
 
 /** A cell for each of `kinds`. */
-export const table = readTable('reference/OPTIONS', 'Differences between the forms');
+export const table = readTable('reference/FORMS', 'Differences between the forms');
 /** The rows in which a store in memory is not like a plain one. */
 export const memoryTable = readTable('learn/TESTING', 'Differences from a plain store');
 
@@ -169,7 +169,7 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     await Promise.all([since.close(), db.put(a, 'v')]);
     return worksOr(() => own(db.watch({ since, gte: a, lte: a })).next());
   },
-  'A serializable callback sees two shards at different moments, and runs again': async (trial) => {
+  'A serializable callback sees two shards at different times, and runs again': async (trial) => {
     const { db, keys } = trial;
     await fill(db, keys, 'old');
     const seen: Set<string | undefined>[] = [];

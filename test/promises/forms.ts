@@ -6,7 +6,7 @@ import { moveLeader } from './internals.js';
 import { shards } from './keys.js';
 import { engine, Nodes } from './nodes.js';
 
-/** The columns of the table of differences in docs/reference/OPTIONS.md. */
+/** The columns of the table of differences in docs/reference/FORMS.md. */
 export const kinds = ['plain', 'replicas', 'connect', 'shared'] as const;
 export type Kind = (typeof kinds)[number];
 export type Form = Kind | 'memory' | 'replicas, changing leaders' | 'connect, changing leaders';

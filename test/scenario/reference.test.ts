@@ -1,58 +1,103 @@
-/** The tables of docs/reference/OPTIONS.md are those of the code: every option, and every error. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+/** docs/reference has every option, setting and error code, with the values of the code. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { errorCodes } from '../../src/runtime/base/errors.js';
 import { type Option, optionTable, rangeText } from '../../src/runtime/config/index.js';
+import { commands } from '../../src/tools/cli/commands.js';
 import { engineFlags } from '../../src/tools/cli/common/engine-flags.js';
-import { flagDescription } from '../../src/tools/cli/common/flag.js';
+import { flagDescription, flagName } from '../../src/tools/cli/common/flag.js';
 import { nodeEngineFlags, nodeFlags } from '../../src/tools/cli/node/flags.js';
+import { fieldsOf } from '../manual/api-page.js';
+import { pages } from '../manual/pages.js';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
-const page = readFileSync(join(root, 'docs/reference/OPTIONS.md'), 'utf8');
-
-function optionRow({ name, range, default: value, help }: Option): string {
-  const byDefault = value === null ? '' : `; default ${sizeText(range.kind, value)}`;
-  return `| \`${name}\` | ${help} | ${rangeText(range)}${byDefault} |`;
+function section(page: string, heading: string): string {
+  return pages.get(`docs/${page}.md`)?.split(`# ${heading}\n`)[1]?.split('\n## ')[0] ?? '';
 }
 
-function sizeText(kind: string, value: unknown): string {
-  if (kind !== 'bytes' || typeof value !== 'number') return String(value);
-  return rangeText({ kind: 'bytes', min: value, max: value }).split(' to ')[0] as string;
+function spansOf(text: string): string[] {
+  return [...text.matchAll(/`([^`\n]+)`/g)].map(([, span = '']) => span);
 }
 
-function assertListed(rows: readonly string[]): void {
-  const missing = rows.filter((row) => !page.includes(`\n${row}\n`));
-  assert.is(missing.join('\n'), '', 'rows that docs/reference/OPTIONS.md lacks');
-}
-
-/** The meaning of a code is the comment beside it. */
-function errorRows(): string[] {
-  const registry = readFileSync(join(root, 'src/runtime/base/errors.ts'), 'utf8');
-  const lines = registry.matchAll(/^ {2}(\w+): \{ retryable: (\w+),.* \}, \/\/ (.*)$/gm);
-  return [...lines].map(([, code, retryable, meaning]) => {
-    return `| \`${code}\` | ${retryable === 'true' ? 'yes' : ''} | ${meaning} |`;
+/** The other cells of each table row, for each name in its first cell. */
+function rowsOf(text: string): [string, string[]][] {
+  return [...text.matchAll(/^\| (`.*) \|$/gm)].flatMap(([, row = '']) => {
+    const [names = '', ...cells] = row.split(' | ');
+    return spansOf(names).map((name): [string, string[]] => [name, cells]);
   });
 }
 
-test('the reference lists every option as it is', () => {
-  const rows = optionTable.filter(({ name }) => name !== 'location').map(optionRow);
-  assertListed(rows);
+function numbersOf(text: string): string[] {
+  return text.match(/\b\d+(?:\.\d+)*\b(?: [KMG]iB)?/g) ?? [];
+}
+
+function assertNumbers(name: string, inCode: string, inPage: string): void {
+  const missing = numbersOf(inCode).filter((number) => !numbersOf(inPage).includes(number));
+  assert.equal(missing, [], `numbers that the row of ${name} lacks`);
+}
+
+function defaultText({ range, default: value }: Option): string {
+  if (range.kind !== 'bytes' || typeof value !== 'number') return String(value);
+  return rangeText({ kind: 'bytes', min: value, max: value }).split(' to ')[0] as string;
+}
+
+test('the reference lists every option of open, with its default and its values', () => {
+  const rows = rowsOf(section('reference/OPTIONS', 'Options of `open`'));
+  const options = optionTable.filter(({ name }) => name !== 'location');
+  assert.equal(rows.map(([name]) => name).sort(), options.map(({ name }) => name).sort());
+  for (const option of options) {
+    const { name, range, help } = option;
+    const cells = new Map(rows).get(name) ?? [];
+    const row = cells.join(' ');
+    const byDefault = cells[0]?.replace(/`|(?:,| \().*/g, '');
+    if (option.default !== null) assert.is(byDefault, defaultText(option), name);
+    // The help has the defaults of the options that may be absent.
+    assertNumbers(name, `${help} ${rangeText(range)}`, row);
+    if ('min' in range) assert.match(row, rangeText(range));
+    if (range.kind !== 'choice') continue;
+    const isForced = name === 'kernel' || name === 'coder';
+    const text = isForced ? section('internals/CALLS', 'Forcing an implementation') : row;
+    for (const choice of range.choices) assert.match(text, `\`${choice}\``);
+  }
 });
 
-test('the reference lists every setting of a node as it is', () => {
+test('the reference lists every option of connect', () => {
+  const text = section('reference/OPTIONS', 'Options of `connect`');
+  const fields = fieldsOf('ConnectOptions');
+  assert.ok(fields.length > 0);
+  for (const name of fields) assert.match(text, `\`${name}\``);
+  for (const [name] of rowsOf(text)) assert.ok(fields.includes(name), name);
+});
+
+test('the reference lists every command', () => {
+  const listed = spansOf(section('reference/COMMANDS', 'Command line'));
+  const missing = commands.filter(({ path: [word = ''] }) => !listed.includes(word));
+  assert.equal(
+    missing.map(({ path }) => path.join(' ')),
+    [],
+  );
+});
+
+test('the reference lists every setting of a node, with its default', () => {
+  const text = section('reference/COMMANDS', 'Settings of a node');
+  const rows = new Map(rowsOf(text));
   const own = nodeFlags.filter((flag) => !engineFlags.includes(flag));
-  assertListed(own.map((flag) => `| \`${flag.key}\` | ${flagDescription(flag)} |`));
-  const words = page.replaceAll('\n', ' ');
-  for (const { key } of nodeEngineFlags) assert.match(words, `\`${key}\``);
+  assert.equal([...rows.keys()].sort(), own.map(flagName).sort());
+  for (const flag of own) {
+    const row = rows.get(flagName(flag))?.join(' ') ?? '';
+    assertNumbers(flag.key, flagDescription(flag), row);
+    const [, byDefault] = /\(default: (.*)\)$/.exec(flagDescription(flag)) ?? [];
+    if (byDefault !== undefined) assert.match(row, byDefault);
+  }
+  for (const flag of nodeEngineFlags) assert.match(text, `\`${flagName(flag)}\``);
 });
 
-test('the reference lists every error code as it is', () => {
-  const rows = errorRows();
-  assert.is(rows.length, Object.keys(errorCodes).length);
-  assertListed(rows);
+test('the reference lists every error code once, and marks the retryable ones', () => {
+  const page = pages.get('docs/reference/ERROR-CODES.md') ?? '';
+  const listed = page.match(/`(?:THEMIS|LEVEL)_\w+`†?/g) ?? [];
+  for (const [code, { retryable }] of Object.entries(errorCodes)) {
+    const found = listed.filter((one) => one.startsWith(`\`${code}\``));
+    assert.equal(found, [`\`${code}\`${retryable ? '†' : ''}`]);
+  }
 });
 
 test.run();
