@@ -118,7 +118,7 @@ function unanswered(places: readonly string[], cause: unknown): ThemisError {
   const message = `No node of ${places.join(', ')} described its cluster in time`;
   const advice =
     'the addresses lead to no running node, or the nodes are too busy or have no cluster yet: ' +
-    'founding one takes all nodes of --peers';
+    'creating one takes all nodes of --peers';
   return new ThemisError('THEMIS_UNAVAILABLE', `${message}; ${advice}.`, cause);
 }
 

@@ -167,7 +167,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   }
 
   /**
-   * Writes a value of any length from a stream, at constant memory: bytes or text from a Readable,
+   * Writes up to 256 GiB from a stream, at constant memory: bytes or text from a Readable,
    * a web stream or any async iterable. Resolves when it is durable; when the stream fails, the key
    * keeps the value that it had. The key is in the database's encoding, or its bytes.
    */

@@ -60,7 +60,7 @@ export function checkCluster(place: string, found: string, wanted: string): void
   if (found === wanted) return;
   if (found === '') throw new ThemisError('THEMIS_UNAVAILABLE', `${place} has no cluster yet.`);
   const message =
-    `${place} belongs to cluster ${found}, not to ${wanted}: the cluster was founded again, or ` +
+    `${place} belongs to cluster ${found}, not to ${wanted}: the cluster was created again, or ` +
     'the address leads elsewhere from here. Check the address, and connect again.';
   throw new ThemisError('THEMIS_CLUSTER_FOREIGN', message);
 }

@@ -1,6 +1,6 @@
 /**
- * The acceptor role of every replica (docs/internals/CONSENSUS.md): promises, serves entries, and accepts
- * entries from the leader of the highest ballot. Every answer is durable before it is sent
+ * The acceptor role of every replica (docs/internals/CONSENSUS.md): promises, serves entries, and
+ * accepts entries from the leader of the highest ballot. Every answer is durable before it is sent
  * (group-journal.ts). Lower ballots get a nack that names the promise.
  */
 import { limits } from '../../runtime/config/index.js';

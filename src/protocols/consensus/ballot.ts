@@ -42,9 +42,9 @@ export function ballotAbove(ballot: Ballot, priority: number, node: number): Bal
 const stepEpochs = 1_024;
 
 /**
- * The ballot ceiling (docs/internals/CONSENSUS.md, Durability) is stored in the superblock, and is above
- * every promise of the node. A replica whose journal has lost records promises the ceiling, and so
- * breaks no lost promise. It rises in steps, so that few elections wait for the superblock.
+ * The ballot ceiling (docs/internals/CONSENSUS.md, Durability) is stored in the superblock, and is
+ * above every promise of the node. A replica whose journal has lost records promises the ceiling,
+ * and so breaks no lost promise. It rises in steps, so that few elections wait for the superblock.
  * Returns the ceiling that must be durable before `ballot` may be promised.
  */
 export function ceilingFor(ballot: Ballot): Ballot {

@@ -1,6 +1,7 @@
 /**
  * Eligibility and timing of elections (Omni-Paxos, EuroSys '23: only a node that is connected to a
- * quorum is a candidate; docs/internals/CONSENSUS.md, Who leads). Pure functions of the cluster view.
+ * quorum is a candidate; docs/internals/CONSENSUS.md, Who leads). Pure functions of the cluster
+ * view.
  */
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';

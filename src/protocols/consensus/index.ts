@@ -1,8 +1,8 @@
 /**
- * consensus: how commands become committed. A pure step function (docs/internals/CONSENSUS.md has the rules)
- * and the interfaces that it consumes. Invariants: indexes are contiguous; committed entries stay;
- * commits are in order; a replica sends only durable state. May import: base, config, io,
- * telemetry, kernel.
+ * consensus: how commands become committed. A pure step function (docs/internals/CONSENSUS.md has
+ * the rules) and the interfaces that it consumes. Invariants: indexes are contiguous; committed
+ * entries stay; commits are in order; a replica sends only durable state. May import: base, config,
+ * io, telemetry, kernel.
  */
 export { AdaptiveTimeout } from './adaptive-timeout.js';
 export { type Ballot, ballotAbove, ballotOf, ceilingFor, epochOf, nodeOf } from './ballot.js';

@@ -16,7 +16,9 @@ export type JournalRecord =
       readonly type: 'accept';
       readonly block: EntryBlock;
       readonly commitIndex: number;
-      /** False while damage may have hidden entries after the block (docs/internals/CONSENSUS.md). */
+      /**
+       * False while damage may have hidden entries after the block (docs/internals/CONSENSUS.md).
+       */
       readonly endKnown: boolean;
     }
   /** Entries that fill holes below the log's end; later entries stay. */

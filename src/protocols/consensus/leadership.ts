@@ -1,7 +1,7 @@
 /**
- * A leader (docs/internals/CONSENSUS.md, Phase two): appends entries, sends them at once, counts durable
- * copies, commits, serves reads, transfers leadership, changes the membership, and steps down when
- * it cannot work.
+ * A leader (docs/internals/CONSENSUS.md, Phase two): appends entries, sends them at once, counts
+ * durable copies, commits, serves reads, transfers leadership, changes the membership, and steps
+ * down when it cannot work.
  */
 
 import { assert } from '../../runtime/base/index.js';

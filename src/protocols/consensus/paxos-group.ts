@@ -1,6 +1,6 @@
 /**
- * One replica of one group: Multi-Paxos as a pure step function (docs/internals/CONSENSUS.md). This file
- * routes events to the role's rules and keeps their shared state; acceptor.ts has the rules of
+ * One replica of one group: Multi-Paxos as a pure step function (docs/internals/CONSENSUS.md). This
+ * file routes events to the role's rules and keeps their shared state; acceptor.ts has the rules of
  * every replica, candidacy.ts phase one, leadership.ts phase two.
  */
 import { assert, unreachable } from '../../runtime/base/index.js';

@@ -441,8 +441,8 @@ const requests: ReadonlySet<Message['type']> = new Set(['prepare', 'fetch', 'acc
 
 /**
  * Decides whose messages a replica accepts. An acceptor that lost its disk has lost its promises,
- * and a removed member lacks later decisions, so messages of both are dropped (docs/internals/CONSENSUS.md,
- * Membership).
+ * and a removed member lacks later decisions, so messages of both are dropped
+ * (docs/internals/CONSENSUS.md, Membership).
  *
  * Members are admitted; removed or replaced ones are not. An unknown node may be a leader or a
  * candidate, because this replica's log may end before the entry that added that node, or have a

@@ -1,7 +1,7 @@
 /**
- * Phase one of a candidate (docs/internals/CONSENSUS.md, Phase one): collects promises, takes over the best
- * log, fills holes from any node that has the entries, and discards only slots that a never quorum
- * rules out.
+ * Phase one of a candidate (docs/internals/CONSENSUS.md, Phase one): collects promises, takes over
+ * the best log, fills holes from any node that has the entries, and discards only slots that a
+ * never quorum rules out.
  *
  * The candidate's own log becomes the best log piece by piece. That is safe at every moment: its
  * promise keeps lower ballots out, every entry that could have been chosen is in the best log, and

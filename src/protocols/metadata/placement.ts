@@ -92,7 +92,7 @@ export function newShard(topology: Topology): ShardRecord {
   const shard = Math.max(...topology.shards.map((record) => record.shard)) + 1;
   if (shard > limits.splitShardsMax) {
     const message =
-      `Splits make ${limits.splitShardsMax} shards at most. For more, found a cluster with ` +
+      `Splits make ${limits.splitShardsMax} shards at most. For more, create a cluster with ` +
       `--shards up to ${limits.shardsOfClusterMax}, and restore a backup into it.`;
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }

@@ -101,7 +101,7 @@ const rows = {
   durability: {
     range: { kind: 'choice', choices: ['sync', 'buffered'] },
     default: 'sync',
-    help: `sync: acknowledged is on disk; buffered: a crash may lose ${limits.bufferedSyncMs} ms`,
+    help: `sync: written is on disk; buffered: a power cut may lose ${limits.bufferedSyncMs} ms`,
   },
   syncMode: {
     range: { kind: 'choice', choices: ['auto', 'direct', 'dsync', 'fdatasync'] },
@@ -156,7 +156,7 @@ const rows = {
   memoryBytes: {
     range: { kind: 'bytes', min: limits.runtimeBytes + limits.buffersBytesMin, max: 256 * GiB },
     default: null,
-    help: 'all memory of a node, or of a store with replicas (512 MiB when absent)',
+    help: 'memory budget of a node, or of a store with replicas (512 MiB when absent)',
   },
   cacheBytes: {
     range: { kind: 'bytes', min: 1 * MiB, max: 64 * GiB },
@@ -303,7 +303,7 @@ export function rangeText(range: OptionRange): string {
     case 'boolean':
       return 'true or false';
     case 'text':
-      return 'a text that is not empty';
+      return 'a string that is not empty';
     case 'encoding':
       return 'the name of an encoding, or an encoding';
     case 'paths':

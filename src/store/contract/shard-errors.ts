@@ -11,7 +11,7 @@ export function notLeader(leader: number | null): ThemisError {
 
 /** Refuses a scan of one shard while a transaction over several shards commits in its range. */
 export function committing(): ThemisError {
-  const message = 'A transaction is committing in the range; read all shards at one moment.';
+  const message = 'A transaction is committing in the range; read all shards at one point in time.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }
 

@@ -181,7 +181,7 @@ function isIterable<T>(source: unknown, method: symbol): source is T {
 function bytesOf(chunk: unknown): Uint8Array {
   if (chunk instanceof Uint8Array) return chunk;
   if (typeof chunk === 'string') return bufferOf(new TextEncoder().encode(chunk));
-  throw invalid(`A stream gave a chunk of type ${typeof chunk}; give bytes or text.`);
+  throw invalid(`A stream gave a chunk of type ${typeof chunk}; give bytes or strings.`);
 }
 
 function invalid(message: string): ThemisError {

@@ -98,12 +98,12 @@ export function checkEra({ text, kind, era }: GivenPosition, eras: readonly numb
   if ((kind !== 'own' && era === 0) || eras.includes(era)) return;
   const message =
     `The position ${text} may name writes that the store does not have: it is from before a ` +
-    `recovery that gave up writes, or of another open with readOnly and replicas. ${advice}`;
+    `recovery that discarded writes, or of another open with readOnly and replicas. ${advice}`;
   throw new ThemisError('THEMIS_REVISION_COMPACTED', message);
 }
 
 export function eraEnded(): ThemisError {
-  const message = `The store was recovered while the watch ran, and gave up writes. ${advice}`;
+  const message = `The store was recovered while the watch ran, and discarded writes. ${advice}`;
   return new ThemisError('THEMIS_REVISION_COMPACTED', message);
 }
 

@@ -265,7 +265,7 @@ export class Checkpoint {
 
 function unprotected(): ThemisError {
   const message =
-    'The disk is full, and the log was given up to keep room for deletes. Until a snapshot fits, ' +
-    'a damaged state cannot be rebuilt; delete entries, or free space.';
+    'The disk is full, and the log was discarded to keep room for deletes. Until a snapshot ' +
+    'fits, a damaged state cannot be rebuilt; delete entries, or free space.';
   return new ThemisError('THEMIS_DISK_FULL', message);
 }

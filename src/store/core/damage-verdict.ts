@@ -47,7 +47,7 @@ export function judgeLog(
   }
   if (report.cut !== null) {
     const { file, offset, bytes, aside } = report.cut;
-    notes.push(`${bytes} bytes from ${file} at ${offset} were given up; see ${aside.join(', ')}.`);
+    notes.push(`${bytes} bytes from ${file} at ${offset} were discarded; see ${aside.join(', ')}.`);
   }
   const isLossAccepted = isShort(report, appliedIndex) || isOrphan(report, appliedIndex);
   if (isLossAccepted) {

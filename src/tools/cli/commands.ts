@@ -58,9 +58,9 @@ const get = storeCommand('get', async () => (await import('./value.js')).get, {
 const put = storeCommand('put', async () => (await import('./value.js')).put, {
   summary: 'store a value under a key',
   about:
-    'Stores a value: the second word, a file of any length, or what arrives on stdin. When the ' +
-    'command ends with 0 the value is on the disk, whatever happens next (unless --durability ' +
-    'buffered was chosen). The folder becomes a store if it is none yet.',
+    'Stores a value: the second word, the contents of a file, or what arrives on stdin. When the ' +
+    'command exits with code 0 the value is on the disk, whatever happens next (unless ' +
+    '--durability buffered was chosen). The folder becomes a store if it is none yet.',
   arguments: [keyArgument, { name: 'value', description: 'the value', isOptional: true }],
   flags: [
     { key: 'file', kind: 'text', placeholder: 'path', description: 'take the value from a file' },
@@ -98,18 +98,18 @@ const remove = storeCommand('delete', async () => (await import('./value.js')).r
   flags: [keyEncodingFlag],
   examples: [
     { line: 'themis delete greeting --dir ./data', what: 'delete a key' },
-    { line: 'themis delete 00ff --key-encoding hex --dir ./data', what: 'a key that is no text' },
+    { line: 'themis delete 00ff --key-encoding hex --dir ./data', what: 'a key that is not text' },
   ],
 });
 
 const scan = storeCommand('scan', async () => (await import('./scan.js')).run, {
   summary: 'list entries in the order of their keys',
   about:
-    'Lists keys and values in bytewise order of the keys, as they were at one moment: writes ' +
-    'that happen meanwhile are not seen. One line each, a tab between key and value, control ' +
-    'characters as \\xNN; with -o json one JSON object a line. Values that lie on devices (above ' +
-    '64 KiB, in a cluster above 1 MiB) are named with their size and not read, unless --large ' +
-    'asks for them. Stops early and quietly when its reader does.',
+    'Lists keys and values in bytewise order of the keys, as they were at one point in time: ' +
+    'writes that happen meanwhile are not seen. One line each, a tab between key and value, ' +
+    'control characters as \\xNN; with -o json one JSON object a line. Values that lie on ' +
+    'devices (above 64 KiB, in a cluster above 1 MiB) are named with their size and not read, ' +
+    'unless --large asks for them. Stops early and quietly when its reader does.',
   flags: [
     ...rangeFlags,
     { key: 'keysOnly', kind: 'switch', description: 'without the values' },
@@ -149,9 +149,9 @@ const demo = command('demo', async () => (await import('./demo/run.js')).run, {
     'Stores thousands of real files and records, kills a writing process with kill -9 several ' +
     'times, flips bits in the files of the store, deletes a device and lets another rot while ' +
     'clients read, kills the leader of three nodes while clients write, and after each of these ' +
-    'compares every byte with a ledger of what was acknowledged. Ends with 0 only when every ' +
-    'byte was there. Works in a temporary folder that it removes again, with devices of its own. ' +
-    'On a terminal the nodes then serve a light load, with a console, until Ctrl-C.',
+    'compares every byte with a ledger of what was acknowledged. Exits with code 0 only when ' +
+    'every byte was there. Works in a temporary folder that it removes again, with devices of ' +
+    'its own. On a terminal the nodes then serve a light load, with a console, until Ctrl-C.',
   flags: [
     {
       key: 'from',

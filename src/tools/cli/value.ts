@@ -80,7 +80,7 @@ async function textOf(
   bytes: number,
 ): Promise<string> {
   if (bytes > textBytesMax) {
-    const message = `the value has ${bytesText(bytes)}, too much for one text; use themis object get`;
+    const message = `the value has ${bytesText(bytes)}, too much to print; use themis object get`;
     throw new ThemisError('THEMIS_USAGE', message);
   }
   const value = await store.get<Uint8Array, Uint8Array>(key, asBytes);

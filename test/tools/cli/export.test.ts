@@ -26,7 +26,7 @@ test('the export goes on in its direction, and up to its limit', async () => {
   await machine.use((db) => db.batch([...'abcde'].map((key) => ({ type: 'put', key, value: '' }))));
   const exported = async (...flags: string[]): Promise<string> => {
     const { out, err } = await machine.run(['export', '--dir', 'd', ...flags], { onOpen });
-    assert.match(err, 'after 2 entries, the export is of a later moment');
+    assert.match(err, 'after 2 entries, the export is of a later point in time');
     return Array.from(out.matchAll(/"key":"(.)"/g), ([, key]) => key).join('');
   };
   assert.equal(

@@ -312,7 +312,7 @@ function differentPlan(state: HandshakeState, plan: FoundingPlan): ThemisError |
       return new ThemisError(
         'THEMIS_CONFIG_INVALID',
         `${other.address} was started with ${its}, and ${state.address} with ${own.get(needed)}. ` +
-          `Nodes that found a cluster need the same ${needed}.`,
+          `Nodes that create a cluster need the same ${needed}.`,
       );
     }
   }
@@ -334,7 +334,7 @@ function earlierRelease(state: HandshakeState, founders: readonly string[]): Han
   });
   if (earlier === undefined) return null;
   const message =
-    `${earlier.address} runs a release before 0.2.0, which cannot found a cluster with five ` +
+    `${earlier.address} runs a release before 0.2.0, which cannot create a cluster with five ` +
     'replicas or by zones. Upgrade it.';
   return { kind: 'refuse', error: new ThemisError('THEMIS_CONFIG_INVALID', message) };
 }
@@ -366,7 +366,7 @@ function severalClusters({ answers, own, address }: HandshakeState): ThemisError
   const ids = all.flatMap(([at, member]) => (member ? [`${at} has ${member.clusterId}`] : []));
   return new ThemisError(
     'THEMIS_FOLDER_FOREIGN',
-    `These nodes were founded as different clusters (${ids.join(', ')}), and none has served. ` +
+    `These nodes were created as different clusters (${ids.join(', ')}), and none has served. ` +
       'Empty their folders and start them again.',
   );
 }

@@ -152,7 +152,7 @@ export function unknownLogEnd(
     ),
   ];
   const advice = isAnyAway
-    ? 'A node that does not open now may have them: mend what keeps it away, and open again. Or '
+    ? 'A node that does not open now may have them: fix what keeps it away, and open again. Or '
     : 'Put the damaged files back, or ';
   return new ThemisError(
     isAnyAway ? 'THEMIS_UNAVAILABLE' : 'THEMIS_LOG_UNKNOWN',

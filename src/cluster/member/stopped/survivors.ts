@@ -84,7 +84,7 @@ export class Survivors {
     const readSlots = async () => {
       const { slots } = await (await this.directory()).read();
       if (slots !== null) return slots;
-      const message = 'This cluster stopped while it was founded, and has no data. Found it anew.';
+      const message = 'This cluster stopped while it was created, and has no data. Create it anew.';
       throw new ThemisError('THEMIS_FOLDER_INVALID', message);
     };
     const source = {

@@ -320,7 +320,7 @@ function isReadable(manifest: Manifest, holders: readonly Holder[]): boolean {
 }
 
 function tookTooLong(value: number): ThemisError {
-  const message = `Value ${value} took so long that its fragments were given up. Write it again.`;
+  const message = `Value ${value} took so long that its fragments were discarded. Write it again.`;
   return new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
 }
 

@@ -46,7 +46,7 @@ export function headersOfBody(body: Buffer): CallHeaders {
     const headers = JSON.parse(body.toString());
     const isText = Object.values(headers).every((value) => typeof value === 'string');
     if (isText && typeof headers[':path'] === 'string') return headers;
-    throw malformed('They need a path, and texts alone.');
+    throw malformed('They need a path, and only strings.');
   } catch (error) {
     throw malformed(`The headers of a call cannot be read: ${messageOf(error)}`);
   }

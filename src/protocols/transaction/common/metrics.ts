@@ -45,7 +45,7 @@ export function defineTransactionMetrics(arena: MetricsArena): TransactionMeter 
     bounds,
   );
   const abortsFor = (reason: AbortReason) =>
-    arena.counter('themis_2pc_aborts_total', 'Commits that were given up, by reason.', { reason });
+    arena.counter('themis_2pc_aborts_total', 'Commits that were aborted, by reason.', { reason });
   const aborts = { refused: abortsFor('refused'), abandoned: abortsFor('abandoned') };
   const latencyOf = (phase: 'prepare' | 'commit') =>
     arena.histogram(
@@ -65,7 +65,7 @@ export function defineTransactionMetrics(arena: MetricsArena): TransactionMeter 
   );
   const timeouts = arena.counter(
     'themis_transaction_timeouts_total',
-    'Transactions that a shard gave up because nobody ended them.',
+    'Transactions that a shard aborted because nobody ended them.',
     { type: '2pc' },
   );
   const committed = (seconds: number): void => {

@@ -19,7 +19,7 @@ export class ArchiveMetrics {
   );
   readonly #lag = this.#arena.gauge(
     'themis_archive_lag_seconds',
-    'Time since the newest moment up to which all writes can be restored.',
+    'Time since the newest time up to which all writes can be restored.',
   );
   readonly #baseAge = this.#arena.gauge(
     'themis_archive_base_age_seconds',

@@ -145,7 +145,7 @@ export class ArchiveObjects {
       bytes = await objects.get(descriptorName);
       if (bytes === null && names.includes('bases')) throw missing(location, descriptorName);
       if (bytes === null && names.includes('superblock')) {
-        throw noArchive(location, 'is a store or a backup, and no archive: it has one moment only');
+        throw noArchive(location, 'is a store or a backup, not an archive: it has no history');
       }
       if (bytes === null) throw noArchive(location, `has "${names[0]}", and is no archive`);
     }
@@ -248,7 +248,7 @@ function keyCheckOf(secret: Buffer | null, id: string): string | null {
 }
 
 export function archiveCorrupt(location: string, what: string): ThemisError {
-  const advice = 'Put it back from a copy; no moment that needs it can be restored until then.';
+  const advice = 'Put it back from a copy; until then, every restore that needs it fails.';
   const message = `The archive ${location} is damaged: ${what}. ${advice}`;
   return new ThemisError('THEMIS_ARCHIVE_CORRUPT', message);
 }

@@ -135,12 +135,13 @@ export async function restorePointAt(
   if (moment.gapEndMs !== null || (wantedMs ?? atMs) - atMs > limits.archiveGapMs) {
     const until = moment.gapEndMs === null ? '' : ` until ${timeText(moment.gapEndMs)}`;
     const gap =
-      `The archive ${archive.location} has no moment after ${timeText(moment.timeMs)}${until}, ` +
+      `The archive ${archive.location} has no restore point ` +
+      `after ${timeText(moment.timeMs)}${until}, ` +
       `so it may lack writes from before ${timeText(wantedMs ?? atMs)}.`;
     warnings.push(gap);
     if (!allowsGap) {
       await close();
-      const advice = 'Choose another time, or accept that moment with --allow-gap.';
+      const advice = 'Choose another time, or accept that restore point with --allow-gap.';
       throw new ThemisError('THEMIS_ARCHIVE_SPAN', `${gap} ${advice}`);
     }
   }

@@ -219,7 +219,7 @@ export class Archiver implements RunningArchive {
     const { name, error } = this.#state;
     if (isLasting(error)) return messageOf(error);
     if (this.#break !== null) {
-      const lost = `The archive ${this.#access.location} cannot restore its newest moments`;
+      const lost = `The archive ${this.#access.location} cannot restore its newest restore points`;
       return `${lost} until it has a new base: ${this.#break.why}. ${this.#cause()}`;
     }
     if (this.#isLate()) {

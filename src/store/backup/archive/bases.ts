@@ -90,7 +90,7 @@ export async function causeOfFailure(
   await archive.requirePresent();
   if (!(await hasExpired(archive, base))) return error;
   const message =
-    `The retention of the archive ${archive.location} removed the moment while it was read. ` +
+    `The retention of the archive ${archive.location} removed the restore point during the read. ` +
     'Choose a later one; for a long read, raise the retention or stop the store first.';
   return new ThemisError('THEMIS_ARCHIVE_SPAN', message);
 }

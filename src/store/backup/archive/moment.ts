@@ -186,7 +186,7 @@ export class ArchiveMoment {
       const kept = openBytes <= openBytesMax ? commands : null;
       open.push({ number, start: moment?.end ?? 0, commands: kept });
     }
-    throw archiveCorrupt(archive.location, 'its log ends before the moment');
+    throw archiveCorrupt(archive.location, 'its log ends before the restore point');
   }
 
   #findGap({ header }: WholeSegment, atMs: number, later: readonly number[]): void {

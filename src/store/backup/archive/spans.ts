@@ -143,7 +143,7 @@ export function spanAt(
   const advice =
     spans.length === 0
       ? ' Its store writes one when it runs with this archive.'
-      : ' Choose such a time, or none for the newest moment; --allow-gap takes the last one before.';
+      : ' Choose such a time, or none for the newest; --allow-gap takes the last one before.';
   throw new ThemisError(
     'THEMIS_ARCHIVE_SPAN',
     `The archive ${location} cannot restore ${wanted}. ${has}${advice}`,

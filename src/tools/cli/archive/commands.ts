@@ -12,7 +12,7 @@ export const archiveRestoreFlags: readonly Flag[] = [
     key: 'at',
     kind: 'text',
     placeholder: 'time',
-    description: 'the moment of an archive, an ISO time with its zone (default: the newest)',
+    description: 'the point in time to restore, an ISO time with its zone (default: the newest)',
   },
   {
     key: 'prefix',
@@ -29,7 +29,7 @@ export const archiveRestoreFlags: readonly Flag[] = [
   {
     key: 'allowGap',
     kind: 'switch',
-    description: 'if the archive lacks the time of --at, take the last moment before it',
+    description: 'if the archive lacks the time of --at, take the last restore point before it',
   },
   { key: 'dryRun', kind: 'switch', description: 'say what an archive would change, and stop' },
   { key: 'yes', kind: 'switch', description: 'take the archive from a running store unasked' },
@@ -54,7 +54,7 @@ const status = command('archive status', async () => (await import('./run.js')).
       key: 'maxAge',
       kind: 'text',
       placeholder: 'age',
-      description: 'exit with code 3 if the newest moment is older, such as 5m',
+      description: 'exit with code 3 if the newest restore point is older, such as 5m',
     },
   ],
   summary: 'show the times that an archive can restore',
@@ -89,9 +89,9 @@ const release = command('archive release', async () => (await import('./run.js')
   ],
   summary: 'let a store that was rolled back or fenced write to its archive again',
   about:
-    'A store that lacks writes which its archive has does not write to it. After this, the ' +
-    'next copy of that store that runs with the archive goes on in it from a new base, so stop ' +
-    'all other copies first. Earlier moments stay until they expire. After a restore whose ' +
+    'A store that lacks writes which its archive has does not write to it. After this, the next ' +
+    'copy of that store that runs with the archive goes on in it from a new base, so stop all ' +
+    'other copies first. Earlier restore points stay until they expire. After a restore whose ' +
     'store has not run with the archive yet, it gives the archive back to the former store.',
   examples: [
     { line: 'themis archive release /mnt/nas/archive', what: 'after a return to a snapshot' },

@@ -68,7 +68,7 @@ export function status(context: CommandContext): Promise<Answer> {
     const restoredTo = restored === undefined ? null : timeText(restored.timeMs);
     if (restoredTo !== null) pairs.push(['restored', `to ${restoredTo}, and not continued yet`]);
     const keys = await lackingKeys(archive);
-    if (keys.length > 0) pairs.push(['lacks', `at some moments, ${keysText(keys)}`]);
+    if (keys.length > 0) pairs.push(['lacks', `at some restore points, ${keysText(keys)}`]);
     if (problem !== null) pairs.push(['problem', problem]);
     return {
       value: {
@@ -103,7 +103,7 @@ function whyStale(ageMs: number | null, ageMsMax: number): string | null {
   if (ageMs === null) return 'It has no complete base.';
   if (Math.abs(ageMs) <= ageMsMax) return null;
   const distance = `${durationText(Math.abs(ageMs))} ${ageMs < 0 ? 'ahead of this clock' : 'old'}`;
-  return `Its newest moment is ${distance}, which exceeds --max-age. See the health of its store.`;
+  return `Its newest restore point is ${distance}, above --max-age. See the health of its store.`;
 }
 
 function gapsBetween(times: readonly TimeSpan[]): TimeSpan[] {
@@ -131,7 +131,7 @@ export function verify(context: CommandContext): Promise<Answer> {
     ];
     const { location } = archive;
     const isWhole = report.lacking.length === 0;
-    if (!isWhole) pairs.push(['lacks', `at the newest moment, ${keysText(report.lacking)}`]);
+    if (!isWhole) pairs.push(['lacks', `at the newest restore point, ${keysText(report.lacking)}`]);
     const verdict = isWhole ? terminal.style.good('verified') : terminal.style.bad('incomplete');
     return {
       value: {

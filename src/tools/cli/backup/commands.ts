@@ -27,7 +27,7 @@ const resume: Flag = {
 const backupArgument: CommandArgument = { name: 'backup', description: 'the folder of the backup' };
 
 const backup = storeCommand('backup', async () => (await import('./run.js')).backup, {
-  summary: 'copy a store as it is at one moment',
+  summary: 'copy a store as it is at one point in time',
   about:
     'Copies a store into a folder that is a store itself, and reads the copy again before it ' +
     'takes its name. An earlier backup in that folder is replaced at the end, and only what is ' +
@@ -46,10 +46,10 @@ const restore = storeCommand('restore', async () => (await import('./restore.js'
   about:
     'Reads the whole backup and checks it, then makes a store from it in a new or empty folder. ' +
     'The new store may have another layout: replicas, or devices on other drives. With ' +
-    '--endpoints it fills an empty cluster, which refuses new clients from the end of that ' +
-    'check until it is full. After an ' +
-    'interruption the same command goes on where it ended. From an archive it restores the last ' +
-    'moment at or before --at, and gives the archive to the restored store unless --copy is set.',
+    '--endpoints it fills an empty cluster, which refuses new clients from the end of that check ' +
+    'until it is full. After an interruption the same command goes on where it ended. From an ' +
+    'archive it restores the last restore point at or before --at, and gives the archive to the ' +
+    'restored store unless --copy is set.',
   arguments: [{ ...backupArgument, description: 'the folder of a backup or archive, or s3://...' }],
   flags: [rate, skipLost, ...archiveRestoreFlags],
   examples: [
@@ -63,9 +63,9 @@ const restore = storeCommand('restore', async () => (await import('./restore.js'
 const exportEntries = storeCommand('export', async () => (await import('./export.js')).run, {
   summary: 'write entries as JSON lines',
   about:
-    'Writes all entries, or a range of them, as they are at one moment: one JSON object a line, ' +
-    'bytes that are no text as base64. The last line counts them, so that themis import knows ' +
-    'whether anything is missing. With --dir it also reads the folder of a stopped node.',
+    'Writes all entries, or a range of them, as they are at one point in time: one JSON object a ' +
+    'line, bytes that are not text as base64. The last line counts them, so that themis import ' +
+    'knows whether anything is missing. With --dir it also reads the folder of a stopped node.',
   flags: [...rangeFlags, keyEncodingFlag, skipLost],
   examples: [
     {
@@ -80,8 +80,8 @@ const importEntries = storeCommand('import', async () => (await import('./import
   summary: 'store entries from JSON lines',
   about:
     'Stores what themis export wrote, or lines of your own: {"key": "a", "value": "b"}. A value ' +
-    'that is no text is stored as JSON. Entries that exist are replaced. When a line is wrong, ' +
-    'all lines before it are stored, and the message names it.',
+    'that is not a string is stored as JSON. Entries that exist are replaced. When a line is ' +
+    'wrong, all lines before it are stored, and the message names it.',
   arguments: [{ name: 'file', description: 'the lines (default: stdin)', isOptional: true }],
   flags: [resume],
   examples: [

@@ -65,7 +65,7 @@ export function parseEntryLine(text: string): EntryLine {
   }
   const key = checkedKey(bytesOf(text, fields, 'key'));
   if (typeof fields['key'] !== 'string' && !('key64' in fields))
-    throw wrong('needs a text as "key"');
+    throw wrong('needs a string as "key"');
   const { more, expiresMs } = fields;
   if (more !== undefined && typeof more !== 'boolean') throw wrong('has no boolean as "more"');
   if (expiresMs !== undefined && !isTime(expiresMs)) {

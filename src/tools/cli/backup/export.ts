@@ -85,7 +85,7 @@ class Exporter {
     await new EntryReader(limited, async (entries) => {
       if (this.#entries === first && ++this.#moments > 1) {
         terminal.note(
-          `note: a node was lost; after ${first} entries, the export is of a later moment\n`,
+          `note: a node was lost; after ${first} entries, the export is of a later point in time\n`,
         );
       }
       for (const [key, value, expiresMs] of entries) {

@@ -114,7 +114,7 @@ const show = command('cert show', async () => (await import('./show.js')).run, {
   summary: 'check the certificates of a folder',
   about:
     'Checks the folder as a node and a client do when they start, and shows who its certificates ' +
-    'name, their roles, and when they expire. Ends with 3 when one of them cannot be used.',
+    'name, their roles, and when they expire. Exits with code 3 when one of them cannot be used.',
   flags: [certsFlag],
   examples: [
     { line: 'themis cert show', what: 'the folder ./certs' },

@@ -10,8 +10,9 @@ const status = command('cluster status', async () => (await import('./status.js'
   summary: 'say whether a cluster is healthy, and what may still fail',
   about:
     'Asks every node. The first sentence says whether all data can be read and written, and how ' +
-    'many further nodes may fail; then come the nodes and shards. Ends with 3 when a part of the ' +
-    'data is unavailable. With --dir it takes address and certificates from the folder of a node.',
+    'many further nodes may fail; then come the nodes and shards. Exits with code 3 when a part ' +
+    'of the data is unavailable. With --dir it takes address and certificates from the folder of ' +
+    'a node.',
   flags: connectionFlags,
   examples: [
     {
@@ -201,7 +202,7 @@ const recover = command('cluster recover', async () => (await import('./recover.
   summary: 'go on from the folders that are left after a majority was lost',
   about:
     'Reads the folders of all surviving nodes, which must be stopped, and says what may be lost; ' +
-    'without --yes it changes nothing and ends with 1. With --yes the survivors become the ' +
+    'without --yes it changes nothing and exits with code 1. With --yes the survivors become the ' +
     'cluster, and refuse the other nodes unless those rejoin without their data.',
   arguments: [
     { name: 'folder...', description: 'those of the survivors (default: --dir)', isOptional: true },
@@ -211,7 +212,7 @@ const recover = command('cluster recover', async () => (await import('./recover.
     {
       key: 'ignoreRunning',
       kind: 'switch',
-      description: 'give up nodes whose addresses accept connections',
+      description: 'leave out nodes whose addresses accept connections',
     },
   ],
   examples: [

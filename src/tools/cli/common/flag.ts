@@ -121,7 +121,7 @@ export function parseFlag(
     case 'list': {
       const parts: readonly unknown[] = Array.isArray(raw) ? raw : String(raw).split(',');
       const isOfTexts = typeof raw === 'string' || (Array.isArray(raw) && parts.every(isPart));
-      if (!isOfTexts) return { expected: 'texts with commas between them, or a list of texts' };
+      if (!isOfTexts) return { expected: 'strings with commas between them, or a list of strings' };
       return { value: parts.map((part) => String(part).trim()).join(',') };
     }
     case 'size':

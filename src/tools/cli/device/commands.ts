@@ -72,7 +72,7 @@ const scrub = storeCommand('scrub', async () => (await import('../common/repair-
   about:
     'Reads every fragment on every device at full speed, compares it with the digest in the log, ' +
     'and rebuilds the damaged ones. An open store does the same by itself, slowly ' +
-    '(--scrub-bytes-per-second). In a cluster, every node reads its own. Ends with 3 when ' +
+    '(--scrub-bytes-per-second). In a cluster, every node reads its own. Exits with code 3 when ' +
     'something could not be repaired.',
   examples: [
     { line: 'themis scrub --dir ./data', what: 'everything, with progress' },
@@ -89,7 +89,7 @@ const repair = storeCommand(
     about:
       'Checks which fragments are missing from the devices, and rebuilds them. ' +
       'An open store does so by itself; this command waits for the end. With a key it reads and ' +
-      'verifies that value alone. Ends with 3 when something could not be repaired.',
+      'verifies that value alone. Exits with code 3 when something could not be repaired.',
     arguments: [{ ...keyArgument, isOptional: true }],
     flags: [keyEncodingFlag],
     examples: [

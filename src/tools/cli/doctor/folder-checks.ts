@@ -318,7 +318,7 @@ function logFinding(
     const where = `${first.file} at ${first.offset}: ${first.what}${more}`;
     const advice =
       'the store opens only if its state holds these records already; otherwise restore a ' +
-      'backup, or give up what is lost with --recovery accept-loss';
+      'backup, or discard the damaged writes with --recovery accept-loss';
     return fail('log', `${text}; damaged: ${where}`, advice);
   }
   if (torn !== null) {

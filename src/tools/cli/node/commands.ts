@@ -8,7 +8,7 @@ import { nodeFlags } from './flags.js';
 const node = command('node', async () => (await import('./run.js')).run, {
   summary: 'run one node of a cluster',
   about:
-    'Runs a node until it gets a signal. Nodes with empty folders and the same --peers found a ' +
+    'Runs a node until it gets a signal. Nodes with empty folders and the same --peers create a ' +
     'cluster. Once it is a member, a node starts with --dir alone: it remembers its addresses, ' +
     'certificates, zone, objectives, archive and failover, and themis config shows which. Give ' +
     'the other flags, such as those of memory and logs, at each start. ' +

@@ -9,12 +9,12 @@ function fileArgument(description: string): CommandArgument {
 }
 
 const put = storeCommand('object put', async () => (await import('./run.js')).put, {
-  summary: 'store a file of any length under a key',
+  summary: 'store a file of up to 256 GiB under a key',
   about:
     'Streams a file, or what arrives on stdin, into the store, at constant memory whatever its ' +
     'length. Above 64 KiB (--inline-bytes-max) the value is cut into fragments with parity, one ' +
     'a device, so that it survives the loss of some of them (--redundancy). When the command ' +
-    'ends with 0 it is on the disks; when it fails, the key keeps the value that it had.',
+    'exits with code 0 it is on the disks; when it fails, the key keeps the value that it had.',
   arguments: [keyArgument, fileArgument('the file; - or none for stdin')],
   flags: [keyEncodingFlag],
   examples: [

@@ -12,7 +12,7 @@ const list = storeCommand('saga list', async () => (await import('./run.js')).li
   summary: 'list the sagas that have not ended',
   about:
     'Shows each saga that runs, is compensated or is parked, with its step. A parked one cannot ' +
-    'go on by itself, and the list says why. Ends with 3 when there is one.',
+    'go on by itself, and the list says why. Exits with code 3 when there is one.',
   examples: [
     { line: 'themis saga list --dir ./data', what: 'for people' },
     { line: 'themis saga list --dir ./data -o json', what: 'for programs' },

@@ -15,8 +15,9 @@ const slo = storeCommand('slo', async () => (await import('./slo.js')).run, {
   summary: 'show the objectives, their error budgets and burn rates',
   about:
     'Compares availability, latency, durability, replication lag and elections with their ' +
-    'objectives, over all nodes that answer. Ends with 3 while there is an alert. With --out it ' +
-    'writes the report as text and as JSON, and ends with 0 whatever the report says.',
+    'objectives, over all nodes that answer. Exits with code 3 while there is an alert. With ' +
+    '--out it writes the report as text and as JSON, and exits with code 0 whatever the report ' +
+    'says.',
   flags: [
     {
       key: 'report',

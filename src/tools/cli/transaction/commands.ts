@@ -13,7 +13,7 @@ const list = storeCommand('transaction list', async () => (await import('./run.j
   about:
     'Shows each transaction that has a lock or a record in a shard, the oldest first, and how ' +
     'many reads and transactions wait for it. They end by themselves within seconds, unless a ' +
-    'shard has no leader. Then it lists what the other shards have, and ends with 3.',
+    'shard has no leader. Then it lists what the other shards have, and exits with code 3.',
   examples: [
     { line: 'themis transaction list --endpoints 10.0.0.1:7101', what: 'for people' },
     { line: 'themis transaction list --dir ./data -o json', what: 'for programs' },

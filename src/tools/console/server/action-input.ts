@@ -43,5 +43,5 @@ export function actionOf(body: JsonFields): ConsoleAction {
 export function textIn(body: JsonFields, name: string): string {
   const value = body[name];
   if (typeof value === 'string' && value !== '') return value;
-  throw new ThemisError('THEMIS_USAGE', `"${name}" must be a text that is not empty.`);
+  throw new ThemisError('THEMIS_USAGE', `"${name}" must be a string that is not empty.`);
 }

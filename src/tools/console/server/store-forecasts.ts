@@ -117,7 +117,7 @@ async function ofBackup(
   return {
     ...named,
     effects: [
-      `Copies the whole store, as it is at one moment, to ${folder} on the machine that runs this console.`,
+      `Copies a snapshot of the whole store to ${folder} on the machine that runs this console.`,
       'Clients go on meanwhile. Ending the console cancels the backup.',
     ],
     warnings: kind !== null && fileSystem.list(folder).length > 0 ? [replaced] : [],

@@ -159,7 +159,7 @@ test('a node that does not answer for now may know how the logs ended', async ()
     assert.unreachable('it is refused');
   } catch (error) {
     assert.is(codeOf(error), 'THEMIS_UNAVAILABLE');
-    assert.match(messageOf(error), /mend what keeps it away/);
+    assert.match(messageOf(error), /fix what keeps it away/);
   }
   const store = await openOnDisk(disk, clusterOptions());
   await expectWhole(store, 50 * KiB);

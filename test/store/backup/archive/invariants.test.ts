@@ -187,7 +187,7 @@ test('a gap is shown, refused unless allowed, and a dry run changes nothing', ()
       /--allow-gap.*THEMIS_ARCHIVE_SPAN|THEMIS_ARCHIVE_SPAN.*--allow-gap/s,
     );
     const dry = await restore('--allow-gap', '--dry-run');
-    assert.match(dry.err, /^warning: .* has no moment after/);
+    assert.match(dry.err, /^warning: .* has no restore point after/);
     assert.match(dry.out, 'would write 0 of 1 entries and delete 1');
     assert.match((await restore('--allow-gap')).out, '(0 written, 1 deleted)');
   }));

@@ -35,7 +35,7 @@ export function ArchiveView(): VNode {
     panel('Archive', 'For a restore to any second', loaded(useView('archive', 2_500), archive)),
     panel(
       'Backup',
-      'A copy of one moment, while clients go on',
+      'A copy of one point in time, while clients go on',
       form(
         ({ folder = '' }) => propose({ kind: 'backup', folder }),
         el('div.grow', field('Folder on the machine that runs this console', folder)),
@@ -59,7 +59,7 @@ function archive({ status }: ConsoleViews['archive']): Markup {
       [
         'Restores to',
         earliestMs === null
-          ? 'no moment yet'
+          ? 'no restore point yet'
           : `any second from ${moment(earliestMs)} to ${moment(archivedMs)}`,
       ],
       ['Lag', duration(lagMs)],
