@@ -1,4 +1,6 @@
-/** The least memory that docs/run/SIZING.md names is enough: a child in a cgroup that has no more. */
+/**
+ * The least memory that docs/run/SIZING.md names is enough: a child in a cgroup that has no more.
+ */
 // long: fills a store up to the limit of its memory
 // real-time: the peak depends on how promptly the collector and the threads run
 import { spawnSync } from 'node:child_process';

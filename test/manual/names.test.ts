@@ -1,13 +1,14 @@
 /** The manual names only what the product has, and docs/reference/API.md all that it exports. */
 import { EventEmitter } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, Themis } from '../../src/index.js';
 import { commands } from '../../src/tools/cli/commands.js';
 import { environmentName, flagName } from '../../src/tools/cli/common/flag.js';
 import { globalFlags } from '../../src/tools/cli/common/global-flags.js';
+import { alertNames } from '../deploy/files.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { apiPage, exportedNames, listedTypes } from './api-page.js';
 import { blocksOf, pages, root } from './pages.js';
@@ -166,13 +167,43 @@ test('every type that API describes is exported', () => {
   );
 });
 
-test('the README lists every page', () => {
-  const readme = pages.get('README.md') ?? '';
-  const listed = (path: string): boolean => new RegExp(`^\\|.*\\]\\(${path}\\)`, 'm').test(readme);
+/** The pages that a page links to. */
+function linkedFrom(path: string): string[] {
+  const links = [...(pages.get(path) ?? '').matchAll(/\]\(([^)#]+)/g)];
+  return links.map(([, link = '']) => join(dirname(path), link));
+}
+
+test('the tables of contents list every page', () => {
+  const contents = ['docs/README.md', 'docs/internals/README.md'];
+  const listed = ['README.md', ...contents.flatMap(linkedFrom)];
   assert.equal(
-    [...pages.keys()].filter((path) => path !== 'README.md' && !listed(path)),
+    [...pages.keys()].filter((path) => !listed.includes(path)),
     [],
   );
+});
+
+test('no page for users has more than 2,000 words, apart from the generated API', () => {
+  assertNone((text, path) => {
+    const words = text.match(/\S*\w\S*/g)?.length ?? 0;
+    const isBounded = !path.startsWith('docs/internals/') && text !== api;
+    return isBounded && words > 2_000 ? [`${words} words`] : [];
+  });
+});
+
+/** The pages that messages and alerts of released builds name, with the headings that they need. */
+const released: Readonly<Record<string, readonly string[]>> = {
+  'docs/BENCHMARKS.md': [],
+  'docs/CLIENT.md': [],
+  'docs/INSTALL.md': [],
+  'docs/RUNBOOKS.md': alertNames,
+  'docs/SECURITY.md': ['DNS and SPIFFE names'],
+};
+
+test('links in released messages and alerts lead somewhere', () => {
+  for (const [path, headings] of Object.entries(released)) {
+    assert.ok(pages.has(path), path);
+    for (const heading of headings) assert.match(pages.get(path) ?? '', `# ${heading}\n`);
+  }
 });
 
 test.run();

@@ -1,4 +1,7 @@
-/** docs/CLIENT.md, and the promise of docs/internals/REPLICAS.md that a change of leader fails no write. */
+/**
+ * docs/CLIENT.md, and the promise of docs/internals/REPLICAS.md that a change of leader fails no
+ * write.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';

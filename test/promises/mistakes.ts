@@ -1,4 +1,7 @@
-/** "Options of calls" and "Encodings" of docs/reference/OPTIONS.md: an ordinary mistake loses nothing. */
+/**
+ * "Options of calls" and "Encodings" of docs/reference/OPTIONS.md: an ordinary mistake loses
+ * nothing.
+ */
 import { inspect } from 'node:util';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';

@@ -1,4 +1,7 @@
-/** "Signals" of docs/reference/OPTIONS.md; options.ts has the writing methods with a signal that has fired. */
+/**
+ * "Signals" of docs/reference/OPTIONS.md; options.ts has the writing methods with a signal that has
+ * fired.
+ */
 import { getEventListeners, once } from 'node:events';
 import * as assert from 'uvu/assert';
 import type { SignalOptions, Themis, Transaction } from '../../src/index.js';

@@ -1,4 +1,7 @@
-/** docs/learn/WATCH.md: sublevels whose name is in braces. The table of differences has the refusals. */
+/**
+ * docs/learn/WATCH.md: sublevels whose name is in braces. The table of differences has the
+ * refusals.
+ */
 import * as assert from 'uvu/assert';
 import type { Transaction } from '../../src/index.js';
 import { steady } from './forms.js';

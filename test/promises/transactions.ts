@@ -1,4 +1,7 @@
-/** docs/learn/TRANSACTIONS.md: the callback, single keys and errors. Isolation has a file of its own. */
+/**
+ * docs/learn/TRANSACTIONS.md: the callback, single keys and errors. Isolation has a file of its
+ * own.
+ */
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionBatch } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';

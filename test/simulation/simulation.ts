@@ -1,7 +1,8 @@
 /**
  * A whole cluster in one thread and in virtual time, decided by one seed: a phase in which faults
  * happen and nothing may be broken, then one in which all is healed and everything must recover
- * (TigerBeetle's VOPR: safety, then liveness). docs/internals/SIMULATION.md says what is and is not real.
+ * (TigerBeetle's VOPR: safety, then liveness). docs/internals/SIMULATION.md says what is and is not
+ * real.
  */
 
 import type { RandomStream } from '../../src/runtime/io/index.js';

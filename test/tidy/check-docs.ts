@@ -10,7 +10,9 @@ export function checkLayerMap(tree: Tree): string[] {
   const expected = printLayerMap(exists);
   const written = mapBlock.exec(tree.get('docs/internals/DEVELOPMENT.md')?.text ?? '')?.[1];
   const problems =
-    written === expected ? [] : [`docs/internals/DEVELOPMENT.md: the layer map must be\n${expected}`];
+    written === expected
+      ? []
+      : [`docs/internals/DEVELOPMENT.md: the layer map must be\n${expected}`];
   const sources = [...tree.keys()].filter((path) => path.startsWith('src/'));
   const folders = new Set(sources.filter((path) => !path.endsWith('.md')).map(folderOf));
   for (const folder of folders) {

@@ -182,7 +182,9 @@ export function rankOf(folder: string): number {
   return order.findIndex((line) => line.includes(folder));
 }
 
-/** The map for docs/internals/DEVELOPMENT.md: only groups and folders that exist, in their order. */
+/**
+ * The map for docs/internals/DEVELOPMENT.md: only groups and folders that exist, in their order.
+ */
 export function printLayerMap(exists: (folder: string) => boolean): string {
   const rows: string[] = [];
   for (const { name, what, lines } of groups.filter((group) => exists(group.name))) {
