@@ -70,7 +70,8 @@ test('the reference lists every option of connect', () => {
 
 test('the reference lists every command', () => {
   const listed = spansOf(section('reference/COMMANDS', 'Command line'));
-  const missing = commands.filter(({ path: [word = ''] }) => !listed.includes(word));
+  const shown = commands.filter(({ isHidden }) => isHidden !== true);
+  const missing = shown.filter(({ path: [word = ''] }) => !listed.includes(word));
   assert.equal(
     missing.map(({ path }) => path.join(' ')),
     [],
