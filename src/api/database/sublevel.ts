@@ -12,6 +12,7 @@ import {
 } from 'abstract-level';
 import { ThemisError } from '../../runtime/base/index.js';
 import type { EncodingOption } from '../../runtime/config/index.js';
+import { queueMicrotask } from '../../runtime/io/index.js';
 import { checkTtl, type ValueStat } from '../../store/contract/index.js';
 import {
   type AnyLevel,
@@ -164,6 +165,8 @@ export class ThemisSublevel<Parent, K, V>
     if (this.ttlMs !== undefined) timeWritesOf(this, ttlOf);
     this.on('newListener', (event: string) => this.#attach(statusEvents.includes(event)));
     this.on('removeListener', () => this.#attach());
+    // abstract-level opens a level through the global function, which fake timers hold back.
+    if (globalThis.queueMicrotask !== queueMicrotask) queueMicrotask(() => this.#openOnce());
   }
 
   override get status(): AnyLevel['status'] {
@@ -323,6 +326,11 @@ export class ThemisSublevel<Parent, K, V>
 
   get #parent(): AnyLevel {
     return this.parent as AnyLevel;
+  }
+
+  #openOnce(): void {
+    // A failure reaches the deferred calls.
+    if (super.status === 'opening') this.open().catch(() => undefined);
   }
 
   /** Restores the invariant. `isListened`: a listener of the status is being added. */

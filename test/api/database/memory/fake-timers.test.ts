@@ -45,6 +45,14 @@ const checks: Record<string, (db: Themis) => Promise<void>> = {
     assert.is(await soon(calls()), 'ok');
   },
 
+  'a sublevel opens while microtasks are faked, as Jest and Sinon do': async (db) => {
+    const faked = mock.method(globalThis, 'queueMicrotask', () => undefined);
+    const [closed, inner] = [db.sublevel('closed'), db.sublevel('a').sublevel('b')];
+    faked.mock.restore();
+    const calls = [closed.close(), inner.put('a', 'v'), inner.transaction((tx) => tx.count())];
+    assert.equal([await soon(Promise.all(calls)), closed.status], ['ok', 'closed']);
+  },
+
   'a value expires at its time, and a watch gets the deletion': async (db) => {
     await db.put('a', 'v', { ttlMs: hourMs });
     const deleted = db.watch().next();
