@@ -1,8 +1,8 @@
 // page.mjs
 /** Reads one page. `next` is the cursor of the following page, and undefined on the last. */
-export async function page(level, { prefix, cursor, limit = 20, reverse = false }) {
+export async function page(level, { cursor, limit = 20, reverse = false, ...scope }) {
   const range = { reverse, limit: limit + 1 }; // the extra entry shows that a page follows
-  if (prefix !== undefined) range.prefix = prefix;
+  if ('prefix' in scope) range.prefix = scope.prefix; // Themis refuses an undefined prefix
   if (cursor) range[reverse ? 'lt' : 'gt'] = keyAt(level, cursor);
   const entries = await level.iterator(range).all();
   const items = entries.slice(0, limit).map(([, value]) => value);

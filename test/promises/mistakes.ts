@@ -58,6 +58,12 @@ const clears: readonly Row[] = [
   ['clear', [{ prefix: '' }], /prefix is empty/],
   ['clear', [{ keys: ['a'] }], /keys is/],
   ['clear', [{ tenant: 7 }], /no option tenant/],
+  ['clear', [{ prefix: 'a', tenant: 7 }], /no option tenant/],
+  ['clear', [{ gte: 'a', dryRun: true }], /count tells/],
+  ['clear', [{ gte: 'a', filter: () => false }], /del or batch/],
+  ['clear', [{ key: 'a' }], /del or batch/],
+  ['count', [{ tenant: 7 }], /no option tenant/],
+  ['count', [Object.create({ prefix: 'b' })], /own property/],
   ['clear', [{ start: undefined }], /mean gte/],
   ['clear', [{ MATCH: 'a*' }], /mean prefix/],
   ['clear', [Object.create({ gte: 'b' })], /own property/],
@@ -84,6 +90,7 @@ const ofKeys: readonly Row[] = [
   ['put', ['a', 'v', () => 1], /no callback/],
   ['put', ['a', 'v', AbortSignal.abort()], anObject],
   ...['ttl', 'EX', 'expireIn'].map((name): Row => ['put', ['a', 'v', { [name]: 1 }], /mean ttlMs/]),
+  ['put', ['a', 'v', { ifVersion: '5' }], /ifVersion is the string '5'/],
   ['put', ['a', 'v', { NX: true }], /mean ifAbsent/],
   ['put', ['a', 'v', { transaction: {} }], /method of tx/],
   ['batch', [[{ ...put('a'), ifabsent: true }]], /mean ifAbsent/],
@@ -209,6 +216,19 @@ export const mistakes: Topic = {
     await mapped(sublevel.del);
     await sublevel.clear(wrong<object>({ gt: undefined, gte: 'c', limit: undefined, reason: 1 }));
     assert.equal(await sublevel.keys(wrong<object>({ reverse: 1, limit: null })).all(), ['b']);
+    await sublevel.clear({ limit: Number.MAX_SAFE_INTEGER });
+    assert.is(await sublevel.count(), 0);
+  },
+
+  'an option that a released program may pass gets a warning': async ({ db, prefix }) => {
+    const sublevel = db.sublevel(prefix);
+    await sublevel.put('a', 'v', wrong<object>({ version: 1 }));
+    assert.equal(await sublevel.keys({ gte: 'a', gt: 'a', lte: 'a', lt: 'a' }).all(), ['a']);
+    await sublevel.clear(wrong<object>({ gte: 'a', owner: 'ada' }));
+    for (const name of ['version', 'gt', 'lt', 'owner']) {
+      const start = `Themis ignores the option ${name};`;
+      await until(start, () => warnings.some((warning) => warning.startsWith(start)));
+    }
   },
 
   'a hook gets a near miss, with a warning': async ({ db, prefix }) => {

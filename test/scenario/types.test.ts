@@ -79,6 +79,11 @@ const stores = `
     for await (const { changes } of users.watch({ sublevel: places })) {
       for (const change of changes) if (change.type === 'put') console.log(change.value?.toFixed());
     }
+    const pairs = users.sublevel<[string, number], string>('pairs', { keyEncoding: 'tuple' });
+    await pairs.count({ prefix: ['ada'] });
+    await pairs.watch({ prefix: ['ada'] }).close();
+    // @ts-expect-error Not the first element.
+    await pairs.count({ prefix: [1] });
     const json = await open('./any', { valueEncoding: 'json' });
     await json.put('list', [1, 2]);
     const texts: Themis = await open('./texts');

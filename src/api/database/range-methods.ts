@@ -3,6 +3,7 @@ import type { AbstractSnapshot } from 'abstract-level';
 import { pagesOf, reservedKeysStart } from '../../storage/state/index.js';
 import {
   type AnyLevel,
+  countedRange,
   isOptions,
   type KeyBounds,
   type KeyOptions,
@@ -32,7 +33,7 @@ export async function countKeys(
   call: OptionsCheck,
   options: object | undefined,
 ): Promise<number> {
-  const iterator = level.iterator({ ...call.check(options), keys: false, values: false });
+  const iterator = level.iterator({ ...countedRange(call, options), keys: false, values: false });
   let count = 0;
   for await (const { length } of pagesOf(iterator, pageEntries)) count += length;
   return count;

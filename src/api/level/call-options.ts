@@ -25,6 +25,8 @@ export interface CallRow {
   readonly refuses?: Readonly<Record<string, string>>;
   /** Options of other libraries that have no counterpart, in lower case, each with advice. */
   readonly foreign?: Readonly<Record<string, string>>;
+  /** Names that released programs may pass without harm, but that look like an option. */
+  readonly warns?: Readonly<Record<string, string>>;
   /** `keys.map(db.get, db)` passes an index in place of the options. */
   readonly ignoresIndex?: boolean;
   /** Only `undefined` stands for no options, and a near miss is refused whatever its value. */
@@ -34,7 +36,7 @@ export interface CallRow {
 type NameRule =
   | { readonly kind: 'free' | 'unknown' }
   | { readonly kind: 'value'; readonly rule: ValueRule }
-  | { readonly kind: 'refused'; readonly advice: string }
+  | { readonly kind: 'refused' | 'ignored'; readonly advice: string }
   | { readonly kind: 'miss'; readonly advice: string; readonly meant: string | null };
 
 /** Bounds the cache of one row; further unknown names are examined at each call. */
@@ -48,7 +50,7 @@ export class OptionsCheck {
   readonly #rules = new Map<string, NameRule>();
 
   constructor(row: CallRow) {
-    const { takes, passes = [], refuses = {} } = row;
+    const { takes, passes = [], refuses = {}, warns = {} } = row;
     this.#row = row;
     this.#suggested = Object.keys(takes).filter((name) => name !== 'transaction');
     for (const name of passes) this.#rules.set(name, { kind: 'free' });
@@ -57,6 +59,9 @@ export class OptionsCheck {
     }
     for (const [name, advice] of Object.entries(refuses)) {
       this.#rules.set(name, { kind: 'refused', advice });
+    }
+    for (const [name, advice] of Object.entries(warns)) {
+      this.#rules.set(name, { kind: 'ignored', advice });
     }
   }
 
@@ -82,6 +87,8 @@ export class OptionsCheck {
       if (rule.kind === 'miss') this.#checkMiss(options, name, rule, isHooked);
       else if (rule.kind === 'refused' && isSet(name, value)) {
         throw invalid(`This call takes no ${name}; ${rule.advice}.`);
+      } else if (rule.kind === 'ignored' && !isHooked && isSet(name, value)) {
+        warnIgnored(name, `${rule.advice}.`);
       } else if (rule.kind === 'value' && value !== undefined && !rule.rule.accepts(value)) {
         throw invalid(`${name} is ${shown(value)}; give ${rule.rule.wanted}.`);
       }
@@ -103,7 +110,7 @@ export class OptionsCheck {
     // A wrapper may have translated the option, and passed on both.
     if (this.#row.isStrict !== true && (!has(name) || has(meant))) return;
     if (!isHooked) throw invalid(`There is no option ${name}; ${advice}`);
-    warnOnce(`Themis ignores the option ${name}; ${advice}`);
+    warnIgnored(name, advice);
   }
 
   #absent(given: unknown): object {
@@ -150,6 +157,10 @@ function isSet(name: string, value: unknown): boolean {
 export function shown(value: unknown): string {
   const text = inspect(value, { depth: -1, maxStringLength: 40 });
   return typeof value === 'string' ? `the string ${text}` : text.slice(0, 60);
+}
+
+export function warnIgnored(name: string, advice: string): void {
+  warnOnce(`Themis ignores the option ${name}; ${advice}`);
 }
 
 export function invalid(message: string): ThemisError {

@@ -86,6 +86,7 @@ const write = {
     ...refusing('update keeps the TTL of a value', 'keepttl'),
     ...refusing('putVersioned and batchVersioned return the version', 'returnversion'),
   },
+  warns: { version: 'to write only if the value is unchanged, give ifVersion' },
 } satisfies CallRow;
 
 const clear = {
@@ -93,7 +94,11 @@ const clear = {
   example: "{ prefix: 'cache:' }",
   passes: ['sync'],
   refuses: noConditions,
-  foreign: write.foreign,
+  foreign: {
+    ...write.foreign,
+    ...refusing('count tells how many keys a range has', 'dryrun', 'dry', 'preview'),
+    ...refusing('clear deletes a whole range, so use del or batch', 'key', 'filter', 'where'),
+  },
   isStrict: true,
 } satisfies CallRow;
 

@@ -14,7 +14,7 @@ import {
   type VersionRead,
 } from '../../protocols/transaction/index.js';
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { isOptions } from './call-options.js';
+import { invalid, isOptions, shown } from './call-options.js';
 import { type BeforeSend, noSignal, sendCommit } from './signals.js';
 
 export interface WriteConditions {
@@ -45,13 +45,12 @@ declare module 'abstract-level' {
 /** The version that a write expects, 0 for no value, null for any. Throws THEMIS_CONFIG_INVALID. */
 export function expectedVersion({ ifVersion, ifAbsent }: WriteConditions): number | null {
   if (typeof (ifAbsent ?? false) !== 'boolean') {
-    const message = `ifAbsent is ${String(ifAbsent)}; give true or false.`;
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid(`ifAbsent is ${shown(ifAbsent)}; give true or false.`);
   }
   if (ifVersion === undefined) return ifAbsent === true ? 0 : null;
-  if (Number.isSafeInteger(ifVersion) && ifVersion > 0 && ifAbsent !== true) return ifVersion;
-  const message = `ifVersion is ${String(ifVersion)}${ifAbsent === true ? ' beside ifAbsent' : ''}; give one of both, and the version that getEntry gave.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  if (ifAbsent === true) throw invalid('ifVersion is beside ifAbsent; give only one of them.');
+  if (Number.isSafeInteger(ifVersion) && ifVersion > 0) return ifVersion;
+  throw invalid(`ifVersion is ${shown(ifVersion)}; give the number that getEntry returned.`);
 }
 
 /** abstract-level drops the results of `_put` and `_batch`, so the version returns by an option. */

@@ -1,13 +1,16 @@
 /** The bounds of a caller's range: `prefix`, absent bounds, and the keys that they select. */
 import { type KeyRange, ownRange } from '../../storage/state/index.js';
 import { asEncoded, builtInOf, spanFrom } from './built-in-encodings.js';
-import { invalid } from './call-options.js';
+import { invalid, type OptionsCheck, warnIgnored } from './call-options.js';
 import { callOptions } from './call-table.js';
 import { type AnyLevel, bytesOf, prefixed } from './levels.js';
 
+/** A key, or the first elements of a tuple. */
+type Beginning<K> = K extends readonly unknown[] ? Readonly<Partial<K>> : K;
+
 export interface PrefixOption<K> {
   /** Only keys that begin with this. Bounds narrow the range further. */
-  readonly prefix?: K;
+  readonly prefix?: Beginning<K>;
 }
 
 declare module 'abstract-level' {
@@ -56,6 +59,9 @@ export function levelRange<T extends GivenRange>(level: AnyLevel, options: T): T
     const { [name]: _, ...others } = range;
     range = others as T;
   }
+  // abstract-level demands this precedence, even if the other bound is narrower.
+  if ('gt' in range && 'gte' in range) warnIgnored('gt', 'beside gte, give only one of them.');
+  if ('lt' in range && 'lte' in range) warnIgnored('lt', 'beside lte, give only one of them.');
   if (!('prefix' in options)) return range;
   checkOwn(options, 'prefix');
   return narrowed(encodingIn(level, options), range) as T;
@@ -71,13 +77,28 @@ export function clearedRange<T extends GivenRange>(level: AnyLevel, options: T):
     throw invalid(`${missing} is ${options[missing]}; give a key, or leave the option out.`);
   }
   const range = levelRange(level, options);
-  const hasBound = bounds.some((name) => name in range);
   if ('prefix' in options && Reflect.get(Object(options.prefix), 'length') === 0) {
     throw invalid('prefix is empty; to delete all keys, call clear().');
   }
-  const unknown = hasBound ? undefined : callOptions.clear.unknownIn(options);
+  const unknown = callOptions.clear.unknownIn(options);
   if (unknown === undefined || level.listenerCount('clear') > 0) return range;
-  throw invalid(`There is no option ${unknown}; give prefix, gt, gte, lt or lte.`);
+  // Released programs may pass fields of their own beside bounds.
+  if ('prefix' in options || given.length === 0) throw noRangeOption(unknown);
+  warnIgnored(unknown, 'clear deletes all keys within its bounds.');
+  return range;
+}
+
+/** The options of a count. Throws THEMIS_CONFIG_INVALID for any that would be ignored. */
+export function countedRange(call: OptionsCheck, given: object | undefined): object {
+  const options = call.check(given);
+  for (const name of ['prefix', ...bounds]) if (name in options) checkOwn(options, name);
+  const unknown = call.unknownIn(options);
+  if (unknown !== undefined) throw noRangeOption(unknown);
+  return options;
+}
+
+function noRangeOption(name: string): Error {
+  return invalid(`There is no option ${name}; give prefix, gt, gte, lt or lte.`);
 }
 
 function isTwin(one: string, name: string, absent: readonly string[]): boolean {

@@ -218,6 +218,8 @@ export abstract class AttemptShell implements Attempt {
 }
 
 export function endedError(): ThemisError {
-  const message = 'The transaction has ended; use it inside of its callback, and await every call.';
+  const message =
+    'The transaction has ended; use it inside of its callback, and await every call. ' +
+    'forEach does not await its function: use a for loop or Promise.all.';
   return new ThemisError('THEMIS_TRANSACTION_ENDED', message);
 }

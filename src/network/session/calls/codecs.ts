@@ -113,9 +113,9 @@ export const expiry: Codec<number | undefined> = {
   read: (body) => body.varint() || undefined,
 };
 
-/** One more than the count, or 0 for infinity. */
+/** One more than the count, or 0 for a count that no store reaches. */
 export const countLimit: Codec<number> = {
-  write: (body, limit) => varintOrNull.write(body, Number.isFinite(limit) ? limit : null),
+  write: (body, limit) => varintOrNull.write(body, limit < Number.MAX_SAFE_INTEGER ? limit : null),
   read: (body) => varintOrNull.read(body) ?? Number.POSITIVE_INFINITY,
 };
 
