@@ -65,6 +65,10 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
     };
     const answer = await restore().finally(() => point.close());
     const moment = timeText(point.timeMs);
+    if (range !== null && (answer.value as BackupReport).entries === 0) {
+      const advice = 'give a prefix with control characters in hex, with --key-encoding hex';
+      context.terminal.note(`warning: no key had this prefix at ${moment}; ${advice}\n`);
+    }
     const fenced = isDryRun
       ? `\nIt would take the archive from the store ${point.owners[0]}.`
       : '\nThe archive belongs to this store; the former one is fenced.';

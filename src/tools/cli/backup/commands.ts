@@ -56,7 +56,10 @@ const restore = storeCommand('restore', async () => (await import('./restore.js'
     { line: 'themis restore /mnt/nas/data --dir ./data', what: 'after a loss' },
     { line: 'themis restore ./copy --dir ./data --replicas 3', what: 'with replicas' },
     { line: 'themis restore ./copy --endpoints a:7101 --certs ./certs', what: 'into new nodes' },
-    { line: 'themis restore s3://bucket/a --at 2031-05-04T12:30Z --dir data', what: 'a moment' },
+    {
+      line: 'themis restore s3://bucket/a --at 2031-05-04T12:30Z --dir data',
+      what: 'to a point in time',
+    },
   ],
 });
 

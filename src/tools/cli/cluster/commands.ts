@@ -2,7 +2,7 @@
 
 import { eventLevels } from '../../../runtime/events/index.js';
 import type { Command, CommandArgument } from '../common/command.js';
-import { command } from '../common/define-command.js';
+import { command, storeCommand } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { connectionFlags } from '../common/shared-flags.js';
 
@@ -26,13 +26,13 @@ const status = command('cluster status', async () => (await import('./status.js'
   isOfNode: true,
 });
 
-const events = command('cluster events', async () => (await import('./events.js')).run, {
+const events = storeCommand('cluster events', async () => (await import('./events.js')).run, {
   summary: 'list recent events: elections, joins, certificates, clears, repairs',
   about:
     'Asks every node, and needs no majority. Each node keeps up to 1,000 events, also over a ' +
-    'restart. An event that several nodes saw within 5 s is listed once.',
+    'restart. An event that several nodes saw within 5 s is listed once. With the --dir of an ' +
+    'embedded store it lists the events of that store.',
   flags: [
-    ...connectionFlags,
     {
       key: 'since',
       kind: 'text',

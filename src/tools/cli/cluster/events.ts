@@ -1,7 +1,8 @@
-/** themis cluster events: the recent events of all nodes that answer, oldest first. */
+/** themis cluster events: the recent events of all nodes that answer, or of an embedded store. */
 import { isoTimeOf, ThemisError } from '../../../runtime/base/index.js';
 import type { EventLevel, ThemisEvent } from '../../../runtime/events/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
+import { readStore } from '../common/with-store.js';
 import { renderTable } from '../text/table.js';
 import { ageMsOf } from '../text/units-text.js';
 import { withObserver } from './read.js';
@@ -14,9 +15,11 @@ export async function run(context: CommandContext): Promise<Answer> {
     level: settings.text('level') as EventLevel,
     limit: limit + 1,
   };
-  const { events: found, missing } = await withObserver(context, (observer) =>
-    observer.events(query),
-  );
+  // The folder of a node supplies its address as `endpoints`.
+  const isEmbedded = !settings.text('endpoints') && settings.text('dir') !== null;
+  const { events: found, missing } = isEmbedded
+    ? { events: await readStore(context, (db) => db.events(query)), missing: [] }
+    : await withObserver(context, (observer) => observer.events(query));
   const events = found.slice(-limit);
   if (found.length > limit)
     terminal.note(`note: these are the newest ${limit}; --limit shows more\n`);

@@ -12,9 +12,9 @@ const node = command('node', async () => (await import('./run.js')).run, {
     'cluster. Once it is a member, a node starts with --dir alone: it remembers its addresses, ' +
     'certificates, zone, objectives, archive and failover, and themis config shows which. Give ' +
     'the other flags, such as those of memory and logs, at each start. ' +
-    'The first signal lets other nodes take over what this one leads; scans that are ' +
-    'open here and gRPC calls have to be repeated. A second one stops it at once, which is as ' +
-    'safe as a crash.',
+    'The first signal lets other nodes take over what this one leads; gRPC calls, and ' +
+    'scans that outlast --drain-seconds here, have to be repeated. A second one stops it at ' +
+    'once, which is as safe as a crash.',
   flags: nodeFlags,
   examples: [
     {

@@ -190,6 +190,20 @@ test('a gap is shown, refused unless allowed, and a dry run changes nothing', ()
     assert.match(dry.err, /^warning: .* has no restore point after/);
     assert.match(dry.out, 'would write 0 of 1 entries and delete 1');
     assert.match((await restore('--allow-gap')).out, '(0 written, 1 deleted)');
+    assert.not.match(dry.err, 'no key had this prefix');
+    words.splice(-1, 1, 'absent/');
+    assert.match((await restore('--allow-gap')).err, 'warning: no key had this prefix');
+  }));
+
+test('the command line tells when a clear of a running embedded store began', () =>
+  inFolder(async (at) => {
+    const db = await open(at('db'), {});
+    await db.put('user', 'ada');
+    await db.clear();
+    const { out } = await runCli(['cluster', 'events', '--dir', 'db'], { cwd: at('') }).finally(
+      () => db.close(),
+    );
+    assert.match(out, /A clear, begun at \S+, deleted 1 key/);
   }));
 
 test('a restore asks or warns before it fences a running store, and release undoes it', () =>
