@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -187,12 +187,29 @@ testAddon('a snapshot after a rebuild protects the rebuilt state', async () => {
     const db = await open(folder, { snapshotLogBytes: 4 << 20 });
     await getAll?.(db, records + 2_000 * round);
     await load(db, records + 2_000 * round, records + 2_000 * (round + 1));
-    // Replaces some tables of a group, and leaves others.
     await load(db, 0, 10);
     await db.compactRange(keyAt(0), keyAt(1));
     await db.takeSnapshot();
     await db.close();
   }
+});
+
+testAddon('a snapshot protects the tables that stay when others of their group go', async () => {
+  const folder = copyOf(sound);
+  const names = () => tablesOf(snapshotIn(folder)).map((path) => basename(path));
+  const before = names();
+  const db = await open(folder, { snapshotLogBytes: 4 << 20 });
+  // Each write also changes the state's own record, the last key, so only last keys spare tables.
+  await load(db, records - 1_010, records - 1_000);
+  await db.compactRange(keyAt(records - 1_010), '~');
+  await db.takeSnapshot();
+  await db.close();
+  const kept = names().filter((name) => before.includes(name));
+  assert.ok(kept.length > 0 && kept.length < before.length, `${kept} of ${before}`);
+  wreckTable(join(snapshotIn(folder), must(kept[0], 'it is not empty')));
+  const again = await open(folder);
+  await scanAll?.(again, records);
+  await again.close();
 });
 
 testAddon('two destroyed tables of one group are refused, and no file is deleted', async () => {

@@ -454,10 +454,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a read sees what is not committed yet',
     file: 'src/store/core/store.js',
-    find: `at ?? this.committedIndex;
-        this.#count.get.inc();`,
-    replace: `at ?? this.committedIndex + 1000;
-        this.#count.get.inc();`,
+    find: 'this.#deps.reader.getString(key, version)',
+    replace: 'this.#deps.reader.getString(key, version + 1000)',
     test: clientKills,
     expects: 'clients over',
   },

@@ -19,8 +19,8 @@ export const repairBugs: readonly PlantedBug[] = [
     find: 'group.tables.map(tableName).every(isShared)',
     replace: 'group.tables.map(tableName).some(isShared)',
     test: damage,
-    filter: 'a snapshot after a rebuild',
-    expects: 'a snapshot after a rebuild protects the rebuilt state',
+    filter: 'the tables that stay',
+    expects: 'a snapshot protects the tables that stay',
   },
   {
     name: 'a read that meets damage does not wait for the repair',
