@@ -7,6 +7,7 @@ import { expiryBugs } from './expiry-bugs.js';
 import { fiveBugs } from './five-bugs.js';
 import { leaseBugs } from './lease-bugs.js';
 import { momentBugs } from './moment-bugs.js';
+import { moveBugs } from './move-bugs.js';
 import { nodeBugs } from './node-bugs.js';
 import { orderBugs } from './order-bugs.js';
 import { outcomeBugs } from './outcome-bugs.js';
@@ -21,6 +22,7 @@ export const testedBugs = [
   ...sagaBugs,
   ...leaseBugs,
   ...momentBugs,
+  ...moveBugs,
   ...orderBugs,
   ...outcomeBugs,
   ...votingBugs,

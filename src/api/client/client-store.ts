@@ -148,9 +148,12 @@ export class ClientStore extends RoutedStore {
       const node = all.find(({ state }) => state !== 'closed') ?? all[0];
       if (node !== undefined) await sendSagaCounts(node, events);
     });
+    const ask = () => access.nodes().map((node) => node.wallClock());
+    const expiryClock = new NodeClock({ clock, timers, ask });
     super({
       kernel,
       clock,
+      expiryClock,
       timers,
       hold,
       policy,
@@ -170,8 +173,7 @@ export class ClientStore extends RoutedStore {
     this.#showCertificates = deps.certificates && defineCertificateGauges(arena, deps.certificates);
     this.#metadata = metadata;
     this.#timeout = timeout;
-    const ask = () => access.nodes().map((node) => node.wallClock());
-    this.expiryClock = new NodeClock({ clock, timers, ask });
+    this.expiryClock = expiryClock;
     this.#sagaMeter = sagaMeter;
     this.calls = new GivenUpCalls(
       timers,

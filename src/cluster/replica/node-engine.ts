@@ -240,6 +240,11 @@ export class NodeEngine {
     return new ThemisError('THEMIS_LOG_UNKNOWN', message);
   }
 
+  /** Whether it serves any shard other than the metadata shard. */
+  get servesData(): boolean {
+    return this.node.hosts.some(({ group, isServing }) => group !== 0 && isServing);
+  }
+
   get isRunning(): boolean {
     return this.node.isRunning;
   }

@@ -149,6 +149,7 @@ function takenBy(cut: Cut, taken: Promise<void>): Cut {
     getSync: (key) => cut.getSync(key),
     iterate: (range) => cut.iterate(range),
     places: () => cut.places(),
+    mustMove: async () => (await cut.mustMove?.()) === true,
     release: () => cut.release(),
   };
 }

@@ -11,6 +11,7 @@ import type { LaterWrites } from './later-writes.js';
 
 export interface HeldShard {
   readonly group: number;
+  readonly node: number;
   /** The version, or a promise of it. */
   readonly held: number | Promise<number>;
   /** Committed writes that the version lacks. Set when the cut is taken. */
@@ -41,6 +42,10 @@ export class HeldVersion implements HeldShard {
 
   get group(): number {
     return this.#service.group;
+  }
+
+  get node(): number {
+    return this.#service.node;
   }
 
   get held(): number | Promise<number> {

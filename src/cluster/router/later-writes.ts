@@ -1,16 +1,18 @@
 /**
- * Writes of committed transactions that a cut must show, although the shard logs them after the
- * cut's version. They expire like the version's own values: by the clock at the time of the read.
+ * Entries that a cut shows in place of those of its versions: writes of committed transactions that
+ * the shard logs later, or the saved entries of a moved cut. They expire like the version's own
+ * values: by the clock at the time of the read.
  */
 
 import {
   type CommandOperation,
-  isInRange,
+  isAboveRange,
+  isBelowRange,
   keyOf,
   MergedCursor,
   nameOf,
 } from '../../protocols/transaction/index.js';
-import { compareBytes, ThemisError } from '../../runtime/base/index.js';
+import { lowerBound, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import {
   BlobReference,
@@ -25,31 +27,30 @@ import { ListCursor } from '../../store/contract/index.js';
 
 export class LaterWrites {
   /** Null for a deletion. */
-  readonly #entries = new Map<string, StoreEntry | null>();
+  readonly byName: ReadonlyMap<string, StoreEntry | null>;
   readonly #clock: Pick<Clock, 'wallMs'>;
+  /** The names in ascending order, from the first cursor on. */
+  #sorted: string[] | null = null;
 
-  constructor(operations: readonly CommandOperation[], clock: Pick<Clock, 'wallMs'>) {
+  static of(operations: readonly CommandOperation[], clock: Pick<Clock, 'wallMs'>): LaterWrites {
+    return new LaterWrites(
+      new Map(operations.map((one) => [nameOf(one.key), entryOf(one)])),
+      clock,
+    );
+  }
+
+  constructor(byName: ReadonlyMap<string, StoreEntry | null>, clock: Pick<Clock, 'wallMs'>) {
+    this.byName = byName;
     this.#clock = clock;
-    for (const operation of operations) {
-      const { type, key, expiresMs } = operation;
-      if (type === 'del') {
-        this.#entries.set(nameOf(key), null);
-        continue;
-      }
-      const bytes = Buffer.from(operation.value);
-      const value = type === 'blob' ? new BlobReference(bytes) : bytes;
-      const entry: StoreEntry = expiresMs === undefined ? [key, value] : [key, value, expiresMs];
-      this.#entries.set(nameOf(key), entry);
-    }
   }
 
   get keys(): Uint8Array[] {
-    return Array.from(this.#entries.keys(), keyOf);
+    return Array.from(this.byName.keys(), keyOf);
   }
 
   /** In the order of `keys`; null for a deletion. */
   get entries(): (StoreEntry | null)[] {
-    return [...this.#entries.values()];
+    return [...this.byName.values()];
   }
 
   /** Overlays these writes on the version's `values`. Throws THEMIS_VALUE_TOO_LARGE. */
@@ -60,12 +61,13 @@ export class LaterWrites {
   ): (Buffer | undefined)[] {
     const hasExpired = expiredBy(this.#clock.wallMs());
     return keys.map((key, at) => {
-      const entry = this.#entries.get(nameOf(key));
+      const entry = this.byName.get(nameOf(key));
       if (entry === undefined) return values[at];
       const [, value, expiresMs = 0] = entry ?? [];
       if (hasExpired(expiresMs)) return undefined;
       if (keysOnly) return value && omittedValue;
-      if (!(value instanceof BlobReference)) return value;
+      // A copy, since the caller owns the bytes.
+      if (!(value instanceof BlobReference)) return value && Buffer.from(value);
       throw new ThemisError('THEMIS_VALUE_TOO_LARGE', 'The value is read in chunks.');
     });
   }
@@ -73,13 +75,25 @@ export class LaterWrites {
   /** Overlays these writes on a cursor of the version. */
   overCursor(cursor: StoreCursor, range: KeyRange): StoreCursor {
     const isReverse = range.reverse === true;
-    const own = [...this.#entries]
-      .flatMap(([name, entry]) => (entry !== null && isInRange(name, range) ? [entry] : []))
-      .sort(([a], [b]) => (isReverse ? compareBytes(b, a) : compareBytes(a, b)));
-    const rest = filtered(cursor, ([key]) => !this.#entries.has(nameOf(key)));
+    this.#sorted ??= [...this.byName.keys()].sort();
+    const names = this.#sorted;
+    const from = lowerBound(0, names.length, (at) => isBelowRange(names[at] as string, range));
+    const to = lowerBound(from, names.length, (at) => !isAboveRange(names[at] as string, range));
+    const entries = names.slice(from, to).map((name) => this.byName.get(name));
+    const own = entries.filter((entry) => entry !== null && entry !== undefined);
+    if (isReverse) own.reverse();
+    const rest = filtered(cursor, ([key]) => !this.byName.has(nameOf(key)));
     const unexpired = filtered(new ListCursor(own, range), ([, , expiresMs = 0]) => {
       return !expiredBy(this.#clock.wallMs())(expiresMs);
     });
     return new MergedCursor([rest, unexpired], isReverse);
   }
+}
+
+function entryOf(operation: CommandOperation): StoreEntry | null {
+  const { type, key, expiresMs } = operation;
+  if (type === 'del') return null;
+  const bytes = Buffer.from(operation.value);
+  const value = type === 'blob' ? new BlobReference(bytes) : bytes;
+  return expiresMs === undefined ? [key, value] : [key, value, expiresMs];
 }

@@ -74,7 +74,7 @@ async function overlay(shards: readonly PausedVersion[], clock: Clock): Promise<
   const writes = committedWrites(new Map(await Promise.all(records)));
   for (const shard of shards) {
     const own = writes.get(shard.group);
-    if (own !== undefined) shard.later = new LaterWrites(own, clock);
+    if (own !== undefined) shard.later = LaterWrites.of(own, clock);
   }
 }
 
@@ -93,6 +93,10 @@ class PausedVersion implements HeldShard {
 
   get group(): number {
     return this.#service.group;
+  }
+
+  get node(): number {
+    return this.#service.node;
   }
 
   get held(): Promise<number> {

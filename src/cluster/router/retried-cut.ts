@@ -107,6 +107,10 @@ export class RetriedCut implements Cut {
     return this.#use(() => this.#read(async (cut) => cut.places()));
   }
 
+  async mustMove(): Promise<boolean> {
+    return this.#state.kind === 'taken' && (await this.#state.cut.mustMove?.()) === true;
+  }
+
   release(): void {
     assert(this.#users > 0, 'a cut is released once by each user');
     if (--this.#users === 0 && this.#state.kind === 'taken') this.#state.cut.release();

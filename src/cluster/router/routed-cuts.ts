@@ -3,13 +3,14 @@ import { must } from '../../runtime/base/index.js';
 import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
 import type { Cut } from '../../store/contract/index.js';
 import { scanLost, snapshotClosed } from './cut-errors.js';
+import { CutMover, type CutMoverDeps } from './cut-mover.js';
 import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.js';
 import type { ReadOrder } from './read-order.js';
 import { RetriedCut } from './retried-cut.js';
 import { isLeaderLost } from './shard-leader.js';
 import { ScanPoints } from './unchanged-range.js';
 
-export interface RoutedCutsDeps extends CutTakerDeps {
+export interface RoutedCutsDeps extends CutTakerDeps, Omit<CutMoverDeps, 'take'> {
   readonly order: ReadOrder;
 }
 
@@ -18,6 +19,8 @@ export interface RoutedCutsDeps extends CutTakerDeps {
  * time.
  */
 export class RoutedCuts {
+  /** Only a client's readers move: the nodes of an embedded cluster never drain. */
+  readonly mover: CutMover | null;
   readonly #deps: RoutedCutsDeps;
   readonly #snapshots = new Map<number, Cut>();
   readonly #scans = new ScanPoints();
@@ -28,6 +31,10 @@ export class RoutedCuts {
 
   constructor(deps: RoutedCutsDeps) {
     this.#deps = deps;
+    // The writes of this client need not wait for the later cut, which shows none of them.
+    const take = (range: KeyRange | null) =>
+      this.#retried(range, null, null, () => () => undefined);
+    this.mover = deps.form === 'client' ? new CutMover({ ...deps, take }) : null;
   }
 
   /** See NodeCoordinator. */
@@ -40,7 +47,7 @@ export class RoutedCuts {
   /** Returns the number of the snapshot. */
   acquire(): number {
     const cut = this.take(null);
-    this.#snapshots.set(++this.#lastSnapshot, cut);
+    this.#snapshots.set(++this.#lastSnapshot, this.mover?.adopt(cut, null) ?? cut);
     return this.#lastSnapshot;
   }
 
@@ -68,7 +75,8 @@ export class RoutedCuts {
     const scan = { scans: this.#scans, wanted: () => (target === null ? asked : 0) };
     const take = (): Cut => {
       const isUnpaused = this.#deps.form === 'client' && this.#scans.mayTry();
-      return isUnpaused ? this.#retried(range, null, scan) : this.take(range);
+      const taken = isUnpaused ? this.#retried(range, null, scan) : this.take(range);
+      return this.mover?.adopt(taken, range) ?? taken;
     };
     let cut = take();
     let cursor = cursorOf(cut, range);
@@ -124,13 +132,14 @@ export class RoutedCuts {
     range: KeyRange | null,
     after: Promise<unknown> | null,
     scan: ScanOfCut | null = null,
+    pending = () => this.#deps.order.forCut(range ?? {}),
   ): RetriedCut {
     const taker = new CutTaker(this.#deps, range, scan);
     return new RetriedCut({
       after,
       take: () => taker.take(),
       recover: (error) => taker.recover(error),
-      pending: () => this.#deps.order.forCut(range ?? {}),
+      pending,
     });
   }
 }

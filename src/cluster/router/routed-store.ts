@@ -33,6 +33,7 @@ import {
   notFound,
   type OrderedWrites,
   type PublicStore,
+  type RemoteClock,
   SnapshotPins,
   type StoreSpace,
   type StreamExpiry,
@@ -65,6 +66,8 @@ import { WaitingBatches } from './waiting-batches.js';
 export interface RoutedStoreDeps extends RouteDeps {
   readonly kernel: Kernel;
   readonly clock: Clock;
+  /** In a client: the clock of the nodes. */
+  readonly expiryClock?: RemoteClock;
   /** Hexadecimal. */
   readonly clusterId: string;
   readonly source: SlotSource;
@@ -144,7 +147,7 @@ export class RoutedStore implements Routed {
       leaderOf: (shard: number) => this.routeTo(shard).leader,
     };
     const leaderOf = (key: Uint8Array) => this.routeTo(this.shardOf(key)).leader;
-    this.#values = new RoutedValues(leaderOf);
+    this.#values = new RoutedValues(leaderOf, (manifest) => this.#cuts.mover?.copyOf(manifest));
     this.#writer = this.#createWriter();
     this.order = this.#writer.order;
     this.#readOrder = new ReadOrder({
@@ -158,6 +161,9 @@ export class RoutedStore implements Routed {
       order: this.#readOrder,
       form,
       clock,
+      timers,
+      expiryClock: deps.expiryClock ?? { wallMs: () => clock.wallMs(), whenSet: () => null },
+      readValue: (reference) => this.#readValue(reference, {}),
       memory: this.pins.memory,
       moved: ({ slots }) => this.#followed.follow(slots),
       waitMs: deps.leaderWaitMs ?? limits.leaderWaitMs,

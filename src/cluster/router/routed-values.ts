@@ -20,12 +20,17 @@ import type { ShardLeader } from './shard-leader.js';
 /** Nodes that are asked for the next bytes of a value before a read fails. */
 const attemptsMax = 10;
 
+/** See CutMover. */
+type CopyOf = (manifest: Uint8Array) => Buffer | undefined;
+
 export class RoutedValues implements BlobSink {
   readonly #leaderOf: (key: Uint8Array) => ShardLeader;
+  readonly #copyOf: CopyOf;
   /** By value: the node that has staged it, until its write is settled. */
   readonly #staged = new Map<number, ShardService>();
 
-  constructor(leaderOf: (key: Uint8Array) => ShardLeader) {
+  constructor(leaderOf: (key: Uint8Array) => ShardLeader, copyOf: CopyOf) {
+    this.#copyOf = copyOf;
     this.#leaderOf = leaderOf;
   }
 
@@ -58,6 +63,11 @@ export class RoutedValues implements BlobSink {
   ): AsyncGenerator<Buffer, void, undefined> {
     let at = start;
     for (let attempt = 1; ; attempt++) {
+      const copy = this.#copyOf(manifest);
+      if (copy !== undefined) {
+        yield Buffer.from(copy.subarray(at, end));
+        return;
+      }
       const { values } = await reached(leader);
       try {
         for await (const chunk of values.read(manifest, { start: at, end })) {
@@ -67,6 +77,8 @@ export class RoutedValues implements BlobSink {
         }
         return;
       } catch (error) {
+        // The reader has moved meanwhile, so the nodes may have deleted the value.
+        if (this.#copyOf(manifest) !== undefined) continue;
         if (!isLost(error) || attempt >= attemptsMax) throw error;
         await leader.backOff(attempt, error);
       }

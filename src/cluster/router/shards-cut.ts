@@ -48,9 +48,10 @@ export class ShardsCut implements Cut {
   places(): readonly ShardCut[] | Promise<readonly ShardCut[]> {
     const shards = [...this.#shards.values()];
     const placesAt = (versions: readonly number[]): ShardCut[] => {
-      return shards.map(({ group: shard, later }, at) => {
+      return shards.map(({ group: shard, node, later }, at) => {
         const version = versions[at] as number;
-        return { shard, version, laterKeys: later?.keys ?? [], laterEntries: later?.entries ?? [] };
+        const [laterKeys, laterEntries] = [later?.keys ?? [], later?.entries ?? []];
+        return { shard, version, laterKeys, laterEntries, node };
       });
     };
     const held = shards.map((shard) => shard.held);

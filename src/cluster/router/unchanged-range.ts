@@ -22,6 +22,7 @@ import {
   type OpenedRange,
   type OpenedRanges,
   type ReplicaPromise,
+  type ShardCut,
   type ShardService,
   WaitingCursor,
 } from '../../store/contract/index.js';
@@ -79,6 +80,8 @@ export class UnchangedRange implements Cut {
   readonly taken: Promise<void>;
   readonly #deps: UnchangedRangeDeps;
   readonly #cursors: Promise<StoreCursor[]>;
+  /** Set before `taken` resolves. */
+  #answered: readonly { readonly call: NodeCall; readonly answer: OpenedRanges }[] = [];
   #isIterated = false;
 
   /** Throws THEMIS_UNAVAILABLE while a leader is not known. */
@@ -105,9 +108,22 @@ export class UnchangedRange implements Cut {
     this.#cursors.then(close, () => undefined); // A failure has closed them.
   }
 
+  async places(): Promise<ShardCut[]> {
+    await this.taken;
+    return this.#answered.flatMap(({ call, answer }) => {
+      return call.led.map(({ service }, at) => {
+        return { shard: service.group, version: leaderAt(answer, at).point.version, laterKeys: [] };
+      });
+    });
+  }
+
+  async mustMove(): Promise<boolean> {
+    const asked = this.#answered.map(({ answer }) => answer.mustMove?.());
+    return (await Promise.all(asked)).includes(true);
+  }
+
   getMany = onlyIterated;
   getSync = onlyIterated;
-  places = onlyIterated;
 
   async #open(services: readonly ShardService[]): Promise<StoreCursor[]> {
     const called = new Set(services.map(({ node }) => node));
@@ -130,6 +146,7 @@ export class UnchangedRange implements Cut {
         throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'The range was written meanwhile.');
       }
       if (witnesses.size > 0) await confirmByWitnesses(calls, answers);
+      this.#answered = calls.map((call, at) => ({ call, answer: answers[at] as OpenedRanges }));
       return cursors;
     } catch (error) {
       for (const { answer } of calls) answer.then(closeRange, () => undefined);

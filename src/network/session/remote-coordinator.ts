@@ -48,6 +48,8 @@ function remoteCut(caller: Caller, answered: Answered, range: KeyRange | null): 
       return readBy(cursor, (count) => answered(() => cursor.nextv(count)));
     },
     places: () => answered(() => caller.call(methods.cutPlaces, cut)),
+    // Not through `answered`, which would replace a lost connection.
+    mustMove: async () => caller.call(methods.mustMove, cut),
     release: () => {
       unpin();
       closeResource(caller, cut);

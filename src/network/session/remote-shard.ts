@@ -203,7 +203,7 @@ export class RemoteShard implements ShardService {
   #withCursor<Answer extends codecs.FirstPage<StoreEntry[]>>(
     range: KeyRange,
     call: (caller: Caller, number: number) => Promise<Answer>,
-  ): Promise<Omit<Answer, 'state' | 'page'> & { readonly cursor: StoreCursor | null }> {
+  ): Promise<Omit<Answer, 'state' | 'page'> & Pick<OpenedRanges, 'cursor' | 'mustMove'>> {
     return this.#answered(async (caller) => {
       const number = caller.newResource();
       // Keeps the connection from the answer until the cursor has its own pin.
@@ -213,7 +213,8 @@ export class RemoteShard implements ShardService {
         if (state === 'refused') return { ...head, cursor: null };
         if (state === 'whole') return { ...head, cursor: new ListCursor(page, range) };
         const cursor = new RemoteCursor(caller, number, Promise.resolve()).from(page);
-        return { ...head, cursor: this.#answeredCursor(cursor) };
+        const mustMove = async () => caller.call(methods.mustMove, number);
+        return { ...head, cursor: this.#answeredCursor(cursor), mustMove };
       } finally {
         unpin();
       }

@@ -1,13 +1,28 @@
 /** Answers the calls to a node as the coordinator of commits and cuts. */
 
-import type { Cut, NodeCoordinator, SnapshotPin } from '../../store/contract/index.js';
+import {
+  type Cut,
+  type NodeCoordinator,
+  notLeader,
+  type SnapshotPin,
+} from '../../store/contract/index.js';
 import type { Handlers, Resource } from '../frames/index.js';
 import { handlersOf } from './calls/table.js';
 import type { ServedCalls } from './served-calls.js';
+import { ServedCursor } from './served-cursor.js';
+
+/** The nodes that are about to stop, as this node knows them. */
+export interface Drains {
+  /** Default: this node. */
+  isDraining(node?: number): boolean;
+  /** This node is draining, and has handed over all its shards. */
+  hasHandedOver(): boolean;
+}
 
 export function coordinatorHandlers(
   coordinator: () => NodeCoordinator,
   calls: ServedCalls,
+  drains: Drains | undefined,
 ): Handlers {
   const cutAt = (number: number) => calls.resources.get(number, ServedCut);
   return handlersOf({
@@ -22,6 +37,8 @@ export function coordinatorHandlers(
     },
     commitOutcome: (name) => coordinator().outcomeOf(name),
     openCut: (number, range) => {
+      // The drain would not wait for this cut. The client takes this node for a leader.
+      if (drains?.hasHandedOver() === true) throw notLeader(null);
       const cut = coordinator().cut(range);
       const kind = range === null ? 'snapshot' : 'iterator';
       calls.resources.add(number, new ServedCut(cut, calls, kind));
@@ -35,6 +52,13 @@ export function coordinatorHandlers(
       });
     },
     cutPlaces: (number) => cutAt(number).use(async (cut) => cut.places()),
+    mustMove: async (number) => {
+      const cursor = calls.resources.find(number, ServedCursor);
+      await cursor?.check();
+      const places =
+        cursor === undefined ? await cutAt(number).use(async (cut) => cut.places()) : [];
+      return drains?.isDraining() === true || places.some(({ node }) => drains?.isDraining(node));
+    },
   });
 }
 

@@ -52,6 +52,11 @@ export class ServedCursor implements Resource {
     return { page, isWhole: this.#isAtEnd && !this.#hasVolatile };
   }
 
+  /** Rejects with THEMIS_SNAPSHOT_EXPIRED. */
+  check(): Promise<void> {
+    return this.#cursor.use(async () => undefined);
+  }
+
   close(): void {
     this.#cursor.close().catch(() => undefined); // No caller waits for it.
   }

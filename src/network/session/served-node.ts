@@ -39,7 +39,7 @@ import { type CallPolicy, LoadShare, SharedLoad } from '../resilience/index.js';
 import { handlersOf, methodOf, methods } from './calls/table.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
 import { ServedCalls } from './served-calls.js';
-import { coordinatorHandlers } from './served-coordinator.js';
+import { coordinatorHandlers, type Drains } from './served-coordinator.js';
 import { relayHandlers } from './served-relay.js';
 import { type ServedReplica, servedReplica, shardHandlers } from './served-shard.js';
 import { clusterValueHandlers, fragmentHandlers } from './served-values.js';
@@ -58,6 +58,8 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly coordinator: () => NodeCoordinator;
   /** Called shortly before a write that may stall the event loop; its result, after that write. */
   readonly expectStalls?: () => (() => void) | undefined;
+  /** Absent: no node drains. */
+  readonly drains?: Drains;
   readonly report: () => NodeReport;
   readonly events?: EventLog;
   /** Learns the client of each call. Undefined while the node is not serving. */
@@ -115,7 +117,7 @@ export class ServedNode {
     const handlers: Handlers = {
       ...calls.handlers(),
       ...shardHandlers((group) => this.#replicaOf(group).service, calls, client),
-      ...coordinatorHandlers(coordinator, calls),
+      ...coordinatorHandlers(coordinator, calls, this.#deps.drains),
       ...clusterValueHandlers(() => engine().largeValues.values, calls.resources),
       ...fragmentHandlers(() => engine().largeValues.fragments),
       ...relayHandlers((node) => this.#openRelayed(node), guard, calls.resources),

@@ -57,6 +57,8 @@ export {
 export type { Claim, LockedKeys } from './common/key-locks.js';
 export { KeyLocks } from './common/key-locks.js';
 export {
+  isAboveRange,
+  isBelowRange,
   isInRange,
   isInSpans,
   joined,

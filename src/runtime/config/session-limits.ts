@@ -50,6 +50,14 @@ export const shardPauseMsMax = 1_000;
 export const scanRecordedMs = 2_000;
 /** After repeated conflicts, up to this many scans skip the optimistic try and pause the shards. */
 export const pausingScansMax = 15;
+/** How often a client asks whether the nodes of its open scans and snapshots are draining. */
+export const drainPollMs = 500;
+/** Failed attempts in a row after which a scan or snapshot stays at a draining node. */
+export const moveAttemptsMax = 40;
+/** Memory of a client for the old entries of all its scans and snapshots that have moved. */
+export const savedBytesMax = 64 * MiB;
+/** Counted for each such key beside its bytes. It also bounds the keys that one tick sorts. */
+export const savedKeyBytes = 1 * KiB;
 /** Longest time that a caller's writes wait for a scan or snapshot that it has begun before. */
 export const readOrderMs = 5_000;
 /** Longest time that a write of a locked key holds up the later writes of its session. */

@@ -21,6 +21,8 @@ export interface ShardCut {
   readonly laterKeys: readonly Uint8Array[];
   /** The entry of each later key, null for a deletion. Only the node that took the cut has them. */
   readonly laterEntries?: readonly (StoreEntry | null)[];
+  /** The node that holds the version. Only the node that took the cut has its number. */
+  readonly node?: number;
 }
 
 /** One version of each shard, all of one point in time. Reads may be called before it is taken. */
@@ -36,6 +38,11 @@ export interface Cut {
   getSync(key: Uint8Array): Buffer | undefined;
   iterate(range: KeyRange): StoreCursor;
   places(): readonly ShardCut[] | Promise<readonly ShardCut[]>;
+  /**
+   * Behind a connection: whether a node that holds a part of the cut is draining. Rejects if the
+   * cut can no longer be read, and with THEMIS_CALL_UNKNOWN before 0.2.0.
+   */
+  mustMove?(): Promise<boolean>;
   /** Call it once, after its cursors are closed. */
   release(): void;
 }

@@ -224,6 +224,8 @@ export interface OpenedRanges {
   readonly promises: readonly (ReplicaPromise | null)[];
   /** Over all shards of `led`; null if one of them has refused. */
   readonly cursor: StoreCursor | null;
+  /** See Cut. Present if the cursor is open at a node behind a connection. */
+  readonly mustMove?: () => Promise<boolean>;
 }
 
 export interface OpenedRange {

@@ -1,7 +1,7 @@
 /** Cursors that hold a version, that open later, or that read a list. */
 
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { compareBytes, isThemisError } from '../../runtime/base/index.js';
+import { compareBytes, isThemisError, lowerBound } from '../../runtime/base/index.js';
 import {
   type EntryForm,
   type FormedEntry,
@@ -112,13 +112,12 @@ export class ListCursor implements StoreCursor {
   }
 
   seek(target: Uint8Array): void {
-    const from = this.#entries.findIndex(([key]) => {
-      const order = compareBytes(key, target);
-      return this.#range.reverse === true ? order <= 0 : order >= 0;
+    const from = lowerBound(0, this.#entries.length, (at) => {
+      const order = compareBytes((this.#entries[at] as StoreEntry)[0], target);
+      return this.#range.reverse === true ? order > 0 : order < 0;
     });
     // As in Level, a target outside of the range ends the cursor.
-    const isEnd = from < 0 || !isInRange(nameOf(target), this.#range);
-    this.#at = isEnd ? this.#entries.length : from;
+    this.#at = isInRange(nameOf(target), this.#range) ? from : this.#entries.length;
   }
 
   async close(): Promise<void> {

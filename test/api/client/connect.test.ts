@@ -25,6 +25,7 @@ const insecure = { insecure: true } as const;
 interface Nodes {
   readonly addresses: readonly string[];
   readonly running: RunningNode[];
+  readonly start: (at: number) => Promise<RunningNode>;
 }
 
 const themis = (...words: string[]) => runCli(words, { cwd: tmpdir() });
@@ -32,20 +33,18 @@ const themis = (...words: string[]) => runCli(words, { cwd: tmpdir() });
 async function onThreeNodes(use: (nodes: Nodes) => Promise<void>): Promise<void> {
   const addresses = await freeAddresses(3);
   const root = temporaryFolder();
-  const running = await Promise.all(
-    addresses.map((listen, at) =>
-      startNode({
-        directory: join(root, `n${at + 1}`),
-        listen,
-        peers: addresses,
-        certificates: null,
-        engine: { segmentBytes: 2 << 20, computeThreads: 1 },
-      }),
-    ),
-  );
+  const start = (at: number) =>
+    startNode({
+      directory: join(root, `n${at + 1}`),
+      listen: addresses[at] as string,
+      peers: addresses,
+      certificates: null,
+      engine: { segmentBytes: 2 << 20, computeThreads: 1 },
+    });
+  const running = await Promise.all(addresses.map((_, at) => start(at)));
   try {
     await Promise.all(running.map((node) => node.whenReady()));
-    await use({ addresses, running });
+    await use({ addresses, running, start });
   } finally {
     await Promise.all(running.map((node) => node.stop()));
   }
@@ -104,6 +103,29 @@ test('a client uses a cluster like a store that it has opened', async () => {
     assert.is(await db.get('{k}:99'), -99);
     await db.clear();
     assert.equal(await db.keys().all(), []);
+    await db.close();
+  });
+});
+
+test('an iterator and a snapshot outlast a restart of every node', async () => {
+  await onThreeNodes(async ({ addresses, running, start }) => {
+    const db = await connect<string, unknown>(addresses, insecure);
+    const keys = Array.from({ length: 500 }, (_, at) => `key ${1_000 + at}`);
+    const putAll = (value: string) => Promise.all(keys.map((key) => db.put(key, value)));
+    const entries = keys.map((key) => [key, 'old']);
+    await putAll('old');
+    const snapshot = await takeSnapshot(db);
+    const iterator = db.iterator();
+    const read = await iterator.nextv(10);
+    for (const [at, node] of running.entries()) {
+      await Promise.all([putAll(`new ${at}`), db.put(`key ${at}`, 'added')]);
+      await node.drain({ readersMs: 30_000 });
+      await node.stop();
+      running[at] = await start(at);
+      await running[at].whenReady();
+    }
+    assert.equal([...read, ...(await iterator.all())], entries);
+    assert.equal(await db.iterator({ snapshot }).all(), entries);
     await db.close();
   });
 });

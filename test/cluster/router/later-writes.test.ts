@@ -8,7 +8,7 @@ const empty = new ListCursor([], {});
 
 test('every scan gets entries of its own', async () => {
   const [key, value] = [Buffer.from('a'), Buffer.from('1')];
-  const later = new LaterWrites([{ type: 'put', key, value }], { wallMs: () => 0 });
+  const later = LaterWrites.of([{ type: 'put', key, value }], { wallMs: () => 0 });
   for (let scan = 0; scan < 2; scan++) {
     const entries: unknown[][] = await later.overCursor(empty, {}).nextv(10);
     assert.equal(entries, [[key, value]]);
@@ -19,7 +19,7 @@ test('every scan gets entries of its own', async () => {
 test('a write expires at its time, and the value that it replaced stays hidden', async () => {
   const [key, value, old] = [Buffer.from('a'), Buffer.from('new'), Buffer.from('old')];
   let nowMs = 99;
-  const later = new LaterWrites([{ type: 'put', key, value, expiresMs: 100 }], {
+  const later = LaterWrites.of([{ type: 'put', key, value, expiresMs: 100 }], {
     wallMs: () => nowMs,
   });
   const scan = () => later.overCursor(new ListCursor([[key, old]], {}), {}).nextv(10);

@@ -22,7 +22,11 @@ import { SessionTransaction } from '../../../src/network/session/session-transac
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
 import { asInternal, BlobReference, type StoreCursor } from '../../../src/storage/state/index.js';
-import { type ChangeFeed, StreamSource } from '../../../src/store/contract/index.js';
+import {
+  type ChangeFeed,
+  type OpenedRanges,
+  StreamSource,
+} from '../../../src/store/contract/index.js';
 import { b, Recorder, shown, stubbedNode, stubbedStore, timers } from './recorded-ends.js';
 
 type Steps = Readonly<Record<string, () => unknown>>;
@@ -88,13 +92,18 @@ async function follow(feed: ChangeFeed): Promise<unknown> {
 
 function openRange(count: number): Promise<unknown> {
   const request = { range, count, isAlone: true, since: count > 0 ? point : null, confirms: false };
-  return shard.openRange(request).then(async (one) => ({ ...one, cursor: await scan(one.cursor) }));
+  return shard.openRange(request).then(scanned);
+}
+
+/** The answer with the entries of its cursor. `moveSteps` records `mustMove`. */
+async function scanned({ mustMove: _, ...one }: Pick<OpenedRanges, 'cursor' | 'mustMove'>) {
+  return { ...one, cursor: await scan(one.cursor) };
 }
 
 async function openRanges(count: number, shards: readonly number[]): Promise<unknown> {
   const led = shards.map((one) => ({ shard: one, since: point, confirms: true }));
   const one = await shard.openRanges({ range, count, hasAll: false, led, witnessed: [130, 9] });
-  return { ...one, cursor: await scan(one.cursor) };
+  return scanned(one);
 }
 
 const shardSteps: Steps = {
@@ -327,6 +336,18 @@ const versionSteps: Steps = {
   },
 };
 
+const moveSteps: Steps = {
+  'must a cut move': async () => {
+    const cut = coordinator.cut(null);
+    return cut.mustMove?.().finally(() => cut.release());
+  },
+  'must a cursor move': async () => {
+    const led = [{ shard: 130, since: point, confirms: true }];
+    const opened = await shard.openRanges({ range, count: 1, hasAll: false, led, witnessed: [] });
+    return opened.mustMove?.().finally(() => opened.cursor?.close());
+  },
+};
+
 test('every call and its answer have the recorded bytes, and arrive as sent', async () => {
   const lines: string[] = [];
   const steps = {
@@ -337,6 +358,7 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     ...rangesSteps,
     ...expirySteps,
     ...versionSteps,
+    ...moveSteps,
   };
   const release = holdProcess();
   try {

@@ -162,6 +162,10 @@ export class NodeProcess implements RunningNode, NodeContext {
       meter: () => this.#engine?.monitor.calls,
       coordinator: () => this.store().coordinator,
       expectStalls: () => this.#engine?.node.replicaNode?.expectStalls(),
+      drains: {
+        isDraining: (node) => this.#isDraining(node),
+        hasHandedOver: () => this.#isDraining() && this.#engine?.servesData === false,
+      },
       report: () => this.observer.report(),
       openPeer: (node) => this.#peers.openRelayed(node),
     });
@@ -218,6 +222,12 @@ export class NodeProcess implements RunningNode, NodeContext {
     await this.#served.answered();
     await this.#engine?.node.shortenLog();
     await this.#whenRead(readersMs);
+  }
+
+  #isDraining(node = this.record.membership.self.node): boolean {
+    if (node === this.record.membership.self.node) return this.#phase === 'draining';
+    const other = this.gossip.answers.get(addressOf(this.record.current, node) ?? '');
+    return other?.vitals?.isServing === false;
   }
 
   /** Readers that begin later are not awaited: callers without a router may keep coming. */

@@ -348,7 +348,7 @@ const rangeLeader = fields<Omit<OpenedRange, 'cursor'>>({
 
 export const rangeAnswer = withFirstPage(rangeLeader);
 export const rangesAnswer = withFirstPage(
-  fields<Omit<OpenedRanges, 'cursor'>>({
+  fields<Omit<OpenedRanges, 'cursor' | 'mustMove'>>({
     leaders: listOf(rangeLeader),
     promises: listOf(orNull(replicaPromise)),
   }),
@@ -359,7 +359,11 @@ export const sessionPlace = fields({ client: varint, newest: varint });
 export const slotPage = fields<SlotPage>({ upTo: orNull(bytes), entries });
 
 export const cutPlaces = listOf(
-  fields<Omit<ShardCut, 'laterEntries'>>({ shard: varint, version: varint, laterKeys: keys }),
+  fields<Omit<ShardCut, 'laterEntries' | 'node'>>({
+    shard: varint,
+    version: varint,
+    laterKeys: keys,
+  }),
 );
 
 export const spaceRequest = oneOf(['size', 'compact', 'totals'], 'No call about space.');

@@ -219,6 +219,8 @@ export const methods = {
   readCut: row(127, read, [resource, keys, keysOnly], c.values, since1),
   cursorInCut: row(128, read, [resource, resource, range], done, since1),
   cutPlaces: row(129, read, [resource], answerOf(c.cutPlaces), since1),
+  /** See Cut. The resource is a cut or a cursor. */
+  mustMove: row(135, read, [resource], c.yesOrNo, { since: 2 }),
 
   // Commits: see NodeCoordinator and ShardCommits.
   commit: row(125, both, [t.transactionCommit], t.commitFailure, {

@@ -1,0 +1,32 @@
+/** Bugs in the move of a scan or snapshot to other nodes: entries of another point in time. */
+import type { PlantedBug } from './run-planted.js';
+
+const test = 'test/simulation/nodes/moved-readers.test.js';
+const file = 'src/cluster/router/cut-mover.js';
+
+export const moveBugs: readonly PlantedBug[] = [
+  {
+    name: 'a moved reader shows a commit that the later cut overlays',
+    file,
+    find: '[...before, ...after].flatMap',
+    replace: 'before.flatMap',
+    test,
+    expects: 'readers keep their entries while all nodes restart',
+  },
+  {
+    name: 'a second move drops the entries that the first has saved',
+    file,
+    find: 'new Map(cut.saved?.byName)',
+    replace: 'new Map()',
+    test,
+    expects: 'readers keep their entries while all nodes restart',
+  },
+  {
+    name: 'a moved reader reads a replaced large value at the nodes',
+    file,
+    find: 'reader.copies = copies;',
+    replace: '',
+    test,
+    expects: 'a moved snapshot keeps TTLs, large values',
+  },
+];
