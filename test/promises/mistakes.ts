@@ -62,8 +62,9 @@ const clears: readonly Row[] = [
   ['clear', [{ gte: 'a', dryRun: true }], /count tells/],
   ['clear', [{ gte: 'a', filter: () => false }], /del or batch/],
   ['clear', [{ key: 'a' }], /del or batch/],
+  ['clear', [{ sublevel: undefined }], /sublevel is undefined/],
+  ['clear', [{ prefix: 'a' }, { limit: 1 }], /one object/],
   ['count', [{ tenant: 7 }], /no option tenant/],
-  ['count', [Object.create({ prefix: 'b' })], /own property/],
   ['clear', [{ start: undefined }], /mean gte/],
   ['clear', [{ MATCH: 'a*' }], /mean prefix/],
   ['clear', [Object.create({ gte: 'b' })], /own property/],
@@ -81,6 +82,9 @@ const scans = ['iterator', 'keys', 'values', 'count'].flatMap((method): Row[] =>
   [method, [{ cursor: 'a' }], /mean gt/],
   [method, [{ offset: 10 }], /mean gt/],
   [method, [{ COUNT: 10 }], /mean limit/],
+  [method, [{ $gte: 'a' }], /mean gte/],
+  [method, [{ exclusiveStart: true }], /give gt/],
+  [method, [Object.create({ prefix: 'b' })], /own property/],
   [method, [{ gt: {} }], /keyEncoding/],
 ]);
 
@@ -91,6 +95,8 @@ const ofKeys: readonly Row[] = [
   ['put', ['a', 'v', AbortSignal.abort()], anObject],
   ...['ttl', 'EX', 'expireIn'].map((name): Row => ['put', ['a', 'v', { [name]: 1 }], /mean ttlMs/]),
   ['put', ['a', 'v', { ifVersion: '5' }], /ifVersion is the string '5'/],
+  ['put', ['a', 'v', Object.create({ ifVersion: 1 })], /own property/],
+  ['put', ['a', 'v', { ifNoneMatch: '*' }], /mean ifAbsent/],
   ['put', ['a', 'v', { NX: true }], /mean ifAbsent/],
   ['put', ['a', 'v', { transaction: {} }], /method of tx/],
   ['batch', [[{ ...put('a'), ifabsent: true }]], /mean ifAbsent/],
@@ -112,6 +118,7 @@ const ofLevels: readonly Row[] = [
   ['watch', [{ revision: 1 }], /mean since/],
   ['watch', [{ limit: 1 }], /no limit/],
   ['transaction', [() => 1, { timeout: 1 }], /mean timeoutMs/],
+  ['transaction', [() => 1, { prefix: 'a' }], /calls of tx/],
   ['putStream', ['a', chunks('v'), 60], /ttlMs/],
   ['stat', ['a', 'b'], anObject],
   ['sublevel', [7], /name of a sublevel/],
@@ -217,7 +224,7 @@ export const mistakes: Topic = {
     await sublevel.clear(wrong<object>({ gt: undefined, gte: 'c', limit: undefined, reason: 1 }));
     assert.equal(await sublevel.keys(wrong<object>({ reverse: 1, limit: null })).all(), ['b']);
     await sublevel.clear({ limit: Number.MAX_SAFE_INTEGER });
-    assert.is(await sublevel.count(), 0);
+    assert.is(await sublevel.count(wrong<object>({ highWaterMarkBytes: 1 })), 0);
   },
 
   'an option that a released program may pass gets a warning': async ({ db, prefix }) => {
@@ -225,8 +232,14 @@ export const mistakes: Topic = {
     await sublevel.put('a', 'v', wrong<object>({ version: 1 }));
     assert.equal(await sublevel.keys({ gte: 'a', gt: 'a', lte: 'a', lt: 'a' }).all(), ['a']);
     await sublevel.clear(wrong<object>({ gte: 'a', owner: 'ada' }));
-    for (const name of ['version', 'gt', 'lt', 'owner']) {
-      const start = `Themis ignores the option ${name};`;
+    await sublevel.del('a', wrong<object>(7));
+    await sublevel
+      .sublevel('in', wrong<object>({ prefix: 'a' }))
+      .keys(wrong<object>({ where: 1 }))
+      .all();
+    const options = ['version', 'gt', 'lt', 'owner', 'prefix', 'where'];
+    for (const what of [...options.map((name) => `the option ${name};`), 'a number']) {
+      const start = `Themis ignores ${what}`;
       await until(start, () => warnings.some((warning) => warning.startsWith(start)));
     }
   },

@@ -21,6 +21,7 @@ import {
   checkedWrite,
   checkHolds,
   checkSignal,
+  checkSoleOptions,
   checkWrite,
   clearedRange,
   coded,
@@ -111,9 +112,10 @@ export class CallbackWrites {
   }
 
   /** Deletes the keys that a scan would give. Later calls of any key wait for it. */
-  clear(from: AnyLevel, given: object | undefined): Promise<void> {
+  clear(from: AnyLevel, given: object | undefined, second: unknown): Promise<void> {
     const cleared = async (): Promise<void> => {
       if (this.#isOver) throw endedError();
+      checkSoleOptions(second);
       const checked = callOptions.newestClear.check<LimitedOptions>(given);
       const level = levelIn(from, checked);
       const options = { ...clearedRange(level, checked) };

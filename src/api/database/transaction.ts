@@ -174,8 +174,9 @@ export class Transaction<K = string, V = string> {
   }
 
   /** Deletes the keys of a range, at the commit. They count as writes of the transaction. */
-  clear(options?: AbstractClearOptions<K>): Promise<void> {
-    return this.#resuming(this.#run.writes.clear(this.#level as AnyLevel, options));
+  clear(options?: AbstractClearOptions<K>): Promise<void>;
+  clear(options?: AbstractClearOptions<K>, second?: unknown): Promise<void> {
+    return this.#resuming(this.#run.writes.clear(this.#level as AnyLevel, options, second));
   }
 
   /** Entries as of the call, including the transaction's own writes. */

@@ -29,6 +29,8 @@ export interface CallRow {
   readonly warns?: Readonly<Record<string, string>>;
   /** `keys.map(db.get, db)` passes an index in place of the options. */
   readonly ignoresIndex?: boolean;
+  /** With `ignoresIndex`: the warning for that number, which may be meant as an option. */
+  readonly indexWarning?: string;
   /** Only `undefined` stands for no options, and a near miss is refused whatever its value. */
   readonly isStrict?: boolean;
 }
@@ -41,6 +43,8 @@ type NameRule =
 
 /** Bounds the cache of one row; further unknown names are examined at each call. */
 const namesMax = 256;
+/** abstract-level ignores inherited options, and without one of these a call would do more. */
+const narrowing = ['prefix', 'gte', 'gt', 'lte', 'lt', 'limit', 'ifVersion', 'ifAbsent', 'lease'];
 const noOptions = Object.freeze({});
 
 /** Invariant: `#rules` has every name of the row. */
@@ -80,6 +84,7 @@ export class OptionsCheck {
 
   /** `check` for an operation of a batch, whose shape the batch checks. */
   checkFields(options: object, isHooked: boolean): void {
+    if (typeof options === 'object' && options !== null) checkOwn(options);
     for (const name in options) {
       const rule = this.#ruleOf(name);
       if (rule.kind === 'free' || rule.kind === 'unknown') continue;
@@ -97,7 +102,8 @@ export class OptionsCheck {
 
   /** The first name that is no option of the call. */
   unknownIn(options: object): string | undefined {
-    return Object.keys(options).find((name) => this.#ruleOf(name).kind === 'unknown');
+    const kinds: readonly NameRule['kind'][] = ['unknown', 'ignored'];
+    return Object.keys(options).find((name) => kinds.includes(this.#ruleOf(name).kind));
   }
 
   #checkMiss(
@@ -114,7 +120,8 @@ export class OptionsCheck {
   }
 
   #absent(given: unknown): object {
-    const { isStrict, ignoresIndex, example } = this.#row;
+    const { isStrict, ignoresIndex, indexWarning, example } = this.#row;
+    if (typeof given === 'number' && indexWarning !== undefined) warnOnce(indexWarning);
     // `isTimed && { ttlMs }` is a way to give no options.
     if ((!given && !isStrict) || (typeof given === 'number' && ignoresIndex)) return noOptions;
     if (typeof given === 'function') {
@@ -135,6 +142,14 @@ export class OptionsCheck {
     if (this.#rules.size < namesMax) this.#rules.set(name, rule);
     return rule;
   }
+}
+
+function checkOwn(options: object): void {
+  if (Object.getPrototypeOf(options) === Object.prototype) return;
+  const isOwn = (name: string) => Object.prototype.propertyIsEnumerable.call(options, name);
+  const name = narrowing.find((one) => Reflect.get(options, one) !== undefined && !isOwn(one));
+  if (name === undefined) return;
+  throw invalid(`${name} is no own property of the options; give a plain object.`);
 }
 
 /** False for a key, a list of keys, and the value of an option in place of the options. */

@@ -74,7 +74,18 @@ const noSnapshot = refusing('get, getStream and iterators of a database do', 'sn
 const noConditions = refusing('put, del and batch do', ...conditions, 'lease');
 
 const read = { takes: ofReads, example: "{ valueEncoding: 'json' }", ignoresIndex: true };
-const scan = { takes: ofRanges, example: "{ prefix: 'user:', limit: 10 }" };
+
+/** classic-level's options of iterators. */
+const tuning = ['highWaterMarkBytes', 'fillCache'];
+const foreignBounds = refusing('give gt, gte, lt or lte', 'exclusivestart', 'inclusiveend');
+
+const scan = {
+  takes: ofRanges,
+  example: "{ prefix: 'user:', limit: 10 }",
+  passes: tuning,
+  foreign: foreignBounds,
+  warns: refusing('a scan gives all keys of its range', 'filter', 'where'),
+} satisfies CallRow;
 
 const write = {
   takes: ofWrites,
@@ -86,16 +97,20 @@ const write = {
     ...refusing('update keeps the TTL of a value', 'keepttl'),
     ...refusing('putVersioned and batchVersioned return the version', 'returnversion'),
   },
-  warns: { version: 'to write only if the value is unchanged, give ifVersion' },
+  warns: refusing(
+    'the conditions of a write are ifVersion and ifAbsent',
+    ...['version', 'etag', 'condition', 'upsert', 'options'],
+  ),
 } satisfies CallRow;
 
 const clear = {
   takes: ofRanges,
   example: "{ prefix: 'cache:' }",
-  passes: ['sync'],
+  passes: ['sync', ...tuning],
   refuses: noConditions,
   foreign: {
     ...write.foreign,
+    ...foreignBounds,
     ...refusing('count tells how many keys a range has', 'dryrun', 'dry', 'preview'),
     ...refusing('clear deletes a whole range, so use del or batch', 'key', 'filter', 'where'),
   },
@@ -130,7 +145,12 @@ const rows = {
     isStrict: true,
   },
   write,
-  del: { ...write, example: '{ ifVersion: 7 }', ignoresIndex: true },
+  del: {
+    ...write,
+    example: '{ ifVersion: 7 }',
+    ignoresIndex: true,
+    indexWarning: 'Themis ignores a number after the key of del; give a version as { ifVersion }.',
+  },
   update: { ...write, takes: { ...ofWrites, ...ofTransactions }, refuses: noSnapshot },
   putStream: { ...write, takes: { ...ofWrites, bytesMax: null }, refuses: noConditions },
   clear,
@@ -143,11 +163,13 @@ const rows = {
       ...noSnapshot,
       ...refusing('give it to the calls of tx', ...lifetime, ...conditions),
       ...refusing('give it to the calls of tx', 'sublevel', 'keyEncoding', 'valueEncoding'),
+      ...refusing('give it to the calls of tx', 'prefix'),
     },
     isStrict: true,
   },
   sublevel: {
     takes: named('keyEncoding', 'valueEncoding', 'separator', 'ttlMs'),
+    warns: { prefix: 'give it to each call with a range, or nest a sublevel' },
     example: "{ valueEncoding: 'json' }",
     ignoresIndex: true,
   },

@@ -8,7 +8,7 @@ import type { OptionsCheck } from './call-options.js';
 import { callOptions } from './call-table.js';
 import { coded, throwCoded } from './coded-errors.js';
 import { type AnyLevel, isHooked, levelIn } from './levels.js';
-import { clearedRange, levelRange } from './ranges.js';
+import { checkSoleOptions, clearedRange, levelRange } from './ranges.js';
 import type { StringGets } from './string-gets.js';
 
 interface GivenOptions {
@@ -186,7 +186,8 @@ const guarded = {
     return args.length === 0 ? base.batch.call(this) : batch.call(this, args[0] as [], args[1]);
   },
 
-  clear: rejecting(function (given: Given) {
+  clear: rejecting(function (given: Given, second: unknown) {
+    checkSoleOptions(second);
     const options = callOptions.clear.check(given);
     if (isDelegated(options)) return delegate(this, 'clear', [], options);
     return codedUnlessPassed(passedCalls.count, base.clear.call(this, clearedRange(this, options)));

@@ -49,7 +49,14 @@ export {
 } from './levels.js';
 export { meantBy, warnOnce } from './near-misses.js';
 export { keptKey, ownOptions } from './own-arguments.js';
-export { clearedRange, countedRange, type KeyBounds, levelRange, storedRange } from './ranges.js';
+export {
+  checkSoleOptions,
+  clearedRange,
+  countedRange,
+  type KeyBounds,
+  levelRange,
+  storedRange,
+} from './ranges.js';
 export {
   callingRun,
   countWrite,

@@ -1,7 +1,7 @@
 /** The bounds of a caller's range: `prefix`, absent bounds, and the keys that they select. */
 import { type KeyRange, ownRange } from '../../storage/state/index.js';
 import { asEncoded, builtInOf, spanFrom } from './built-in-encodings.js';
-import { invalid, type OptionsCheck, warnIgnored } from './call-options.js';
+import { invalid, isOptions, type OptionsCheck, warnIgnored } from './call-options.js';
 import { callOptions } from './call-table.js';
 import { type AnyLevel, bytesOf, prefixed } from './levels.js';
 
@@ -53,7 +53,6 @@ export function levelRange<T extends GivenRange>(level: AnyLevel, options: T): T
   let range = options;
   for (const name of bounds) {
     if (!(name in options)) continue;
-    checkOwn(options, name);
     if (Number.isNaN(options[name])) throw invalid(`${name} is NaN; give a key.`);
     if (!isAbsent(level, options, name)) continue;
     const { [name]: _, ...others } = range;
@@ -63,7 +62,6 @@ export function levelRange<T extends GivenRange>(level: AnyLevel, options: T): T
   if ('gt' in range && 'gte' in range) warnIgnored('gt', 'beside gte, give only one of them.');
   if ('lt' in range && 'lte' in range) warnIgnored('lt', 'beside lte, give only one of them.');
   if (!('prefix' in options)) return range;
-  checkOwn(options, 'prefix');
   return narrowed(encodingIn(level, options), range) as T;
 }
 
@@ -75,6 +73,9 @@ export function clearedRange<T extends GivenRange>(level: AnyLevel, options: T):
   const missing = absent.find((name) => !given.some((one) => isTwin(one, name, absent)));
   if (missing !== undefined) {
     throw invalid(`${missing} is ${options[missing]}; give a key, or leave the option out.`);
+  }
+  if ('sublevel' in options && (options.sublevel ?? null) === null) {
+    throw invalid(`sublevel is ${options.sublevel}; give a sublevel, or leave the option out.`);
   }
   const range = levelRange(level, options);
   if ('prefix' in options && Reflect.get(Object(options.prefix), 'length') === 0) {
@@ -91,10 +92,14 @@ export function clearedRange<T extends GivenRange>(level: AnyLevel, options: T):
 /** The options of a count. Throws THEMIS_CONFIG_INVALID for any that would be ignored. */
 export function countedRange(call: OptionsCheck, given: object | undefined): object {
   const options = call.check(given);
-  for (const name of ['prefix', ...bounds]) if (name in options) checkOwn(options, name);
   const unknown = call.unknownIn(options);
   if (unknown !== undefined) throw noRangeOption(unknown);
   return options;
+}
+
+/** Throws THEMIS_CONFIG_INVALID for options in a second argument, such as Deno KV's `limit`. */
+export function checkSoleOptions(second: unknown): void {
+  if (isOptions(second)) throw invalid('clear takes one object; put the options into the range.');
 }
 
 function noRangeOption(name: string): Error {
@@ -118,12 +123,6 @@ export function storedRange(level: AnyLevel, range: GivenRange): KeyRange {
     ...(lte !== undefined ? { lte } : high !== null && { lt: high }),
     reverse: Boolean(range.reverse),
   });
-}
-
-/** abstract-level ignores inherited bounds. */
-function checkOwn(options: object, name: string): void {
-  if (Object.prototype.propertyIsEnumerable.call(options, name)) return;
-  throw invalid(`${name} is no own property of the options; give a plain object.`);
 }
 
 /** Encodings such as charwise give `undefined` and `null` a place in their order. */
