@@ -60,6 +60,29 @@ test('bad input is refused with what to do', async () => {
   assert.match(parked, /PARKED.*cannot go on: big: .*pass the keys\. Remove/);
 });
 
+test('a function that takes too long has failed, and changes nothing afterwards', async () => {
+  const { db, sagas, until } = await new SagaWorld().begin();
+  let goOn: () => void = () => undefined;
+  const waits = new Promise<void>((resolve) => {
+    goOn = resolve;
+  });
+  let late = Promise.resolve('');
+  const run: Step['run'] = ({ transaction, signal }) => {
+    const work = waits.then(() => transaction((tx) => tx.put('late', 'yes')));
+    late = failureOf(work).then((failure) => `${signal.aborted} ${failure}`);
+    return work;
+  };
+  const compensate: Step['run'] = async ({ transaction }) => {
+    goOn();
+    await late;
+    return transaction((tx) => tx.put('undone', 'yes'));
+  };
+  sagas.register('slow', one({ run, compensate, timeoutMs: 3_000 }));
+  assert.match(await until(failureOf(sagas.run('slow', 1, 's'))), /COMPENSATED.*3000 ms/);
+  assert.match(await until(late), /^true THEMIS_TRANSACTION_ENDED/);
+  assert.equal(await db.iterator().all(), []);
+});
+
 test('what fails for good is parked, told, and goes on when it is resumed', async () => {
   const world = new SagaWorld();
   const { sagas, until } = await world.begin();
