@@ -28,12 +28,18 @@ export const engineBugs: readonly SimulatedBug[] = [
     `if (write.sequence !== 0 && write.sequence <= newest)`,
     `if (write.sequence !== 0 && write.sequence <= newest + 1)`,
   ),
-  bug(
-    'a split does not copy what was written until the slots were closed',
-    'src/cluster/member/directory/slot-mover.js',
-    `await this.#copyRest(from, to, slots, { upTo, last });`,
-    ``,
-  ),
+  {
+    name: 'a split does not copy what was written until the slots were closed',
+    // Only this profile splits shards.
+    profile: 'nodes',
+    edits: [
+      {
+        file: 'src/cluster/member/directory/slot-mover.js',
+        find: 'await this.#copyRest(from, to, slots, { upTo, last });',
+        replace: '',
+      },
+    ],
+  },
   bug(
     'a new leader serves before its state has all that is committed',
     'src/cluster/replica/shards/shard-replica.js',
