@@ -43,8 +43,13 @@ export interface ClusterAround {
   readonly fail: (error: unknown) => void;
 }
 
-/** Room for everything that a node keeps, several times. */
-const diskBytes = 16 * 1024 * 1024;
+/**
+ * Without faults, a log can write 12 MiB before its node looks for segments to free. A node of this
+ * level has no DiskRoom, and never recovers from a disk that its own log has filled.
+ */
+const diskBytes = 64 * 1024 * 1024;
+/** For runs whose faults fill disks: the log's reserve grows with the disk, and should run out. */
+const smallDiskBytes = 16 * 1024 * 1024;
 const filler = '/filler';
 
 export class Cluster {
@@ -68,7 +73,7 @@ export class Cluster {
     this.places = numbers.map((node) => ({
       node,
       incarnation: 1,
-      fileSystem: emptyDisk(),
+      fileSystem: emptyDisk(this.#around.swarm),
       older: null,
       life: null,
       clock: this.#newClock(),
@@ -120,7 +125,7 @@ export class Cluster {
 
   /** Its next start is one of another member. */
   loseDisk(place: Place): void {
-    place.fileSystem = emptyDisk();
+    place.fileSystem = emptyDisk(this.#around.swarm);
     place.older = null;
     place.incarnation++;
     this.note(`node ${place.node} lost its disk`);
@@ -238,8 +243,9 @@ export class Cluster {
   }
 }
 
-function emptyDisk(): MemoryFileSystem {
-  const disk = new MemoryFileSystem({ capacityBytes: diskBytes });
+function emptyDisk({ fullDiskMs }: Swarm): MemoryFileSystem {
+  const capacityBytes = Number.isFinite(fullDiskMs) ? smallDiskBytes : diskBytes;
+  const disk = new MemoryFileSystem({ capacityBytes });
   disk.makeDirectory('/data');
   disk.syncDirectory('/');
   return disk;
