@@ -228,7 +228,8 @@ test('a range from the archive of another store comes with a warning', () =>
       return runCli(['restore', 'archive', ...flags], { cwd: at('') });
     };
     const [own, other] = await Promise.all([into('own'), into('other')]);
-    assert.equal([own.exit, own.err, other.exit], [0, '', 0]);
+    assert.equal([own.exit, other.exit], [0, 0]);
+    assert.match(own.err, /^warning: no key had this prefix.*\n$/);
     assert.match(other.err, /^warning: .*archive is the archive of the store \w+, and .*other is /);
   }));
 
