@@ -7,6 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { open, type Themis } from '../../src/index.js';
 import { assert, codeOf, messageOf } from '../../src/runtime/base/index.js';
 import { type SweepResult, Tally } from './engine-sweeps.js';
+import { valueAt } from './large-state.js';
 import { type DiskKind, withSmallDisk } from './small-disk.js';
 
 const together = 16;
@@ -17,10 +18,10 @@ const retriesMax = 600;
 /** By size: in the log, or on devices. */
 export type ValueKind = 'small' | 'large';
 
-/** Repeats of a value's number, and how many values fit on each of the disks. */
+/** The length of a value, and how many values fit on each of the disks. */
 const kinds = {
-  small: { repeats: 2_000, least: 500 },
-  large: { repeats: 250_000, least: 20 },
+  small: { bytes: 9_000, least: 500 },
+  large: { bytes: 750_000, least: 20 },
 } as const satisfies Record<ValueKind, object>;
 
 /** Calls `act` for each number, some together; throws the first refusal. */
@@ -83,8 +84,8 @@ async function assertIs(db: Themis, key: string, expected: string | undefined): 
 
 /** Fills the disk at `mount`, deletes everything and writes half as much again. */
 export async function fillAndEmpty(mount: string, kind: ValueKind = 'small'): Promise<void> {
-  const { repeats, least } = kinds[kind];
-  const value = (n: number): string => `${n} `.repeat(repeats);
+  const { bytes, least } = kinds[kind];
+  const value = (n: number): string => valueAt(n, bytes);
   const folder = join(mount, 'data');
   let db = await open(folder);
   const written = await fill(db, value);

@@ -15,9 +15,9 @@ const noise = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16))
 export const keyAt = (number: number): string => `key-${String(number).padStart(7, '0')}`;
 
 /** No block of LevelDB has the same text twice, so it does not compress. */
-export function valueAt(number: number): string {
-  const at = (number * 7_919) % (noise.length - valueBytes);
-  return `${number} ${noise.slice(at, at + valueBytes)}`;
+export function valueAt(number: number, bytes = valueBytes): string {
+  const at = (number * 7_919) % (noise.length - bytes);
+  return `${number} ${noise.slice(at, at + bytes)}`;
 }
 
 export async function load(db: Themis, from: number, to: number): Promise<void> {

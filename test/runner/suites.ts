@@ -94,7 +94,10 @@ function sweepParts(): Part[] {
 
 function diskParts(): Part[] {
   return [
-    ...sweepsOnDisks.map((name) => script(`disks/${name}`, 180, ['sweep.js', name], onClock)),
+    ...sweepsOnDisks.map((name) => {
+      // One life and one round on each kind of disk.
+      return script(`disks/${name}`, 360, ['sweep.js', name, '--operations', '100'], onClock);
+    }),
     script('disks/full-cluster', 120, ['crash/full-cluster.js'], { ...uvu, ...onClock }),
   ];
 }

@@ -87,7 +87,7 @@ test('a wrong line is named with its number, and those before it are stored', as
     ['nothing', /line 2 is no JSON/],
     ['["a"]', /line 2 is no JSON object/],
     ['{"value":"1"}', /line 2 .*"key"/],
-    ['{"key":7,"value":"1"}', /line 2 needs a text as "key"/],
+    ['{"key":7,"value":"1"}', /line 2 needs a string as "key"/],
     ['{"key":"a"}', /line 2 has no "value"/],
     ['{"key":"a","val":"1"}', /line 2 has the field "val"/],
     ['{"key":"a","value64":"?"}', /line 2 has no base64/],
