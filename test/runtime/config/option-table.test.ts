@@ -30,7 +30,7 @@ test('ranges read as sentences do', () => {
   assert.is(text('metricsPort'), '0 to 65535');
   assert.is(text('ringBytes'), '64 MiB to 1 GiB, a power of two');
   assert.is(text('createIfMissing'), 'true or false');
-  assert.is(text('location'), 'a text that is not empty');
+  assert.is(text('location'), 'a string that is not empty');
   assert.is(text('keyEncoding'), 'the name of an encoding, or an encoding');
 });
 

@@ -25,7 +25,7 @@ import {
 } from '../../../runtime/kernel/index.js';
 import { outcomeOf, outcomeValue } from '../../../runtime/pool/index.js';
 import { attachLane } from '../../../runtime/telemetry/index.js';
-import { type BlobCompute, inlineCompute, TaskContext } from '../../../storage/blob/index.js';
+import { inlineCompute, TaskContext } from '../../../storage/blob/index.js';
 import {
   type DeviceTasks,
   deviceTaskDeps,
@@ -142,19 +142,21 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     compute: async <T extends keyof ComputeTasks>(task: T, argument: ComputeTasks[T]['argument']) =>
       outcomeValue(await runTask({ task, argument }, deps), task) as ComputeTasks[T]['result'],
     tick: () => logDriver?.background(),
-    close: async () => undefined,
   };
 }
 
-/** Tasks of large values run in this thread, one after the other. */
+/** Tasks of large values run in this thread, one after the other. `close` frees their memory. */
 function blobDepsOf(
   options: MemoryBackendOptions,
-): Pick<Backend, 'coding' | 'fragmentReads' | 'deviceThreads' | 'volumeBytes' | 'blobCompute'> {
+): Pick<
+  Backend,
+  'coding' | 'fragmentReads' | 'deviceThreads' | 'volumeBytes' | 'blobCompute' | 'close'
+> {
   const { fileSystem, volumeBytes = limits.volumeBytes } = options;
   const { kernel } = options.kernel;
   const deps = deviceTaskDeps(fileSystem, kernel);
   let loaded = options.coding ?? null;
-  let tasks: BlobCompute | null = null;
+  let context: TaskContext | null = null;
   const coding = (): LoadedCodingKernel => {
     loaded ??= loadCodingKernel();
     return loaded;
@@ -172,10 +174,11 @@ function blobDepsOf(
     blobCompute: {
       threads: 1,
       run: (task, argument) => {
-        tasks ??= inlineCompute(new TaskContext({ fileSystem, kernel, coding: coding().kernel }));
-        return tasks.run(task, argument);
+        context ??= new TaskContext({ fileSystem, kernel, coding: coding().kernel });
+        return inlineCompute(context).run(task, argument);
       },
     },
+    close: async () => context?.close(),
   };
 }
 
