@@ -48,7 +48,14 @@ const levelMethods = 'get getMany has hasMany put del batch clear iterator keys 
 const columnsMax = 160;
 
 /** Plumbing of the types, and `Results`, which is a type parameter here. */
-const plumbing = new Set(['Results', 'Snapshot', 'Sublevel', 'TransactionLevel', 'Untyped']);
+const plumbing = new Set([
+  'Beginning',
+  'Results',
+  'Snapshot',
+  'Sublevel',
+  'TransactionLevel',
+  'Untyped',
+]);
 
 /** Members that are public only because another folder of src uses them. */
 const internal = new Set([

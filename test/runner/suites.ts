@@ -96,7 +96,7 @@ function diskParts(): Part[] {
   return [
     ...sweepsOnDisks.map((name) => {
       // One life and one round on each kind of disk.
-      return script(`disks/${name}`, 360, ['sweep.js', name, '--operations', '100'], onClock);
+      return script(`disks/${name}`, 180, ['sweep.js', name, '--operations', '100'], onClock);
     }),
     script('disks/full-cluster', 120, ['crash/full-cluster.js'], { ...uvu, ...onClock }),
   ];
