@@ -32,13 +32,14 @@ export const stateConditions = ['state kept', 'state gone'] as const;
 
 /** Everything, or a typed error at opening. */
 async function judge(machine: Machine, contents: Contents): Promise<string> {
+  // The open itself may take a spare.
+  const spares = machine.files.paths().filter((path) => path.includes('/spare-'));
   const opening = openOn(machine);
   const code = await codeOfFailure(opening);
   if (code !== null) {
     assert(code !== 'THEMIS_ASSERTION', 'damage is no defect of Themis');
     return `refused ${code}`;
   }
-  const spares = machine.files.paths().filter((path) => path.includes('/spare-'));
   const { store, backend } = await opening;
   const promised = { acknowledged: contents, open: [] };
   assertPromised(await contentsOf(store), promised);
@@ -224,12 +225,15 @@ const stateDamages: Readonly<Record<string, (machine: Machine) => void>> = {
 export async function sweepStateDamage(size: SweepSize): Promise<SweepResult> {
   const tally = new Tally(size);
   const { machine, contents } = await closedStore(size);
+  const hasSnapshot = machine.files.paths().some((path) => path.includes('/snapshots/'));
   for (const [what, damage] of Object.entries(stateDamages)) {
     const damaged = conditioned(machine, 'state kept');
     damage(damaged);
     await explained(`seed ${size.seed}, state ${what} of ${location}`, async () => {
       const outcome = await judge(damaged, contents);
-      assert(outcome === 'rebuilt', `the state is rebuilt, not ${outcome}`);
+      // Before the first snapshot, a missing state is like a new one: it applies the whole log.
+      const expected = what === 'gone' && !hasSnapshot ? 'as before' : 'rebuilt';
+      assert(outcome === expected, `the state is ${expected}, not ${outcome}`);
       tally.count(`state ${what}: ${outcome}`);
     });
   }
