@@ -460,6 +460,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'clients over',
   },
   {
+    name: 'a node without its files is the member that it was',
+    file: 'src/cluster/member/directory/directory-leader.js',
+    find: 'Math.max(...used) + 1',
+    replace: 'Math.max(...used)',
+    test: 'test/cluster/member/directory/directory-leader.test.js',
+    expects: 'an empty folder joins as the member at its address',
+  },
+  {
     name: 'a synchronous read lags behind what is committed',
     file: 'src/store/core/store.js',
     find: `getSync(key, version = this.#deps.log.committedIndex) {`,

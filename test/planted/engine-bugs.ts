@@ -17,12 +17,6 @@ export const engineBugs: readonly SimulatedBug[] = [
     `if (false)`,
   ),
   bug(
-    'a node without its files is the member that it was',
-    'src/cluster/member/directory/directory-leader.js',
-    `Math.max(...used) + 1`,
-    `Math.max(...used)`,
-  ),
-  bug(
     'a write that the next leader does not have is taken for written',
     'src/cluster/router/session-writer.js',
     `if (write.sequence !== 0 && write.sequence <= newest)`,

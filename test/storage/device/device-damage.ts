@@ -28,6 +28,7 @@ function volumesOf(files: MemoryFileSystem, path: string): string[] {
 /** One bit in every fourth page of everything that is written. */
 export function rot(files: MemoryFileSystem, path: string): void {
   for (const volume of volumesOf(files, path)) {
-    for (let at = 4096 + 100; at < 100_000; at += 4 * 4096) files.flipBit(volume, at, 3);
+    const end = Math.min(100_000, files.stat(volume)?.bytes ?? 0);
+    for (let at = 4096 + 100; at < end; at += 4 * 4096) files.flipBit(volume, at, 3);
   }
 }
