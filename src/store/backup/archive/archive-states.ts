@@ -5,7 +5,7 @@
  *    store writes its base as it opens, and a restore hands its own base to the restored store.
  *    Only a person may choose to skip shipped writes (ownership.ts).
  * 2. Only another store or copy fences a store (histories.ts), and an empty store opens only once
- *    the archive is known to be its own, or new.
+ *    it has seen its own base in the archive.
  * 3. History is deleted only after the archive's own retention, by its own age (timeline.ts).
  * 4. A time is restored as it was, or lies in a gap and is refused (timeline.ts).
  * 5. A state that ships nothing has a problem and an event, which name the cause.

@@ -221,7 +221,7 @@ export class ArchiveWriter {
     const { lacking } = this.keeper;
     const retentionMs = this.#deps.retentionMs ?? retentionIn(last, bases);
     const deps = { archive, logs, lacking, histories, sharesWrites, author, retentionMs, shipped };
-    const shipper = new Shipper(deps, head, continues);
+    const shipper = new Shipper({ ...deps, hasBase: () => this.hasBase }, head, continues);
     if (retentionMs < (last?.retentionMs ?? 0)) {
       const [from, to] = [last?.retentionMs ?? 0, retentionMs].map((ms) => Math.ceil(ms / 1_000));
       const message = `archiveRetentionSeconds shortens the retention from ${from} s to ${to} s.`;

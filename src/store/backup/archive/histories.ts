@@ -50,6 +50,8 @@ interface HistoryRecord {
   readonly segment: number;
   /** The last two are the points of that segment and of the next, which may never be written. */
   readonly points: readonly HistoryPoint[];
+  /** Whether the archive has ever had a base of this store. 0.1.0c does not record it. */
+  readonly hadBase?: boolean;
 }
 
 /** A prime, so that the terms of different nodes and rounds spread evenly. */
@@ -63,6 +65,8 @@ class OwnHistory {
   shared: HistoryPoint | null = null;
   /** The newest point that is recorded in the shard. */
   recorded: HistoryPoint | null = null;
+  /** As it is recorded in the shard. */
+  hadBase = false;
   /** The records whose points were added since `points` was last replaced. */
   readonly loaded = new Set<string>();
   isRecording = false;
@@ -77,7 +81,7 @@ function keyOf(archiveId: string, group: number, slot?: number): Uint8Array {
 export function beginHistories(logs: WatchedLogs, archiveId: string, segment: number) {
   const begun = logs.shardsOf({}).map(async (shard): Promise<ShardProgress> => {
     const [group, history] = [groupOf(shard), randomPoint(await logs.newestOf(shard))];
-    const record: HistoryRecord = { segment, points: [history] };
+    const record: HistoryRecord = { segment, points: [history], hadBase: true };
     await logs.writeRecord(group, keyOf(archiveId, group), Buffer.from(JSON.stringify(record)));
     return { group, marked: history.upTo, history };
   });
@@ -85,15 +89,15 @@ export function beginHistories(logs: WatchedLogs, archiveId: string, segment: nu
 }
 
 /**
- * Whether the store has no entries, and no record of a segment. False if it cannot be read. The
- * record before the first segment proves nothing: that segment may be another store's.
+ * Whether the store has no entries, and has never seen its base in the archive. False if it cannot
+ * be read. Segments prove nothing: an `open` that fails at its first base has written some.
  */
 export async function isBlank(store: ArchivedStore): Promise<boolean> {
   const records = { gte: historyKeysStart, lt: Buffer.concat([historyKeysStart, Buffer.of(0xff)]) };
   try {
     for await (const _ of pagesOf(store.iterate(asInternal(userRange({}))), 1)) return false;
     for await (const page of pagesOf(store.iterate(asInternal(records)), 1)) {
-      if (page.some(followsSegment)) return false;
+      if (page.some(provesBase)) return false;
     }
     return true;
   } catch (error) {
@@ -103,12 +107,13 @@ export async function isBlank(store: ArchivedStore): Promise<boolean> {
 }
 
 /** A record that was stored as a large value is not read. */
-function followsSegment([, value]: StoreEntry): boolean {
-  return value instanceof BlobReference || recordOf(value).segment > 0;
+function provesBase([, value]: StoreEntry): boolean {
+  return value instanceof BlobReference || recordOf(value).hadBase;
 }
 
-function recordOf(value: Uint8Array): HistoryRecord {
-  return JSON.parse(Buffer.from(value).toString());
+function recordOf(value: Uint8Array): Required<HistoryRecord> {
+  const record: HistoryRecord = JSON.parse(Buffer.from(value).toString());
+  return { hadBase: record.segment > 0, ...record };
 }
 
 export class StoreHistories {
@@ -141,6 +146,7 @@ export class StoreHistories {
       const record = recordOf(value);
       own.points = [...record.points];
       own.recorded = record.points.at(-1) ?? null;
+      own.hadBase = record.hadBase;
       this.#segment = Math.max(this.#segment, record.segment);
     });
     await Promise.all(read);
@@ -203,7 +209,11 @@ export class StoreHistories {
    * replaying the log reaches the same point. At the start of a chain it does not, so a failure
    * throws.
    */
-  async record(head: number, shards: readonly ShardProgress[], isStart: boolean): Promise<void> {
+  async record(
+    head: number,
+    shards: readonly ShardProgress[],
+    { isStart, hasBase }: { readonly isStart: boolean; readonly hasBase: boolean },
+  ): Promise<void> {
     const written = shards.map(async ({ group, history }) => {
       const own = this.#of(group);
       const { recorded, shared } = own;
@@ -214,13 +224,15 @@ export class StoreHistories {
       own.loaded.clear();
       // The record itself uses up one version.
       const isNear = recorded !== null && history.upTo <= recorded.upTo + 1;
-      // The first segment is always recorded, for `isBlank`.
-      if (!isStart && head > 1 && isNear && haveSameCommands(recorded, history)) return;
+      const hadBase = own.hadBase || hasBase;
+      const isSame = hadBase === own.hadBase && isNear && haveSameCommands(recorded, history);
+      if (!isStart && isSame) return;
       try {
-        const record = { segment: head, points };
+        const record = { segment: head, points, hadBase };
         if (isStart && this.#term > 0) await this.#write(group, record, this.#term % termSlots);
         await this.#write(group, record);
         own.recorded = history;
+        own.hadBase = hadBase;
       } catch (error) {
         if (isStart || !isThemisError(error)) throw error;
       }
@@ -241,10 +253,10 @@ export class StoreHistories {
       return this.#logs.record(group, keyOf(this.#archiveId, group, slot));
     });
     for (const value of await Promise.all(read)) {
-      const text = value && Buffer.from(value).toString();
-      if (text === undefined || loaded.has(text)) continue;
+      if (value === undefined) continue;
+      const text = Buffer.from(value).toString();
+      if (!loaded.has(text)) points.push(...recordOf(value).points);
       loaded.add(text);
-      points.push(...(JSON.parse(text) as HistoryRecord).points);
     }
     return points.length > count;
   }

@@ -43,6 +43,8 @@ export interface ShipperDeps {
   readonly histories: StoreHistories;
   /** Whether the logs have the writes of the archive. */
   readonly sharesWrites: boolean;
+  /** Whether the chain has a base by now. */
+  readonly hasBase: () => boolean;
   readonly author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>;
   readonly retentionMs: number;
   /** Called for each object that is durable. */
@@ -141,7 +143,7 @@ export class Shipper {
 
   /** Writes a segment. Throws THEMIS_ARCHIVE_UNAVAILABLE if another writer has taken its number. */
   async flush(dueMs: number = limits.archiveIdleMs): Promise<ArchiveSegment> {
-    const { archive, author, histories, retentionMs, shipped } = this.#deps;
+    const { archive, author, histories, hasBase, retentionMs, shipped } = this.#deps;
     const { head, chain, origin, check } = this;
     const floor = this.#floor;
     const before = head?.header.chain === chain ? head.header.chainBytes : 0;
@@ -160,7 +162,8 @@ export class Shipper {
       shards: this.#progress(),
       chainBytes: before + this.#commands.length,
     };
-    await histories.record(head?.number ?? 0, header.shards, head?.header.chain !== chain);
+    const isStart = head?.header.chain !== chain;
+    await histories.record(head?.number ?? 0, header.shards, { isStart, hasBase: hasBase() });
     const written = await appendSegment(
       archive,
       head,

@@ -95,6 +95,25 @@ for (const layout of [{}, { replicas: 3, shards: 2 }, { inlineBytesMax: 0 }]) {
     }));
 }
 
+test('an empty store that has shipped segments, but no base, opens only with its base', () =>
+  inFolder(async (at) => {
+    const options = { ...small, archive: at('archive') };
+    // Leaves a new archive that takes segments, but no base.
+    await (await open(at('other'), options)).close();
+    for (const name of fs.readdirSync(options.archive)) {
+      if (name !== 'themis-archive.json') fs.rmSync(at(`archive/${name}`), { recursive: true });
+    }
+    fs.symlinkSync(at('unmounted/bases'), at('archive/bases'));
+    const failed = await Stepped.open(at('db'), { archive: options.archive });
+    for (let segments = 0; segments < 3; segments++) await failed.step(60_000);
+    await failed.close();
+    const reopen = () => codeFrom(open(at('db'), options).then((db) => db.close()));
+    assert.is(await reopen(), 'THEMIS_ARCHIVE_UNAVAILABLE');
+    fs.rmSync(at('archive/bases'));
+    assert.is(await reopen(), 'ok');
+    assert.equal(await stateAt(options.archive, null), {});
+  }));
+
 test('short processes keep the retention of the archive, until one shortens it', () =>
   inFolder(async (at) => {
     const archive = at('archive');
