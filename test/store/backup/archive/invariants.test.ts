@@ -106,6 +106,9 @@ test('an empty store that has shipped segments, but no base, opens only with its
     fs.symlinkSync(at('unmounted/bases'), at('archive/bases'));
     const failed = await Stepped.open(at('db'), { archive: options.archive });
     for (let segments = 0; segments < 3; segments++) await failed.step(60_000);
+    // A change makes the store record its history again, now after several segments.
+    await failed.store.put(bytes('key'), bytes('value'));
+    await failed.store.delete(bytes('key'));
     await failed.close();
     const reopen = () => codeFrom(open(at('db'), options).then((db) => db.close()));
     assert.is(await reopen(), 'THEMIS_ARCHIVE_UNAVAILABLE');
