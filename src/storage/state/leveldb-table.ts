@@ -1,5 +1,5 @@
 /**
- * The checksums of one table (*.ldb, *.sst) of LevelDB 1.20.
+ * The blocks of one table (*.ldb, *.sst) of LevelDB 1.20, and their checksums.
  *
  *   | data blocks | meta blocks (filter) | metaindex block | index block | footer 48 B |
  *
@@ -7,8 +7,7 @@
  *   footer   handle of metaindex | handle of index | zeros to 40 | 0xdb4775248b80fb57
  *   handle   varint offset, varint size (of the contents, without the five bytes after them)
  *
- * Index and metaindex hold entries (varint shared, varint unshared, varint valueBytes, unshared
- * bytes of the key, value), then restart offsets u32 and their count u32; values are handles.
+ * The values in index and metaindex (leveldb-block.ts) are handles.
  *
  * The blocks must cover the file without gap or overlap, so every byte is under a checksum or
  * compared with its expected value.
@@ -16,6 +15,7 @@
 import { type ByteReader, tryRead, viewOf } from '../../runtime/base/index.js';
 import { type FileHandle, readDamaged, readWhole } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
+import { entriesOfBlock, type KeyVersion, parseInternalKey } from './leveldb-block.js';
 import { unmaskCrc } from './leveldb-log.js';
 import { snappyDecompress } from './snappy.js';
 
@@ -24,8 +24,8 @@ const trailerBytes = 5;
 const magicLow = 0x8b80fb57;
 const magicHigh = 0xdb477524;
 const chunkBytes = 1 << 20;
-/** Limit on a decompressed index block; far above what the largest tables need. */
-const indexBytesMax = 1 << 28;
+/** Limit on a decompressed block; far above what the largest tables need. */
+const blockBytesMax = 1 << 28;
 
 export type TableVerdict =
   | { readonly kind: 'sound' }
@@ -34,6 +34,15 @@ export type TableVerdict =
 interface BlockHandle {
   readonly offset: number;
   readonly size: number;
+}
+
+export interface DataBlock extends BlockHandle {
+  /** No key of the block is above this one, and no key of the next block is below it. */
+  readonly bound: Uint8Array;
+}
+
+export interface TableEntry extends KeyVersion {
+  readonly value: Uint8Array;
 }
 
 class TableDamage {
@@ -74,6 +83,28 @@ export function checkTable(
   return { kind: 'sound' };
 }
 
+/** The data blocks of a table, in the order of their keys; null if its index is damaged. */
+export function dataBlocks(file: FileHandle, kernel: Kernel, bytes: number): DataBlock[] | null {
+  const roots = readFooter(file, bytes);
+  const blocks = roots instanceof TableDamage ? roots : readIndex(file, kernel, roots.index);
+  return blocks instanceof TableDamage ? null : blocks;
+}
+
+/** Ascending by key, and the newest version of a key first; null if the block is damaged. */
+export function blockEntries(
+  file: FileHandle,
+  kernel: Kernel,
+  block: DataBlock,
+): TableEntry[] | null {
+  const contents = readBlock(file, kernel, block);
+  const entries = contents instanceof TableDamage ? null : entriesOfBlock(contents);
+  if (entries === null) return null;
+  return entries.map(({ key: internal, value }) => {
+    const { key, sequence, isDeletion } = parseInternalKey(internal);
+    return { key, sequence, isDeletion, value };
+  });
+}
+
 /** Whether a table of this length ends with a valid footer. Reads 48 bytes. */
 export function hasFooter(file: FileHandle, tableBytes: number): boolean {
   const footer = new Uint8Array(footerBytes);
@@ -96,6 +127,21 @@ function findBlocks(
   kernel: Kernel,
   fileBytes: number,
 ): readonly BlockHandle[] | TableDamage {
+  const roots = readFooter(file, fileBytes);
+  if (roots instanceof TableDamage) return roots;
+  const handles = [roots.index, roots.metaindex];
+  for (const root of [roots.index, roots.metaindex]) {
+    const named = readIndex(file, kernel, root);
+    if (named instanceof TableDamage) return named;
+    for (const found of named) handles.push(found);
+  }
+  return handles.sort((a, b) => a.offset - b.offset);
+}
+
+function readFooter(
+  file: FileHandle,
+  fileBytes: number,
+): { readonly metaindex: BlockHandle; readonly index: BlockHandle } | TableDamage {
   const footerAt = fileBytes - footerBytes;
   if (footerAt < 0) return new TableDamage(0, 'the file is shorter than a footer');
   const footer = new Uint8Array(footerBytes);
@@ -106,22 +152,28 @@ function findBlocks(
     return found;
   });
   if (!hasMagic(footer) || roots === undefined) return new TableDamage(footerAt, 'the footer');
-  const { metaindex, index } = roots;
-  const handles: BlockHandle[] = [];
-  for (const [handle, what] of [
-    [index, 'index'],
-    [metaindex, 'metaindex'],
-  ] as const) {
-    if (handle.offset + handle.size + trailerBytes > footerAt) {
+  for (const what of ['index', 'metaindex'] as const) {
+    if (roots[what].offset + roots[what].size + trailerBytes > footerAt) {
       return new TableDamage(footerAt, `the footer names no ${what} block`);
     }
-    const contents = readBlock(file, kernel, handle);
-    if (contents instanceof TableDamage) return contents;
-    const named = handlesIn(contents);
-    if (named === null) return new TableDamage(handle.offset, `the entries of the ${what} block`);
-    for (const found of named) handles.push(found);
   }
-  return [...handles, metaindex, index].sort((a, b) => a.offset - b.offset);
+  return roots;
+}
+
+/** The blocks that the index or the metaindex names. */
+function readIndex(file: FileHandle, kernel: Kernel, root: BlockHandle): DataBlock[] | TableDamage {
+  const contents = readBlock(file, kernel, root);
+  if (contents instanceof TableDamage) return contents;
+  const malformed = new TableDamage(root.offset, 'the entries of an index block');
+  const entries = entriesOfBlock(contents);
+  if (entries === null) return malformed;
+  const blocks: DataBlock[] = [];
+  for (const { key, value } of entries) {
+    const handle = tryRead(value, readHandle);
+    if (handle === undefined) return malformed;
+    blocks.push({ offset: handle.offset, size: handle.size, bound: parseInternalKey(key).key });
+  }
+  return blocks;
 }
 
 /** Contents of one block, verified and decompressed. */
@@ -137,30 +189,8 @@ function readBlock(
   const contents = bytes.subarray(0, handle.size);
   if (bytes[handle.size] === 0) return contents;
   return (
-    snappyDecompress(contents, indexBytesMax) ?? new TableDamage(handle.offset, 'its compression')
+    snappyDecompress(contents, blockBytesMax) ?? new TableDamage(handle.offset, 'its compression')
   );
-}
-
-/** The handles that are the values of an index block, or null when it is malformed. */
-function handlesIn(block: Uint8Array): BlockHandle[] | null {
-  if (block.length < 4) return null;
-  const restarts = viewOf(block).getUint32(block.length - 4, true);
-  const entriesEnd = block.length - 4 - restarts * 4;
-  if (entriesEnd < 0) return null;
-  const found = tryRead(block.subarray(0, entriesEnd), (reader) => {
-    const handles: BlockHandle[] = [];
-    while (reader.left > 0) {
-      reader.varint();
-      const unshared = reader.varint();
-      const valueBytes = reader.varint();
-      reader.take(unshared);
-      const end = reader.at + valueBytes;
-      handles.push(readHandle(reader));
-      reader.skipTo(end);
-    }
-    return handles;
-  });
-  return found ?? null;
 }
 
 function readHandle(reader: ByteReader): BlockHandle {
