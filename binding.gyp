@@ -45,7 +45,7 @@
       ],
       "include_dirs": [
         "<!(node -p \"require('node-addon-api').include_dir\")",
-        "<!@(node native/leveldb/folders.mjs)"
+        "<!@(node native/leveldb/sources.mjs)"
       ],
       # Swallow: a thread may be ended while it loads the addon; that is no reason to abort.
       "defines": [

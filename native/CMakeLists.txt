@@ -49,7 +49,7 @@ set(KERNEL_SOURCES
 
 if(CMAKE_JS_VERSION)
   option(THEMIS_PREBUILD "One addon for every Linux of an architecture" OFF)
-  set(THEMIS_LEVELDB_FOLDERS "" CACHE STRING "Include folders of LevelDB (leveldb/folders.mjs)")
+  set(THEMIS_LEVELDB_FOLDERS "" CACHE STRING "Include folders of LevelDB (leveldb/sources.mjs)")
 
   add_library(themis SHARED
     # It takes the longest.

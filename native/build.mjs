@@ -2,7 +2,8 @@
  * Builds the addon in a checkout, when a source is newer than the result: with cmake-js, or with
  * node-gyp over binding.gyp on a machine without CMake. Where that is impossible Themis runs on its
  * portable kernel, so the build says why in one line and succeeds. THEMIS_REQUIRE_NATIVE=1 makes it
- * fail and show what the compiler said.
+ * fail and show what the compiler said. A source of LevelDB or a patch that does not match always
+ * fails it.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
@@ -10,6 +11,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildWithCmake } from './cmake.mjs';
+import { patchFolder, prepareLeveldb } from './leveldb/sources.mjs';
 import { runs } from './platforms.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -22,10 +24,11 @@ const required = process.env.THEMIS_REQUIRE_NATIVE === '1';
 function newestSource() {
   const native = join(root, 'native');
   const files = readdirSync(native, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && /\.(cc|h)$/.test(entry.name))
+    .filter((entry) => entry.isFile() && /\.(cc|h|patch|sha256)$/.test(entry.name))
     .filter((entry) => !entry.parentPath.startsWith(join(native, 'test')))
     .map((entry) => join(entry.parentPath, entry.name));
-  files.push(join(root, 'binding.gyp'), join(native, 'CMakeLists.txt'));
+  // The folder changes when a patch is removed.
+  files.push(join(root, 'binding.gyp'), join(native, 'CMakeLists.txt'), patchFolder);
   return Math.max(...files.map((file) => statSync(file).mtimeMs));
 }
 
@@ -100,6 +103,7 @@ function build() {
   }
   // An addon older than its sources must not survive a build that fails.
   for (const old of [addon, packed]) rmSync(old, { force: true });
+  prepareLeveldb();
   if (!isCmake) return buildWithGyp();
   const { addon: built, output } = buildWithCmake('cmake');
   if (built === null) return { reason: 'the addon did not compile', output };

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { leveldbFolders } from './leveldb/folders.mjs';
+import { prepareLeveldb } from './leveldb/sources.mjs';
 
 const buildMsMax = 900_000;
 
@@ -14,7 +14,7 @@ const buildMsMax = 900_000;
 export function buildWithCmake(folder, variables = {}) {
   const native = import.meta.dirname;
   const out = join(native, '..', 'build', folder);
-  const all = { THEMIS_LEVELDB_FOLDERS: leveldbFolders().join(';'), ...variables };
+  const all = { THEMIS_LEVELDB_FOLDERS: prepareLeveldb().join(';'), ...variables };
   const result = spawnSync(
     process.execPath,
     [

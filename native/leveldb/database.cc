@@ -1,10 +1,11 @@
 // LevelDB in one unit, which compiles in a third of the time that its files take one by one.
+// Its sources are the patched copy that sources.mjs makes.
 #include "leveldb.h"
 
 #ifdef THEMIS_LEVELDB
 #include "../kernel/kernel.h"
+// The patches call these.
 #include "levels.h"
-#include "peek.h"
 #include "table_file.h"
 
 #pragma GCC diagnostic ignored "-Waddress"
@@ -13,37 +14,15 @@
 
 // clang-format off
 #include "db/builder.cc"
-#include "db/version_set.h"
-#include "table/two_level_iterator.h"
-// See stopping_index in peek.h.
-#define NewTwoLevelIterator(index, ...) \
-  NewTwoLevelIterator(themis::store::stopping_index(index), __VA_ARGS__)
-// Disables seek compaction: LevelDB would merge a table with those below it after one missed lookup
-// per 16 KiB of it. With more data than memory, that took most of the disk's time.
-#define UpdateStats(stats) NumFiles(0) < 0
-// Writers are paced evenly instead; see kStoppingFiles in levels.h.
-#define kL0_StopWritesTrigger kNumLevels * 0 + themis::store::kStoppingFiles
-#define kL0_SlowdownWritesTrigger kL0_StopWritesTrigger
-#define PickCompaction() PickCompaction(); themis::store::end_long_manifest(*versions_, dbname_)
 #include "db/db_impl.cc"
-#undef PickCompaction
-#undef UpdateStats
 #include "db/db_iter.cc"
 #include "db/dbformat.cc"
 #include "db/filename.cc"
 #include "db/log_reader.cc"
 #include "db/log_writer.cc"
 #include "db/memtable.cc"
-#include "db/repair.cc"
-// See open_table in table_file.h.
-#define Open(...) Open == nullptr ? Status() : themis::store::open_table(__VA_ARGS__)
 #include "db/table_cache.cc"
-#undef Open
 #include "db/version_edit.cc"
-// The definition of MaxBytesForLevel gets another name, and its one call goes to levels.h.
-#define MaxBytesForLevel(first, level) THEMIS_LIMIT_##first, level)
-#define THEMIS_LIMIT_const __attribute__((unused)) FixedBytesForLevel(const
-#define THEMIS_LIMIT_options_ themis::store::level_bytes_max(v->files_, options_
 #include "db/version_set.cc"
 #include "db/write_batch.cc"
 #include "port/port_posix.cc"
@@ -53,11 +32,8 @@
 #include "table/format.cc"
 #include "table/iterator.cc"
 #include "table/merger.cc"
-#define ReadBlock themis::store::read_block
 #include "table/table.cc"
-#undef ReadBlock
 #include "table/table_builder.cc"
-#undef NewTwoLevelIterator
 #include "table/two_level_iterator.cc"
 #include "util/arena.cc"
 #include "util/bloom.cc"

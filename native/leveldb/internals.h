@@ -1,4 +1,4 @@
-// Private members of LevelDB. The version of classic-level is pinned, and with it these members.
+// Private members of LevelDB, which patches/01-internals.patch opens to this file.
 #pragma once
 
 #include "leveldb.h"
@@ -8,34 +8,23 @@
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
 #include "db/db_impl.h"
-#include "db/log_writer.h"
 #include "db/memtable.h"
 #include "db/version_set.h"
 
 namespace themis::store {
 
-// An explicit instantiation may name private members; this one hands them out as `name()`.
-#define THEMIS_EXPOSE(name, Type, Class, member)   \
-  inline Type Class::*name();                      \
-  template <Type Class::*pointer>                  \
-  struct name##_exposed {                          \
-    friend Type Class::*name() { return pointer; } \
-  };                                               \
-  template struct name##_exposed<&Class::member>
-
 using leveldb::DBImpl;
 using leveldb::MemTable;
 using leveldb::VersionSet;
-using PortMutex = leveldb::port::Mutex;
 
-THEMIS_EXPOSE(lock_member, PortMutex, DBImpl, mutex_);
-THEMIS_EXPOSE(memtable_member, MemTable*, DBImpl, mem_);
-THEMIS_EXPOSE(full_memtable_member, MemTable*, DBImpl, imm_);
-THEMIS_EXPOSE(versions_member, VersionSet*, DBImpl, versions_);
-THEMIS_EXPOSE(system_lock_member, pthread_mutex_t, PortMutex, mu_);
-THEMIS_EXPOSE(manifest_number_member, uint64_t, VersionSet, manifest_file_number_);
-THEMIS_EXPOSE(manifest_file_member, leveldb::WritableFile*, VersionSet, descriptor_file_);
-THEMIS_EXPOSE(manifest_log_member, leveldb::log::Writer*, VersionSet, descriptor_log_);
+// All but the first need the lock.
+struct Internals {
+  static leveldb::port::Mutex& lock(DBImpl& db) { return db.mutex_; }
+  static MemTable* memtable(DBImpl& db) { return db.mem_; }
+  // Null unless one waits to be written to a table.
+  static MemTable* full_memtable(DBImpl& db) { return db.imm_; }
+  static VersionSet& versions(DBImpl& db) { return *db.versions_; }
+};
 
 }  // namespace themis::store
 #endif

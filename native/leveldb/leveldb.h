@@ -1,4 +1,4 @@
-// LevelDB's interface, from the sources that classic-level brings along. Without them, and on
+// LevelDB's interface, from the patched copy of classic-level's sources. Without them, and on
 // Windows, THEMIS_LEVELDB is not defined, and the addon has no store of its own.
 #pragma once
 

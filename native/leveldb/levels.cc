@@ -44,9 +44,9 @@ Status write_manifest(const std::string& name, const leveldb::VersionEdit& edit)
 // Keeps the tables of one moment from being deleted.
 class HeldVersion {
  public:
-  explicit HeldVersion(DBImpl& db) : lock_(db.*lock_member()) {
+  explicit HeldVersion(DBImpl& db) : lock_(Internals::lock(db)) {
     const leveldb::MutexLock locked(&lock_);
-    VersionSet& versions = *(db.*versions_member());
+    VersionSet& versions = Internals::versions(db);
     tables = versions.current();
     tables->Ref();
     sequence = versions.LastSequence();
@@ -62,7 +62,7 @@ class HeldVersion {
   uint64_t next_file;
 
  private:
-  PortMutex& lock_;
+  leveldb::port::Mutex& lock_;
 };
 
 }  // namespace
@@ -84,18 +84,12 @@ double level_bytes_max(const std::vector<FileMetaData*>* files, const leveldb::O
   return std::max(least, bytes);
 }
 
-void end_long_manifest(VersionSet& versions, const std::string& folder) {
+bool is_manifest_long(const VersionSet& versions, const std::string& folder) {
   uint64_t tables = 0, bytes = 0;
   for (int level = 0; level < kNumLevels; level += 1) tables += versions.NumLevelFiles(level);
   const std::string name = leveldb::DescriptorFileName(folder, versions.ManifestFileNumber());
-  if (!leveldb::Env::Default()->GetFileSize(name, &bytes).ok()) return;
-  if (bytes < kManifestBytesMax + tables * kManifestBytesPerTable) return;
-  // LevelDB deletes the earlier MANIFEST only after an edit has succeeded, and so changed CURRENT.
-  delete (versions.*manifest_log_member());
-  delete (versions.*manifest_file_member());
-  versions.*manifest_log_member() = nullptr;
-  versions.*manifest_file_member() = nullptr;
-  versions.*manifest_number_member() = versions.NewFileNumber();
+  if (!leveldb::Env::Default()->GetFileSize(name, &bytes).ok()) return false;
+  return bytes >= kManifestBytesMax + tables * kManifestBytesPerTable;
 }
 
 Status flush(const Store& store) { return static_cast<DBImpl&>(store.db()).TEST_CompactMemTable(); }

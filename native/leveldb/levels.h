@@ -13,10 +13,6 @@ class VersionSet;
 
 namespace themis::store {
 
-// Files at level 0 at which LevelDB makes a write wait for a compaction. Writers are paced long
-// before (src/storage/state/write-pace.ts).
-inline constexpr int kStoppingFiles = 36;
-
 // The size at which a level is compacted into the next; `files` are those of each level.
 //
 // LevelDB's own limits are fixed: 10 MB, 100 MB, 1 GB, ... A state of 1.2 GB then has 1 GB of
@@ -25,9 +21,8 @@ inline constexpr int kStoppingFiles = 36;
 double level_bytes_max(const std::vector<leveldb::FileMetaData*>* files,
                        const leveldb::Options* options, int level);
 
-// LevelDB appends to one MANIFEST until it is closed, and the next open reads all of it. This makes
-// the next edit begin a new one, once that is long. For the compaction thread, under the lock.
-void end_long_manifest(leveldb::VersionSet& versions, const std::string& folder);
+// Whether the MANIFEST is much longer than a new one would be. Under LevelDB's lock.
+bool is_manifest_long(const leveldb::VersionSet& versions, const std::string& folder);
 
 // Writes the memtable to a table.
 leveldb::Status flush(const Store& store);

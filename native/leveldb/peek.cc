@@ -31,8 +31,6 @@ leveldb::ReadOptions options_of_get() {
   return options;
 }
 
-pthread_mutex_t* lock_of(DBImpl& db) { return &(db.*lock_member().*system_lock_member()); }
-
 // The memtables and tables of one moment. All methods but the first need LevelDB's lock.
 struct Parts {
   leveldb::SequenceNumber sequence;
@@ -41,8 +39,8 @@ struct Parts {
   leveldb::Version* tables;
 
   static Parts of(DBImpl& db) {
-    const leveldb::VersionSet& versions = *(db.*versions_member());
-    return {versions.LastSequence(), db.*memtable_member(), db.*full_memtable_member(),
+    const leveldb::VersionSet& versions = Internals::versions(db);
+    return {versions.LastSequence(), Internals::memtable(db), Internals::full_memtable(db),
             versions.current()};
   }
   bool is_same(const Parts& other) const {
@@ -63,9 +61,9 @@ struct Parts {
 
 struct LateRelease {
   ~LateRelease() {
-    pthread_mutex_lock(lock_of(db));
+    Internals::lock(db).Lock();
     parts.release();
-    pthread_mutex_unlock(lock_of(db));
+    Internals::lock(db).Unlock();
   }
   DBImpl& db;
   const Parts parts;
@@ -75,19 +73,19 @@ struct LateRelease {
 class Held {
  public:
   explicit Held(const Store& store) : store_(store), db_(static_cast<DBImpl&>(store.db())) {
-    if (store.has_parts_left() || pthread_mutex_trylock(lock_of(db_)) != 0) return;
+    if (store.has_parts_left() || !Internals::lock(db_).TryLock()) return;
     parts = Parts::of(db_);
     parts.hold();
-    pthread_mutex_unlock(lock_of(db_));
+    Internals::lock(db_).Unlock();
   }
 
   // The last holder of a memtable frees it, which takes milliseconds: that is left to a thread.
   ~Held() {
     if (!is_held()) return;
-    if (pthread_mutex_trylock(lock_of(db_)) == 0) {
+    if (Internals::lock(db_).TryLock()) {
       const bool is_current = parts.is_same(Parts::of(db_));
       if (is_current) parts.release();
-      pthread_mutex_unlock(lock_of(db_));
+      Internals::lock(db_).Unlock();
       if (is_current) return;
     }
     store_.leave_parts(std::shared_ptr<const void>(new LateRelease{db_, parts}));
@@ -146,26 +144,7 @@ class Page {
   size_t length_ = 0;
 };
 
-struct StoppingIndex : leveldb::Iterator {
-  explicit StoppingIndex(leveldb::Iterator* whole) : index(whole) {}
-  bool Valid() const override { return !WithoutWaiting::has_given_up() && index->Valid(); }
-  void SeekToFirst() override { index->SeekToFirst(); }
-  void SeekToLast() override { index->SeekToLast(); }
-  void Seek(const Slice& target) override { index->Seek(target); }
-  void Next() override { index->Next(); }
-  void Prev() override { index->Prev(); }
-  Slice key() const override { return index->key(); }
-  Slice value() const override { return index->value(); }
-  leveldb::Status status() const override { return index->status(); }
-
-  const std::unique_ptr<leveldb::Iterator> index;
-};
-
 }  // namespace
-
-leveldb::Iterator* stopping_index(leveldb::Iterator* index) {
-  return WithoutWaiting::is_on() ? new StoppingIndex(index) : index;
-}
 
 Peeked peek_value(const Store& store, char* memory, size_t capacity, size_t& length) {
   struct Value : leveldb::ValueSink {

@@ -21,9 +21,5 @@ Peeked peek_value(const Store& store, char* memory, size_t capacity, size_t& len
 size_t peek_entries(const Snapshot& snapshot, Range& range, size_t count, char* memory,
                     size_t capacity);
 
-// LevelDB's scans skip a block that they cannot read and try the next one, to the end of the store.
-// During a peek, the index that this returns in place of `index` ends at the first such block.
-leveldb::Iterator* stopping_index(leveldb::Iterator* index);
-
 }  // namespace themis::store
 #endif

@@ -97,7 +97,7 @@ void Scheduler::schedule(void (*run)(void*), void* db) {
   shared_->run = run;
   shared_->db = db;
   shared_->serial += 1;
-  if (static_cast<DBImpl*>(db)->*full_memtable_member() != nullptr) {
+  if (Internals::full_memtable(*static_cast<DBImpl*>(db)) != nullptr) {
     enqueue(shared_, flushing_);
   } else if (shared_->phase == Shared::Phase::kBegun) {
     enqueue(shared_, *leveldb::Env::Default());

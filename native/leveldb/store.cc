@@ -332,7 +332,7 @@ leveldb::Status Scan::next(size_t count, size_t bytes, bool has_values, std::str
   for (; !has_ended_; range_.is_reverse ? iterator_->Prev() : iterator_->Next()) {
     const bool has_left = !is_inside();
     if (has_left || count == 0 || answer.size() > bytes) {
-      // LevelDB skips a block or table that it cannot read, so check the status.
+      // After a failed read, the other levels go on with older values: check the status.
       const leveldb::Status status = iterator_->status();
       if (status.ok() && !has_left) {
         continue_at(iterator_->key());

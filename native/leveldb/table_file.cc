@@ -190,7 +190,6 @@ class TableFile : public leveldb::RandomAccessFile {
 
 WithoutWaiting::WithoutWaiting() { may_wait = has_failed = false; }
 WithoutWaiting::~WithoutWaiting() { may_wait = true; }
-bool WithoutWaiting::is_on() { return !may_wait; }
 bool WithoutWaiting::has_given_up() { return has_failed; }
 
 Status create_table_file(const std::string& name, leveldb::WritableFile** file) {

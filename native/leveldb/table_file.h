@@ -24,7 +24,6 @@ struct WithoutWaiting {
   WithoutWaiting();
   ~WithoutWaiting();
 
-  static bool is_on();
   // Whether a read has failed since this one was made.
   static bool has_given_up();
 };

@@ -11,7 +11,7 @@ import { MiB } from '../../runtime/base/index.js';
 /** Twice the number of level-0 tables at which LevelDB starts a compaction. */
 const unpacedTables = 8;
 const firstMsPerMiB = 2;
-/** Reached at 26 tables; LevelDB stops writes at 36 (native/leveldb/levels.h). */
+/** Reached at 26 tables; LevelDB stops writes at 36 (native/leveldb/patches). */
 const msPerMiBMax = 1_000;
 
 /** Called after a batch is written; the next one waits for the result. */
