@@ -316,7 +316,8 @@ napi_value read(napi_env env, napi_callback_info info) {
   const Call call(env, info);
   std::string keys;
   if (call.level == nullptr || !call.bytes(1, keys)) return call.refuse("read takes (level, keys)");
-  const std::shared_ptr<store::Snapshot> at = new_snapshot(call.level);
+  const std::shared_ptr<store::Snapshot> at = call.snapshot(2);
+  if (at == nullptr) return call.not_open("LEVEL_SNAPSHOT_NOT_OPEN");
   return call.start([at, keys = std::move(keys)](Job& job) {
     return at->store().read(at->at(), keys, job.answer);
   });

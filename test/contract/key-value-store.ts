@@ -352,6 +352,8 @@ function modelContract(test: Register, name: string, create: () => StoresHarness
           where,
         );
         assert.is(text(store.getSync(bytes(from))), model.get(from), where);
+        const earlier = await snapshot.getMany?.(keys.map(bytes));
+        assert.equal(earlier?.map(text), earlier && keys.map((key) => before.get(key)), where);
         for (const open of [old, now, snapshot]) await open.close();
       }
       for (const store of handles.toReversed()) await store.close();

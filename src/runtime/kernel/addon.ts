@@ -72,7 +72,7 @@ export interface LevelCalls {
    */
   peek(level: number, memory: Uint8Array, keyBytes: number): number;
   /** Resolves with one entry for each key; the entries omit the keys. */
-  read(level: number, keys: Uint8Array): Promise<Buffer>;
+  read(level: number, keys: Uint8Array, snapshot?: number): Promise<Buffer>;
   /**
    * Writes a small batch synchronously and returns undefined, unless a compaction is due. Otherwise
    * resolves with one byte: the number of tables that wait to be merged.

@@ -78,6 +78,7 @@ export class AddonStore implements KeyValueStore {
     const snapshot = this.#calls.snapshot(this.#level);
     return {
       iterate: (range) => this.#iterate(range, snapshot, true),
+      getMany: async (keys) => readValues(await this.#read(keys, snapshot)),
       close: async () => this.#calls.release(this.#level, snapshot),
     };
   }
@@ -128,10 +129,10 @@ export class AddonStore implements KeyValueStore {
     await this.#calls.close(this.#level);
   }
 
-  #read(keys: readonly Uint8Array[]): Promise<Buffer> {
+  #read(keys: readonly Uint8Array[], snapshot?: number): Promise<Buffer> {
     this.#keys.clear();
     for (const key of keys) this.#keys.delete(key);
-    return this.#calls.read(this.#level, this.#keys.bytes);
+    return this.#calls.read(this.#level, this.#keys.bytes, snapshot);
   }
 
   /** Up to `most` keys of a range, some at a time, with empty values. */

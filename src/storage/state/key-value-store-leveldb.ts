@@ -174,11 +174,13 @@ class LevelStore implements KeyValueStore {
 
   snapshot(): KeyValueSnapshot {
     const snapshot = this.#open().snapshot();
+    const { getMany } = snapshot;
     return {
       iterate: (range) => {
         this.#open();
         return this.#iterate(snapshot, range);
       },
+      getMany: getMany && ((keys) => this.#ask(() => getMany(keys))),
       close: () => snapshot.close(),
     };
   }

@@ -96,6 +96,8 @@ export interface KeyValueIterator {
 
 export interface KeyValueSnapshot {
   iterate(range: KeyRange): KeyValueIterator;
+  /** Point reads, which take another path through LevelDB than iterators. Needs the addon. */
+  readonly getMany?: KeyValueStore['getMany'] | undefined;
   /** The caller closes the iterators first. */
   close(): Promise<void>;
 }
