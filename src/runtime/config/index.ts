@@ -13,7 +13,7 @@ export {
   isUrl,
 } from './archive-location.js';
 export { type BalancerName, balancerNames } from './balancer-names.js';
-export { searchPath } from './environment.js';
+export { injectedTableSizes, searchPath } from './environment.js';
 export * as limits from './limits.js';
 export { memoryBytes } from './memory.js';
 export { type MemoryPlan, planMemory } from './memory-plan.js';

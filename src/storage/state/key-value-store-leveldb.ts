@@ -6,7 +6,7 @@
  * a synced write syncs all logs, and errors say what to do.
  */
 import { codeOf, MiB, type ThemisError } from '../../runtime/base/index.js';
-import { limits, type MemoryPlan } from '../../runtime/config/index.js';
+import { injectedTableSizes, limits, type MemoryPlan } from '../../runtime/config/index.js';
 import {
   type FileSystem,
   hardLinks,
@@ -71,7 +71,7 @@ export async function openLevelStore(
   kernel?: string,
   { memory = usualMemory, compression = true, pace }: LevelUse = {},
 ): Promise<KeyValueStore> {
-  const settings = { ...sizesFor(path, fileSystem, memory), compression };
+  const settings = { ...sizesFor(path, fileSystem, memory), ...injectedTableSizes(), compression };
   const calls = loadLevelCalls(kernel);
   try {
     const store =
