@@ -6,11 +6,11 @@ import { copiedPart, copyBytes, readU64, viewOf } from '../../runtime/base/index
 import { limits } from '../../runtime/config/index.js';
 import type { LevelCalls } from '../../runtime/kernel/index.js';
 import { boundsOf } from './key-interval.js';
+import { clearKeys, countKeys } from './key-pages.js';
 import type {
   KeyCount,
   KeyRange,
   KeyValueBatch,
-  KeyValueEntry,
   KeyValueIterator,
   KeyValueSnapshot,
   KeyValueStore,
@@ -19,8 +19,6 @@ import type {
 import { entriesBytesOf, PackedEntries, readEntries, readValues } from './packed-entries.js';
 import type { WritePace } from './write-pace.js';
 
-/** Keys fetched per call when counting or removing a range. */
-const keysAtOnce = 1_000;
 /** Buffer for the keys and records of peeks; a record that does not fit is read by a thread. */
 const peeked = Buffer.allocUnsafeSlow(limits.stateFetchBytes);
 
@@ -84,12 +82,7 @@ export class AddonStore implements KeyValueStore {
   }
 
   async clear(range: KeyRange): Promise<void> {
-    const batch = this.batch();
-    for await (const keys of this.#keysOf(range, Number.POSITIVE_INFINITY)) {
-      for (const [key] of keys) batch.delete(key);
-      await this.write(batch);
-      batch.clear();
-    }
+    await clearKeys(this, this.#iterate(range, undefined, false));
   }
 
   async approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number> {
@@ -101,12 +94,7 @@ export class AddonStore implements KeyValueStore {
   }
 
   async countKeys(range: KeyRange, most: number): Promise<KeyCount> {
-    const count: { keys: number; last: Uint8Array | null } = { keys: 0, last: null };
-    for await (const keys of this.#keysOf(range, most)) {
-      count.keys += keys.length;
-      count.last = keys.at(-1)?.[0] ?? null;
-    }
-    return count;
+    return countKeys(this.#iterate(range, undefined, false), most);
   }
 
   get tables(): StoreTables {
@@ -133,21 +121,6 @@ export class AddonStore implements KeyValueStore {
     this.#keys.clear();
     for (const key of keys) this.#keys.delete(key);
     return this.#calls.read(this.#level, this.#keys.bytes, snapshot);
-  }
-
-  /** Up to `most` keys of a range, some at a time, with empty values. */
-  async *#keysOf(range: KeyRange, most: number): AsyncGenerator<KeyValueEntry[]> {
-    const iterator = this.#iterate(range, undefined, false);
-    try {
-      for (let left = most; left > 0; ) {
-        const keys = await iterator.nextv(Math.min(left, keysAtOnce));
-        if (keys.length === 0) return;
-        left -= keys.length;
-        yield keys;
-      }
-    } finally {
-      await iterator.close();
-    }
   }
 
   #iterate(range: KeyRange, snapshot: number | undefined, hasValues: boolean): KeyValueIterator {

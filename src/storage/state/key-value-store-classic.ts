@@ -10,10 +10,17 @@
  * With `multithreading` all handles of a process share one LevelDB, which uses the block cache of
  * the handle that opened it and cannot outlive that cache: the first handle of a folder must close
  * last.
+ *
+ * This LevelDB has none of our patches. So no call holds one of its snapshots for long
+ * (classic-snapshot.ts), and each read checks what the compactions have done (classic-order.ts).
  */
 import { createRequire } from 'node:module';
 import type { ClassicLevel } from 'classic-level';
 import { assert, bufferOf } from '../../runtime/base/index.js';
+import { nodeTimers } from '../../runtime/io/index.js';
+import { watchBorders } from './classic-order.js';
+import { ClassicSnapshot, withSnapshot } from './classic-snapshot.js';
+import { clearKeys, countKeys } from './key-pages.js';
 import type {
   KeyCount,
   KeyRange,
@@ -22,7 +29,9 @@ import type {
   KeyValueSnapshot,
   KeyValueStore,
 } from './key-value-store.js';
-import { LevelIterators, levelRange } from './leveldb-iterator.js';
+import { LevelIterators } from './leveldb-iterator.js';
+import type { FolderFiles } from './stale-keys.js';
+import type { TableBorders } from './table-borders.js';
 
 /** The private methods of an opened ClassicLevel, which abstract-level wraps. */
 interface RawLevel {
@@ -43,8 +52,6 @@ const encodings = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 const readOptions = { ...encodings, fillCache: true } as const;
 const syncOptions = { sync: true } as const;
 const asyncOptions = { sync: false } as const;
-/** Keys that are fetched in one call when they are counted. */
-const countedAtOnce = 1_000;
 
 export interface LevelSettings {
   readonly cacheBytes: number;
@@ -59,7 +66,11 @@ export function classicLevel(): typeof ClassicLevel {
 }
 
 /** Opens or creates a LevelDB folder. */
-export async function openClassic(path: string, settings: LevelSettings): Promise<KeyValueStore> {
+export async function openClassic(
+  path: string,
+  settings: LevelSettings,
+  files: FolderFiles,
+): Promise<KeyValueStore> {
   const level = new (classicLevel())<Buffer, Buffer>(path, encodings);
   await level.open({
     multithreading: true,
@@ -68,18 +79,26 @@ export async function openClassic(path: string, settings: LevelSettings): Promis
     writeBufferSize: settings.writeBufferBytes,
     maxFileSize: settings.fileBytes,
   });
-  return new ClassicStore(level, rawLevel(level));
+  try {
+    return new ClassicStore(level, rawLevel(level), watchBorders(path, files));
+  } catch (error) {
+    await level.close();
+    throw error;
+  }
 }
 
 class ClassicStore implements KeyValueStore {
   readonly #level: ClassicLevel<Buffer, Buffer>;
   readonly #raw: RawLevel;
   readonly #iterators: LevelIterators;
+  readonly #borders: TableBorders;
+  readonly #timers = nodeTimers();
 
-  constructor(level: ClassicLevel<Buffer, Buffer>, raw: RawLevel) {
+  constructor(level: ClassicLevel<Buffer, Buffer>, raw: RawLevel, borders: TableBorders) {
     this.#level = level;
     this.#raw = raw;
     this.#iterators = new LevelIterators(level);
+    this.#borders = borders;
   }
 
   batch(): KeyValueBatch {
@@ -88,35 +107,40 @@ class ClassicStore implements KeyValueStore {
 
   async write(batch: KeyValueBatch, options: { readonly sync: boolean }): Promise<void> {
     assert(batch instanceof ClassicBatch, 'a batch is written to the store that made it');
-    await batch.raw._write(options.sync ? syncOptions : asyncOptions);
+    // Damage outranks a full disk, after which the same tables would be opened again.
+    await batch.raw
+      ._write(options.sync ? syncOptions : asyncOptions)
+      .finally(() => this.#checked(null));
+    // A compaction of one key takes all tables that have it, and so ends a split.
+    for (const key of this.#borders.splitKeys) await this.compact(key, key);
   }
 
   get(key: Uint8Array): Promise<Buffer | undefined> {
-    return this.#raw._get(key, readOptions);
+    return this.#raw._get(key, readOptions).then(this.#checked);
   }
 
   getSync(key: Uint8Array): Buffer | undefined {
-    return this.#raw._getSync(key, readOptions);
+    return this.#checked(this.#raw._getSync(key, readOptions));
   }
 
   getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    return this.#raw._getMany(keys, readOptions);
+    return this.#raw._getMany(keys, readOptions).then(this.#checked);
   }
 
   iterate(range: KeyRange): KeyValueIterator {
-    return this.#iterators.create(range);
+    return this.#iterate(range, true);
   }
 
   snapshot(): KeyValueSnapshot {
-    const snapshot = this.#level.snapshot();
+    const snapshot = new ClassicSnapshot(this.#level, this.#iterators, this.#timers);
     return {
-      iterate: (range) => this.#iterators.create(range, snapshot),
+      iterate: (range) => this.#checkedIterator(snapshot.iterate(range)),
       close: () => snapshot.close(),
     };
   }
 
-  clear(range: KeyRange): Promise<void> {
-    return this.#level.clear(levelRange(range));
+  async clear(range: KeyRange): Promise<void> {
+    await clearKeys(this, this.#iterate(range, false));
   }
 
   approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number> {
@@ -128,23 +152,33 @@ class ClassicStore implements KeyValueStore {
   }
 
   async countKeys(range: KeyRange, most: number): Promise<KeyCount> {
-    const iterator = this.#level.keys({ ...levelRange(range), limit: most });
-    let [keys, last]: [number, Uint8Array | null] = [0, null];
-    try {
-      for (;;) {
-        const found = await iterator.nextv(countedAtOnce);
-        if (found.length === 0) return { keys, last };
-        keys += found.length;
-        last = found.at(-1) ?? null;
-      }
-    } finally {
-      await iterator.close();
-    }
+    return countKeys(this.#iterate(range, false), most);
   }
 
-  close(): Promise<void> {
-    return this.#level.close();
+  async close(): Promise<void> {
+    await this.#level.close();
+    this.#borders.close();
   }
+
+  #iterate(range: KeyRange, hasValues: boolean): KeyValueIterator {
+    return withSnapshot(this.#level, (snapshot) => {
+      return this.#checkedIterator(this.#iterators.asBytes(range, snapshot, hasValues));
+    });
+  }
+
+  #checkedIterator(iterator: KeyValueIterator): KeyValueIterator {
+    return {
+      nextv: (count) => iterator.nextv(count).then(this.#checked),
+      close: () => iterator.close(),
+    };
+  }
+
+  /** Returns the result of a call, unless a compaction may have made it wrong. */
+  readonly #checked = <T>(result: T): T => {
+    const failure = this.#borders.update();
+    if (failure === null) return result;
+    throw Object.assign(new Error(failure), { code: 'LEVEL_CORRUPTION' });
+  };
 }
 
 class ClassicBatch implements KeyValueBatch {

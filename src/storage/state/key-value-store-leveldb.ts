@@ -13,7 +13,7 @@ import {
   nodeFileSystem,
   stateSpaceOf,
 } from '../../runtime/io/index.js';
-import { type LevelCalls, loadLevelCalls } from '../../runtime/kernel/index.js';
+import { type LevelCalls, loadKernel, loadLevelCalls } from '../../runtime/kernel/index.js';
 import type {
   KeyCount,
   KeyRange,
@@ -76,7 +76,10 @@ export async function openLevelStore(
   try {
     const store =
       calls === null
-        ? await openClassic(path, settings)
+        ? await openClassic(path, settings, {
+            fileSystem,
+            kernel: loadKernel({ force: kernel }).kernel,
+          })
         : new AddonStore(calls, await open(calls, path, settings), pace);
     return new LevelStore(store, () => syncLogs(fileSystem, path));
   } catch (error) {

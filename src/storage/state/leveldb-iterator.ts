@@ -41,15 +41,22 @@ export class LevelIterators {
     this.#level = level;
   }
 
-  /** Over the store as it is at the call, or as it was at the snapshot. */
-  create(range: KeyRange, snapshot?: AbstractSnapshot): KeyValueIterator {
-    const asBytes = (rest: KeyRange): RawIterator => {
+  /** `asBytes` reads the rest of the range at the same snapshot, which may be released by then. */
+  asStrings(
+    range: KeyRange,
+    snapshot: AbstractSnapshot,
+    asBytes: (rest: KeyRange) => KeyValueIterator,
+  ): KeyValueIterator {
+    if ((range.gte?.[0] ?? 0) >= binaryStart || !this.#isText()) return asBytes(range);
+    const entries = this.#entries<Key>(range, { snapshot, keyEncoding: textKeys });
+    return new LevelIterator(entries, range, (rest) => {
       this.#bytesFor = bytesAfterMiss;
-      return this.#entries(rest, { snapshot });
-    };
-    const isText = snapshot !== undefined && (range.gte?.[0] ?? 0) < binaryStart && this.#isText();
-    const options = isText ? { snapshot, keyEncoding: textKeys } : { snapshot };
-    return new LevelIterator(this.#entries(range, options), range, asBytes);
+      return asBytes(rest);
+    });
+  }
+
+  asBytes(range: KeyRange, snapshot: AbstractSnapshot, hasValues = true): KeyValueIterator {
+    return this.#entries<Buffer>(range, { snapshot, values: hasValues });
   }
 
   #isText(): boolean {
@@ -58,9 +65,9 @@ export class LevelIterators {
     return false;
   }
 
-  #entries(range: KeyRange, options: object): RawIterator {
+  #entries<K extends Key>(range: KeyRange, options: object) {
     const { stateFetchBytes: highWaterMarkBytes } = limits;
-    return this.#level.iterator<Key, Buffer>({
+    return this.#level.iterator<K, Buffer>({
       ...levelRange(range),
       highWaterMarkBytes,
       ...options,

@@ -19,7 +19,7 @@
  * follows, a torn one's for none (but once in 2^32 / 32,768).
  */
 import { isZero, viewOf } from '../../runtime/base/index.js';
-import { type FileHandle, readWhole } from '../../runtime/io/index.js';
+import { type FileHandle, type FileSystem, readWhole, writeWhole } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 
 const blockBytes = 32_768;
@@ -39,19 +39,63 @@ export function unmaskCrc(masked: number): number {
   return ((rotated >>> 17) | (rotated << 15)) >>> 0;
 }
 
+function maskCrc(crc: number): number {
+  return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
+}
+
+/** Creates a log, and writes records to it. The caller syncs and closes the file. */
+export class LogFileWriter {
+  readonly file: FileHandle;
+  readonly #kernel: Kernel;
+  #bytes = 0;
+
+  constructor(fileSystem: FileSystem, path: string, kernel: Kernel) {
+    this.file = fileSystem.open(path, { access: 'read-write', create: true });
+    this.#kernel = kernel;
+  }
+
+  append(record: Uint8Array): void {
+    for (let [at, isFirst] = [0, true]; isFirst || at < record.length; isFirst = false) {
+      const blockLeft = (): number => blockBytes - (this.#bytes % blockBytes);
+      if (blockLeft() < headerBytes) this.#write(new Uint8Array(blockLeft()));
+      const data = record.subarray(at, at + blockLeft() - headerBytes);
+      at += data.length;
+      const [final, continued] = isFirst ? [types.full, types.first] : [types.last, types.middle];
+      const fragment = Buffer.concat([Buffer.alloc(headerBytes), data]);
+      fragment.writeUInt16LE(data.length, 4);
+      fragment.writeUInt8(at === record.length ? final : continued, 6);
+      fragment.writeUInt32LE(maskCrc(this.#kernel.crc32c(fragment, 6, 1 + data.length, 0)), 0);
+      this.#write(fragment);
+    }
+  }
+
+  #write(bytes: Uint8Array): void {
+    writeWhole(this.file, bytes, bytes.length, this.#bytes);
+    this.#bytes += bytes.length;
+  }
+}
+
 /** Receives each whole record, and where in the file it starts. */
 export type OnRecord = (record: Uint8Array, offset: number) => void;
 
-/** Checks a whole file. Memory is one read (1 MiB) and one record. */
-export function checkLog(file: FileHandle, kernel: Kernel, onRecord: OnRecord): LogFileVerdict {
+/**
+ * Checks a whole file, or its part from the start of a record. Memory is one read (1 MiB) and one
+ * record.
+ */
+export function checkLog(
+  file: FileHandle,
+  kernel: Kernel,
+  onRecord: OnRecord,
+  { from, to: fileBytes } = { from: 0, to: file.size() },
+): LogFileVerdict {
   const walk = new LogWalk(kernel, onRecord);
-  const fileBytes = file.size();
-  const chunk = new Uint8Array(Math.min(fileBytes, blocksPerRead * blockBytes));
-  for (let start = 0; start < fileBytes; start += chunk.length) {
+  const firstBlock = from - (from % blockBytes);
+  const chunk = new Uint8Array(Math.min(fileBytes - firstBlock, blocksPerRead * blockBytes));
+  for (let start = firstBlock; start < fileBytes; start += chunk.length) {
     const length = readWhole(file, chunk, Math.min(chunk.length, fileBytes - start), start);
     for (let at = 0; at < length; at += blockBytes) {
       const block = chunk.subarray(at, Math.min(at + blockBytes, length));
-      const verdict = walk.block(block, start + at);
+      const verdict = walk.block(block, start + at, Math.max(0, from - start - at));
       if (verdict === null) continue;
       if (verdict.kind === 'damaged' || restIsZero(file, chunk, verdict, fileBytes)) return verdict;
       return { kind: 'damaged', offset: verdict.offset, why: 'zeros where a record starts' };
@@ -95,11 +139,12 @@ class LogWalk {
   }
 
   /**
-   * Checks a block (shorter than 32 KiB only at the end of the file); null if all of it is valid.
+   * Checks a block (shorter than 32 KiB only at the end of the file) from its byte `first` on; null
+   * if all of that is valid.
    */
-  block(block: Uint8Array, start: number): BlockVerdict {
+  block(block: Uint8Array, start: number, first: number): BlockVerdict {
     const view = viewOf(block);
-    let at = 0;
+    let at = first;
     while (at + headerBytes <= block.length) {
       const length = view.getUint16(at + 4, true);
       const type = block[at + 6] as number;

@@ -1,18 +1,45 @@
 /**
- * Finds missing writes in LevelDB's logs by their sequence numbers.
+ * The writes in LevelDB's logs, and the search for missing ones by their sequence numbers.
  *
  *   offset  size  field
  *        0     8  sequence number of the first operation
  *        8     4  number of operations
- *       12        operations
+ *       12        operations: type u8 (0 deletion, 1 put) | varint length, key | for a put:
+ *                 varint length, value
  *
  * The next write starts with the sum of both. LevelDB replays its logs without comparing them. A
  * power cut can take writes from an older log and leave those of a newer one, because LevelDB syncs
  * the newest log only.
  */
-import { viewOf } from '../../runtime/base/index.js';
+import { ByteReader, viewOf } from '../../runtime/base/index.js';
+import { bodyOf } from '../../runtime/codec/index.js';
+import type { KeyVersion } from './leveldb-block.js';
+import type { TableEntry } from './leveldb-table.js';
 
 const headerBytes = 12;
+
+/** A write of one operation. */
+export function encodeWrite({ key, sequence, isDeletion, value }: TableEntry): Uint8Array {
+  return bodyOf((body) => {
+    body.u32(sequence % 2 ** 32);
+    body.u32(Math.floor(sequence / 2 ** 32));
+    body.u32(1);
+    body.u8(isDeletion ? 0 : 1);
+    body.blob(key);
+    if (!isDeletion) body.blob(value);
+  });
+}
+
+/** The operations of a write whose checksum was verified. */
+export function* decodeWrite(record: Uint8Array): Generator<KeyVersion> {
+  const reader = new ByteReader('A write of LevelDB', record);
+  const first = reader.u64();
+  for (let [sequence, end] = [first, first + reader.u32()]; sequence < end; sequence++) {
+    const [isDeletion, key] = [!reader.flag(), reader.blob()];
+    if (!isDeletion) reader.blob();
+    yield { key, sequence, isDeletion };
+  }
+}
 
 export class WriteSequence {
   /** Expected sequence number of the next write; before the first read, an upper bound. */

@@ -68,7 +68,7 @@ export function readVersion(
   return isKnown && verdict.kind !== 'damaged' && version.missing() === null ? version : null;
 }
 
-function manifestName(fileSystem: FileSystem, path: string): string | undefined {
+export function manifestName(fileSystem: FileSystem, path: string): string | undefined {
   return withFile(fileSystem, `${path}/CURRENT`, { access: 'read' }, (current) => {
     const bytes = Buffer.alloc(currentBytesMax);
     const length = readWhole(current, bytes, bytes.length, 0);

@@ -9,6 +9,7 @@
  *   9 previous log    number
  */
 import { type ByteReader, tryRead, unreachable } from '../../runtime/base/index.js';
+import { parseInternalKey } from './leveldb-block.js';
 
 const comparatorName = 'leveldb.BytewiseComparator';
 
@@ -25,9 +26,6 @@ const tags = {
 type Tag = (typeof tags)[keyof typeof tags];
 const knownTags: ReadonlySet<number> = new Set(Object.values(tags));
 
-/** Sequence and type, which follow the key of an entry in a table. */
-const keyTrailerBytes = 8;
-
 export interface LiveTable {
   readonly level: number;
   readonly number: number;
@@ -35,6 +33,14 @@ export interface LiveTable {
   /** Its lowest and its highest key. */
   readonly first: Uint8Array;
   readonly last: Uint8Array;
+  /** Sequence number of its last entry. */
+  readonly lastSequence: number;
+}
+
+/** The effect of one edit. A table that moves between levels is in both lists. */
+export interface TableChange {
+  readonly removed: LiveTable[];
+  readonly added: LiveTable[];
 }
 
 /** The sum of the edits so far. */
@@ -47,21 +53,27 @@ export class LevelDbVersion {
   #nextFile: number | null = null;
   /** By `level:number`: a file that moves between levels is deleted and added in one edit. */
   readonly #tables = new Map<string, LiveTable>();
+  readonly #onChange: ((change: TableChange) => void) | undefined;
+
+  constructor(onChange?: (change: TableChange) => void) {
+    this.#onChange = onChange;
+  }
 
   /** Applies one edit; returns its problem, or null. */
   apply(record: Uint8Array): string | null {
-    const added: [string, LiveTable][] = [];
+    const change: TableChange = { removed: [], added: [] };
     const problem = tryRead(record, (reader) => {
       while (reader.left > 0) {
         const tag = reader.varint();
         if (!isTag(tag)) return `a version edit has the unknown tag ${tag}`;
-        const why = this.#field(tag, reader, added);
+        const why = this.#field(tag, reader, change);
         if (why !== null) return why;
       }
       return null;
     });
     if (problem !== null) return problem ?? 'a version edit is cut short';
-    for (const [key, table] of added) this.#tables.set(key, table);
+    for (const table of change.added) this.#tables.set(`${table.level}:${table.number}`, table);
+    this.#onChange?.(change);
     return null;
   }
 
@@ -81,7 +93,7 @@ export class LevelDbVersion {
     return [...this.#tables.values()];
   }
 
-  #field(tag: Tag, reader: ByteReader, added: [string, LiveTable][]): string | null {
+  #field(tag: Tag, reader: ByteReader, change: TableChange): string | null {
     switch (tag) {
       case tags.comparator: {
         const name = Buffer.from(reader.blob()).toString('latin1');
@@ -100,15 +112,19 @@ export class LevelDbVersion {
         reader.varint();
         reader.blob();
         return null;
-      case tags.deletedFile:
-        this.#tables.delete(`${reader.varint()}:${reader.varint()}`);
+      case tags.deletedFile: {
+        const name = `${reader.varint()}:${reader.varint()}`;
+        const table = this.#tables.get(name);
+        if (table !== undefined) change.removed.push(table);
+        this.#tables.delete(name);
         return null;
+      }
       case tags.newFile: {
         const level = reader.varint();
         const table = { number: reader.varint(), bytes: reader.varint() };
-        const first = reader.blob().subarray(0, -keyTrailerBytes);
-        const last = reader.blob().subarray(0, -keyTrailerBytes);
-        added.push([`${level}:${table.number}`, { ...table, level, first, last }]);
+        const first = parseInternalKey(reader.blob()).key;
+        const { key: last, sequence: lastSequence } = parseInternalKey(reader.blob());
+        change.added.push({ ...table, level, first, last, lastSequence });
         return null;
       }
       case tags.previousLog:

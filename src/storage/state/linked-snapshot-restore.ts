@@ -11,6 +11,7 @@ import {
   writeSmallFile,
   writeWhole,
 } from '../../runtime/io/index.js';
+import { rewriteStaleKeys } from './classic-order.js';
 import { type LinkedSnapshot, linkedCorrupt, linkedManifest } from './linked-snapshot.js';
 import { rebuildTable } from './table-groups.js';
 import {
@@ -54,6 +55,7 @@ export function restoreLinked(
   fileSystem.syncDirectory(folder);
   writeSmallFile(fileSystem, `${folder}/CURRENT`, Buffer.from(`${linkedManifest}\n`));
   fileSystem.syncDirectory(folder);
+  if (deps.tableFiles === null) rewriteStaleKeys(folder, deps);
 }
 
 /** Rewrites the table in place, which also repairs its hard links in the snapshot and old state. */

@@ -7,6 +7,7 @@
  *                                                   the background audit reads the rest
  */
 import { limits } from '../../runtime/config/index.js';
+import { rewriteStaleKeys } from './classic-order.js';
 import { type AuditResult, repairLevelDb } from './leveldb-audit.js';
 import { tablesIn } from './leveldb-unused.js';
 import {
@@ -27,7 +28,7 @@ export type CheckedState = AuditResult & {
 /** Repairs what it can: logs are cut at a gap, and tables use their parity. */
 export function checkState(folder: string, deps: TableDeps): CheckedState {
   const { fileSystem, kernel } = deps;
-  if (deps.tableFiles === null) return repairLevelDb(fileSystem, folder, kernel);
+  if (deps.tableFiles === null) return checkWithoutAddon(folder, deps);
   const found = repairLevelDb(fileSystem, folder, kernel, { skipsTables: true });
   if (found.kind !== 'sound') return found;
   const tables = tablesIn(fileSystem, folder, kernel)?.live ?? [];
@@ -44,4 +45,10 @@ export function checkState(folder: string, deps: TableDeps): CheckedState {
     return { kind: 'damaged', file, offset: 0, why };
   }
   return { ...found, repairs, unreadBytes: isLarge ? bytesOfTables(tables) : 0 };
+}
+
+function checkWithoutAddon(folder: string, deps: TableDeps): CheckedState {
+  const found = repairLevelDb(deps.fileSystem, folder, deps.kernel);
+  const why = found.kind === 'sound' ? rewriteStaleKeys(folder, deps) : null;
+  return why === null ? found : { kind: 'damaged', file: 'MANIFEST', offset: 0, why };
 }

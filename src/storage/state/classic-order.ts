@@ -1,0 +1,145 @@
+/**
+ * Keeps gets right without the addon, where LevelDB may separate the versions of a key
+ * (table-borders.ts), and where a release up to 0.2.0 may have done so.
+ *
+ *   before an open   stale keys are written again, into a log of LevelDB. The new version is the
+ *                    first that a get finds, and replaces all others on its way down
+ *   while open       a separation fails all reads with THEMIS_STATE_CORRUPT, which rebuilds the state
+ *
+ * The file `ORDER` in the state's folder spares the next open the search, as a sealed block:
+ *
+ *   offset  size  field
+ *        0     8  magic      "THEMISOR"
+ *        8     4  version    1
+ *       12     4  checksum   1 = CRC32C
+ *       16     8  manifest   number of the MANIFEST that began without a stale key; 0 for none
+ *       24     8  sequence   keys that are split up to this write were written again
+ *       32     4  CRC32C of everything before
+ *
+ * Every open of LevelDB begins a new MANIFEST, so the file expires when another program opens the
+ * folder. It is not synced: if it is lost or torn, the search is repeated.
+ */
+import { bufferOf, codeOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
+import { readSmallFile, withFile, writeWhole } from '../../runtime/io/index.js';
+import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/index.js';
+import { checkLog, LogFileWriter } from './leveldb-log.js';
+import { decodeWrite, encodeWrite } from './leveldb-sequence.js';
+import { manifestName } from './leveldb-unused.js';
+import type { LevelDbVersion } from './leveldb-version.js';
+import { type FolderFiles, staleKeys } from './stale-keys.js';
+import { TableBorders } from './table-borders.js';
+
+interface OrderNote {
+  readonly manifest: number;
+  readonly sequence: number;
+}
+
+const format: BlockFormat = { magic: 'THEMISOR', version: 1 };
+const noteBytes = 36;
+
+/** For a closed folder whose files are verified. Returns why it must be rebuilt instead, or null. */
+export function rewriteStaleKeys(folder: string, files: FolderFiles): string | null {
+  const note = readNote(folder, files);
+  const manifest = currentManifest(folder, files);
+  const isChecked = note.manifest === manifest.number;
+  return withFile(files.fileSystem, manifest.path, { access: 'read' }, (file) => {
+    const borders = new TableBorders(file, files.kernel, isChecked ? note.sequence : 0);
+    const failure = borders.update();
+    // The snapshots of a checked folder predate the failure. Those of another may share it.
+    if (isChecked && (failure !== null || borders.splitKeys.length === 0)) return failure;
+    const sequence = writeLog(folder, borders, files);
+    writeNote(folder, { manifest: 0, sequence }, files);
+    return null;
+  });
+}
+
+/** For a folder that LevelDB has just opened, and that is new or has passed `rewriteStaleKeys`. */
+export function watchBorders(folder: string, files: FolderFiles): TableBorders {
+  const { sequence, manifest: noted } = readNote(folder, files);
+  const { number: manifest, path } = currentManifest(folder, files);
+  if (noted !== manifest) writeNote(folder, { manifest, sequence }, files);
+  const file = files.fileSystem.open(path, { access: 'read' });
+  return new TableBorders(file, files.kernel, sequence);
+}
+
+/** Returns the sequence number of the last write before the new log, which may not be needed. */
+function writeLog(folder: string, borders: TableBorders, files: FolderFiles): number {
+  const { fileSystem, kernel } = files;
+  const { version, splitKeys } = borders;
+  const logged = readLogs(folder, version, files);
+  const partial = `${folder}/ORDER.partial`;
+  if (fileSystem.stat(partial) !== null) fileSystem.unlink(partial);
+  let log: LogFileWriter | null = null;
+  try {
+    let { sequence } = logged;
+    for (const entry of staleKeys(folder, version.liveTables, splitKeys, files)) {
+      if (logged.keys.has(nameOf(entry.key))) continue;
+      log ??= new LogFileWriter(fileSystem, partial, kernel);
+      log.append(encodeWrite({ ...entry, sequence: ++sequence }));
+    }
+    log?.file.sync();
+  } finally {
+    log?.file.close();
+  }
+  if (log !== null) {
+    const number = fileSystem
+      .list(folder)
+      .reduce((most, name) => Math.max(most, numberIn(name)), 0);
+    fileSystem.rename(partial, `${folder}/${String(number + 1).padStart(6, '0')}.log`);
+    fileSystem.syncDirectory(folder);
+  }
+  return logged.sequence;
+}
+
+/** The keys in the logs that LevelDB will replay, which are newer than all tables. */
+function readLogs(folder: string, version: LevelDbVersion, { fileSystem, kernel }: FolderFiles) {
+  const logged = { keys: new Set<string>(), sequence: version.lastSequence ?? 0 };
+  for (const name of fileSystem.list(folder)) {
+    if (!/^\d+\.log$/.test(name) || numberIn(name) < (version.logNumber ?? 0)) continue;
+    withFile(fileSystem, `${folder}/${name}`, { access: 'read' }, (file) =>
+      checkLog(file, kernel, (record) => {
+        for (const { key, sequence } of decodeWrite(record)) {
+          logged.keys.add(nameOf(key));
+          logged.sequence = Math.max(logged.sequence, sequence);
+        }
+      }),
+    );
+  }
+  return logged;
+}
+
+function nameOf(key: Uint8Array): string {
+  return bufferOf(key).toString('latin1');
+}
+
+function numberIn(name: string): number {
+  return Number(/\d+/.exec(name)?.[0] ?? 0);
+}
+
+function currentManifest(folder: string, { fileSystem }: FolderFiles) {
+  const name = manifestName(fileSystem, folder) ?? 'MANIFEST';
+  return { number: numberIn(name), path: `${folder}/${name}` };
+}
+
+function readNote(folder: string, { fileSystem, kernel }: FolderFiles): OrderNote {
+  const note = readSmallFile(fileSystem, `${folder}/ORDER`);
+  const isSound = note?.length === noteBytes && checkSeal(kernel, note, format).kind === 'sound';
+  if (!isSound) return { manifest: 0, sequence: 0 };
+  return { manifest: readU64(viewOf(note), 16), sequence: readU64(viewOf(note), 24) };
+}
+
+function writeNote(folder: string, { manifest, sequence }: OrderNote, files: FolderFiles): void {
+  const { fileSystem, kernel } = files;
+  const path = `${folder}/ORDER`;
+  const note = new Uint8Array(noteBytes);
+  writeU64(viewOf(note), 16, manifest);
+  writeU64(viewOf(note), 24, sequence);
+  sealBlock(kernel, note, format);
+  try {
+    const options = { access: 'read-write', create: fileSystem.stat(path) === null } as const;
+    withFile(fileSystem, path, options, (file) => writeWhole(file, note, noteBytes, 0));
+  } catch (error) {
+    // A full disk must not refuse the open: without the note, more is searched and watched.
+    if (codeOf(error) === undefined) throw error;
+  }
+}
