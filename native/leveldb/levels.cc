@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 
 #include "internals.h"
 // After the header that silences their warnings.
@@ -108,10 +107,8 @@ Status link_tables(const Store& store, const std::string& target, const std::str
     for (const FileMetaData* file : files) {
       const std::string from = leveldb::TableFileName(store.path(), file->number);
       if (link(from.c_str(), leveldb::TableFileName(target, file->number).c_str()) != 0) {
-        const int error = errno;
-        const bool is_lost = error == ENOENT && access(from.c_str(), F_OK) != 0;
-        return is_lost ? Status::Corruption(from, "it is missing")
-                       : Status::IOError(from, strerror(error));
+        const bool is_lost = access(from.c_str(), F_OK) != 0 && errno == ENOENT;
+        return is_lost ? Status::Corruption(from, "it is missing") : Status::OK();
       }
       edit.AddFile(level, file->number, file->file_size, file->smallest, file->largest);
     }

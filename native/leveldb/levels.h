@@ -28,7 +28,8 @@ bool is_manifest_long(const leveldb::VersionSet& versions, const std::string& fo
 leveldb::Status flush(const Store& store);
 
 // Makes `target` a LevelDB folder with hard links to the current tables and a MANIFEST of them, but
-// without CURRENT. The caller syncs the folder. `value` is that of `key` in those tables.
+// without CURRENT. The caller syncs the folder. `value` is that of `key` in those tables. It stays
+// empty, and the folder is incomplete, if the file system refuses a link for whatever reason.
 leveldb::Status link_tables(const Store& store, const std::string& target, const std::string& key,
                             std::string& value);
 

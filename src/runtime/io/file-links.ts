@@ -3,13 +3,11 @@ import * as fs from 'node:fs';
 import { codeOf } from '../base/index.js';
 
 export interface FileLinks {
-  /** False where the two paths cannot share a file: on FAT, or on two file systems. */
+  /** False if the file system refuses. Throws if `from` is missing or `to` exists. */
   link(from: string, to: string): boolean;
   /** Whether both names exist and lead to one file. */
   isSame(one: string, other: string): boolean;
 }
-
-const unsupported: ReadonlySet<unknown> = new Set(['EXDEV', 'EPERM', 'ENOTSUP', 'ENOSYS']);
 
 export const hardLinks: FileLinks = {
   link: (from, to) => {
@@ -17,8 +15,10 @@ export const hardLinks: FileLinks = {
       fs.linkSync(from, to);
       return true;
     } catch (error) {
-      if (unsupported.has(codeOf(error))) return false;
-      throw error;
+      // File systems without links answer EPERM, EINVAL, EACCES, EIO and more, so no code is
+      // singled out. If the disk is full or failing, the copy reports it.
+      if (codeOf(error) === 'EEXIST' || !fs.existsSync(from)) throw error;
+      return false;
     }
   },
   isSame: (...paths) => {

@@ -108,7 +108,8 @@ export class AddonStore implements KeyValueStore {
       },
       link: async (folder, key) => {
         await calls.flush(level);
-        return calls.linkTables(level, folder, key);
+        const value = await calls.linkTables(level, folder, key);
+        return value.length === 0 ? null : value;
       },
     };
   }

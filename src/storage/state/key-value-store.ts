@@ -48,9 +48,10 @@ export interface StoreTables {
   prepareReopen(): Promise<void>;
   /**
    * Flushes all batches to tables, then hard-links the tables into the empty `folder` and writes a
-   * MANIFEST there. The caller syncs the folder. Resolves with the value of `key` in those tables.
+   * MANIFEST there. The caller syncs the folder. Resolves with the value of `key` in those tables,
+   * or with null if the file system refuses a link.
    */
-  link(folder: string, key: Uint8Array): Promise<Buffer>;
+  link(folder: string, key: Uint8Array): Promise<Buffer | null>;
 }
 
 export interface KeyCount {

@@ -38,7 +38,7 @@ export interface LinkedWriterDeps extends TableDeps {
 }
 
 /**
- * Null if the snapshot folder cannot hold hard links to the state. Throws THEMIS_STATE_CORRUPT,
+ * Null if the file system refuses a hard link to the state. Throws THEMIS_STATE_CORRUPT,
  * THEMIS_DISK_FULL and the system's errors, leaving no files behind.
  */
 export async function writeLinkedSnapshot(
@@ -51,8 +51,9 @@ export async function writeLinkedSnapshot(
   try {
     if (!links.link(`${deps.statePath}/CURRENT`, `${partial}/trial`)) return null;
     fileSystem.unlink(`${partial}/trial`);
-    const meta = decodeMeta(deps.kernel, await deps.tables.link(partial, metaKey));
-    const { appliedIndex: index, appliedBallot: ballot } = meta;
+    const meta = await deps.tables.link(partial, metaKey);
+    if (meta === null) return null;
+    const { appliedIndex: index, appliedBallot: ballot } = decodeMeta(deps.kernel, meta);
     const tables = linkedTables(partial, deps);
     const groups = deps.hasParity ? writeGroups(partial, tables, deps) : [];
     writeDescription(partial, { ...deps.identity, index, ballot, groups }, deps);
@@ -75,11 +76,13 @@ function writeGroups(
   const { path = '', groups: before = [] } = previousOf(deps) ?? {};
   // Compare files, not names: a rebuilt state reuses table numbers.
   const isShared = (name: string) => links.isSame(`${path}/${name}`, `${folder}/${name}`);
-  const kept = before.filter((group) => {
+  const whole = before.filter((group) => {
     const parity = fileSystem.stat(`${path}/${parityName(group)}`);
     return parity?.bytes === parityBytesOf(group) && group.tables.map(tableName).every(isShared);
   });
-  for (const name of kept.map(parityName)) links.link(`${path}/${name}`, `${folder}/${name}`);
+  const kept = whole.filter((group) =>
+    links.link(`${path}/${parityName(group)}`, `${folder}/${parityName(group)}`),
+  );
   const grouped = new Set(kept.flatMap((group) => group.tables.map(({ number }) => number)));
   const added = groupsOf(tables.filter(({ number }) => !grouped.has(number))).map((members) => {
     requireSpace(folder, parityBytesOf({ tables: members }), deps);
