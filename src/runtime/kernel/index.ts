@@ -31,7 +31,13 @@ export {
 } from './fragment-reads.js';
 export type { Kernel } from './kernel.js';
 export { type LoadedKernel, loadKernel } from './load.js';
-export { loadDiscard, loadFileLock, loadFileSystem, loadLevelCalls } from './load-calls.js';
+export {
+  lacksLevelDb,
+  loadDiscard,
+  loadFileLock,
+  loadFileSystem,
+  loadLevelCalls,
+} from './load-calls.js';
 export { type LoadedCodingKernel, loadCodingKernel } from './load-coding.js';
 export { naiveKernel } from './naive.js';
 export { naiveCoding } from './naive-coding.js';

@@ -8,6 +8,8 @@ import type { AuditProgress, ReplicaStatus } from './status.js';
 
 export interface NodeReport {
   readonly kernel: string;
+  /** Its addon was built without LevelDB. Absent in earlier releases. */
+  readonly lacksLevelDb?: boolean;
   /** One sentence for each problem. */
   readonly findings: readonly string[];
   readonly groups: readonly ReplicaReport[];

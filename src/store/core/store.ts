@@ -26,6 +26,7 @@ import {
 import { limits } from '../../runtime/config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../../runtime/events/index.js';
 import { whyNoThreads } from '../../runtime/io/index.js';
+import { lacksLevelDb } from '../../runtime/kernel/index.js';
 import type { CallMeter, Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { Scrape } from '../../runtime/telemetry/index.js';
 import { type ByteRange, chunksOfKey, namingKey } from '../../storage/blob/index.js';
@@ -588,7 +589,9 @@ function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   if (garbageFailure !== null) {
     findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);
   }
-  const caveats = isVolatile ? [inMemoryOnly] : caveatsOf(kernel.name, 'This store');
+  const caveats = isVolatile
+    ? [inMemoryOnly]
+    : caveatsOf(kernel.name, 'This store', lacksLevelDb(kernel.name));
   if (deps.blobs.isReadOnly === true && values.length > 0) caveats.push(neverSurveyed);
   const isFailed = failure !== null || isFull;
   return judge({

@@ -4,6 +4,7 @@ import type { SlotMap } from '../../../protocols/metadata/index.js';
 import type { SagaMeter } from '../../../protocols/saga/index.js';
 import type { ValidatedOptions } from '../../../runtime/config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtime/events/index.js';
+import { lacksLevelDb } from '../../../runtime/kernel/index.js';
 import type { CallMeter, Measurements, SloQuestion } from '../../../runtime/slo/index.js';
 import type { Scrape } from '../../../runtime/telemetry/index.js';
 import {
@@ -125,8 +126,9 @@ export class ClusterStore extends RoutedStore {
     const { cluster } = this;
     const { backend, slots, options } = this.#deps;
     const notes = [...this.#deps.findings.map(findingText), ...this.archive.findings];
+    const { name } = backend.kernel.kernel;
     const caveats = [
-      ...caveatsOf(backend.kernel.kernel.name, 'This store'),
+      ...caveatsOf(name, 'This store', lacksLevelDb(name)),
       ...tooWideFor(cluster.nodes.length, options),
     ];
     const nodes = cluster.reports();

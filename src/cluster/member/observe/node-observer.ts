@@ -11,6 +11,7 @@ import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventQuery } from '../../../runtime/events/index.js';
 import { packageVersion, whyNoThreads } from '../../../runtime/io/index.js';
+import { lacksLevelDb } from '../../../runtime/kernel/index.js';
 import { DiskGauge, diskFamilies } from '../../../runtime/slo/index.js';
 import { MetricsArena } from '../../../runtime/telemetry/index.js';
 import { type RepairCounts, repairCountsOf } from '../../../storage/blob/index.js';
@@ -242,6 +243,7 @@ export class NodeObserver {
     if (phase === 'draining') this.#drainingSinceMs ??= clock.wallMs();
     return {
       kernel: engine?.kernel.name ?? '',
+      lacksLevelDb: lacksLevelDb(engine?.kernel.name ?? ''),
       version: packageVersion(),
       phase,
       drainingSinceMs: this.#drainingSinceMs,

@@ -125,7 +125,9 @@ function clusterCaveats(cluster: ClusterReport, groups: readonly GroupHealth[]):
   const { embedded, nodes } = cluster;
   const own =
     embedded?.caveats ??
-    nodes.flatMap(({ node, report }) => caveatsOf(report?.kernel ?? '', `Node ${node}`));
+    nodes.flatMap(({ node, report }) =>
+      caveatsOf(report?.kernel ?? '', `Node ${node}`, report?.lacksLevelDb === true),
+    );
   const isExposed = parityOf(cluster) === 0 && nodes.length > 1;
   return [...own, ...(isExposed ? [withoutParity] : []), ...replicaCaveats(cluster, groups)];
 }

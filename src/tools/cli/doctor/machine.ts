@@ -2,7 +2,12 @@
 import { availableParallelism } from 'node:os';
 import { GiB } from '../../../runtime/base/index.js';
 import { memoryBytes } from '../../../runtime/config/index.js';
-import { howToBuild, loadCodingKernel, loadKernel } from '../../../runtime/kernel/index.js';
+import {
+  howToBuild,
+  lacksLevelDb,
+  loadCodingKernel,
+  loadKernel,
+} from '../../../runtime/kernel/index.js';
 import type { CommandContext } from '../common/command.js';
 import { bytesText, plural } from '../text/units-text.js';
 import { type Finding, fail, good, warn } from './finding.js';
@@ -29,6 +34,13 @@ export function examineMachine(context: CommandContext): Finding[] {
 /** Which kernel is active, and why not a better one. */
 function kernelFinding(force: string | null): Finding {
   const { kernel, reason } = loadKernel({ force: force ?? undefined });
+  if (lacksLevelDb(kernel.name)) {
+    return warn(
+      'kernel',
+      `${kernel.name}, of an addon that was built without LevelDB`,
+      `tables have no parity, and reads do not verify their blocks; with classic-level installed, ${howToBuild()}`,
+    );
+  }
   if (kernel.name.startsWith('addon/')) return good('kernel', reason);
   return warn(
     'kernel',
