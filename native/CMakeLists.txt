@@ -1,7 +1,9 @@
 # The addon, when cmake-js configures this folder (cmake.mjs). Otherwise the tests of its kernel:
 #
-#   cmake -S native -B <folder> [-DTHEMIS_SANITIZE=ON] && cmake --build <folder>
+#   cmake -S native -B <folder> [-DTHEMIS_SANITIZE=address] && cmake --build <folder>
 #   ctest --test-dir <folder>
+#
+# With THEMIS_STORE_TESTS, the addon and the tests of its LevelDB (test/checked-build.mjs).
 #
 # Instruction sets are chosen per function and at run time, never by -march.
 cmake_minimum_required(VERSION 3.15)
@@ -22,11 +24,12 @@ endif()
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 add_compile_options(-Wall -Wextra)
 
-option(THEMIS_SANITIZE "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
+set(THEMIS_SANITIZE "" CACHE STRING "address, which includes undefined behaviour, or thread")
 if(THEMIS_SANITIZE)
-  add_compile_options(-O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined
+  string(REPLACE address address,undefined sanitizers ${THEMIS_SANITIZE})
+  add_compile_options(-O1 -g1 -fno-omit-frame-pointer -fsanitize=${sanitizers}
                       -fno-sanitize-recover=all)
-  add_link_options(-fsanitize=address,undefined)
+  add_link_options(-fsanitize=${sanitizers})
 endif()
 
 set(KERNEL_SOURCES
@@ -47,7 +50,7 @@ set(KERNEL_SOURCES
   kernel/fragment.cc
   kernel/tiers.cc)
 
-if(CMAKE_JS_VERSION)
+if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
   option(THEMIS_PREBUILD "One addon for every Linux of an architecture" OFF)
   set(THEMIS_LEVELDB_FOLDERS "" CACHE STRING "Include folders of LevelDB (leveldb/sources.mjs)")
 
@@ -110,6 +113,16 @@ if(CMAKE_JS_VERSION)
     target_compile_options(themis PRIVATE -pthread)
     target_link_options(themis PRIVATE -pthread)
   endif()
+
+  # Each is linked with the objects of the addon that know no Node.
+  foreach(test ${THEMIS_STORE_TESTS})
+    add_executable(${test} test/${test}.cc
+      "$<FILTER:$<TARGET_OBJECTS:themis>,INCLUDE,themis.dir/(leveldb|kernel)/>")
+    target_include_directories(${test} SYSTEM PRIVATE ${THEMIS_LEVELDB_FOLDERS})
+    target_compile_definitions(${test} PRIVATE _FILE_OFFSET_BITS=64)
+    target_compile_options(${test} PRIVATE -O0 -fno-exceptions -fno-rtti)
+    target_link_options(${test} PRIVATE -pthread LINKER:--wrap=fcntl64)
+  endforeach()
   return()
 endif()
 

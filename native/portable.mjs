@@ -5,8 +5,8 @@ import { execFileSync } from 'node:child_process';
 const known = new Set(
   `_ITM_deregisterTMCloneTable _ITM_registerTMCloneTable __cxa_finalize __errno_location
    __gmon_start__ __tls_get_addr abort access close closedir fallocate fclose fcntl fdatasync
-   feof fflush fflush_unlocked fileno fopen fprintf fread_unlocked free fseek fsync ftruncate
-   fwrite fwrite_unlocked getauxval getegid getenv geteuid getrlimit gettimeofday ioctl link
+   feof fflush fileno fopen fprintf fread_unlocked free fseek fsync ftruncate
+   fwrite getauxval getegid getenv geteuid getrlimit gettimeofday ioctl link
    localtime_r lseek madvise malloc memchr memcmp memcpy memmove memset mkdir mmap munmap open
    opendir posix_fadvise pread preadv preadv2 pthread_cond_broadcast pthread_cond_destroy
    pthread_cond_init pthread_cond_signal pthread_cond_wait pthread_create pthread_detach

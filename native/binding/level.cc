@@ -509,7 +509,7 @@ napi_value add_parity(napi_env env, napi_callback_info info) {
     return refuse(env, "addParity takes (path, tableBytes)");
   }
   return with_file(env, path, O_RDWR | O_NOFOLLOW, [bytes](int descriptor) {
-    return store::append_parity(descriptor, bytes) ? fsync(descriptor) : -1;
+    return store::append_parity(descriptor, bytes) && store::sync_file(descriptor, fsync) ? 0 : -1;
   });
 }
 

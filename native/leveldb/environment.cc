@@ -8,6 +8,7 @@
 
 #include "scheduler.h"
 #include "table_file.h"
+#include "table_parity.h"
 
 #pragma GCC diagnostic ignored "-Wsign-compare"
 #pragma GCC diagnostic ignored "-Wunused-function"

@@ -64,7 +64,7 @@ class TableWriter : public leveldb::WritableFile {
   Status Flush() override { return Status::OK(); }
   Status Sync() override {
     const bool is_durable =
-        write() && append_parity(descriptor_, written_) && fdatasync(descriptor_) == 0;
+        write() && append_parity(descriptor_, written_) && sync_file(descriptor_, fdatasync);
     return is_durable ? Status::OK() : failure(name_);
   }
   Status Close() override {

@@ -213,7 +213,7 @@ bool write_pages(const std::string& name, const Pages& pages) {
   for (const auto& [page, bytes] : pages) {
     is_written = is_written && write_at(descriptor, bytes.data(), kPageBytes, page * kPageBytes);
   }
-  is_written = is_written && fsync(descriptor) == 0;
+  is_written = is_written && sync_file(descriptor, fsync);
   close(descriptor);
   return is_written;
 }
@@ -240,6 +240,15 @@ bool write_at(int descriptor, const char* bytes, size_t length, uint64_t offset)
     if (written > 0) done += static_cast<size_t>(written);
   }
   return true;
+}
+
+bool sync_file(int descriptor, int (*sync)(int)) {
+#ifdef F_FULLFSYNC
+  if (fcntl(descriptor, F_FULLFSYNC) == 0) return true;
+  // File systems that lack it answer with one of these (google/leveldb, 296de8d).
+  if (errno != ENOTSUP && errno != EINVAL && errno != ENOTTY) return false;
+#endif
+  return sync(descriptor) == 0;
 }
 
 bool append_parity(int descriptor, uint64_t table_bytes) {

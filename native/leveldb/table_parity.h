@@ -52,6 +52,9 @@ TableCondition repair_table(int descriptor, const std::string& name, Pages& rebu
 ssize_t read_at(int descriptor, char* target, size_t length, uint64_t offset);
 // False with errno set.
 bool write_at(int descriptor, const char* bytes, size_t length, uint64_t offset);
+// Makes a file or folder durable by `sync`, which is fsync or fdatasync. On Apple's systems those
+// leave the drive's cache alone, so F_FULLFSYNC takes their place. False with errno set.
+bool sync_file(int descriptor, int (*sync)(int));
 
 }  // namespace themis::store
 #endif

@@ -152,11 +152,23 @@ function changingParts(): Part[] {
   );
 }
 
-const nativeTests = [
-  'cmake -S native -B build/native-test -DTHEMIS_SANITIZE=ON',
+const kernelTests = [
+  'cmake -S native -B build/native-test -DTHEMIS_SANITIZE=address',
   'cmake --build build/native-test',
   'ctest --test-dir build/native-test --output-on-failure',
 ].join(' && ');
+
+/** Each part has its own folders in build/, so they may run side by side. */
+function nativeParts(): Part[] {
+  const part = (name: string, seconds: number, line: string): Part =>
+    script(`native/${name}`, seconds, [], { command: ['sh', '-c', line] });
+  return [
+    part('kernel', 90, kernelTests),
+    part('address', 300, 'node native/test/sanitizers.mjs address'),
+    part('thread', 300, 'node native/test/sanitizers.mjs thread'),
+    part('patches', 420, 'node native/test/patches.mjs'),
+  ];
+}
 
 /** A suite of one part. */
 function single(
@@ -196,7 +208,7 @@ export function allSuites(histories: string | undefined): Suite[] {
     single('bench', 180, ['bench/long-suites.js'], uvuAlone, { uses: [etcd, h2load] }),
     single('fuzz', 120, ['network/rpc/bare-server.test.js'], fuzz),
     single('scale', 240, ['simulation/nodes/scale.js'], scale),
-    single('native', 90, [], { command: ['sh', '-c', nativeTests] }, { needs: [compiler] }),
+    { name: 'native', parts: nativeParts(), needs: [compiler] },
     { name: 'release', parts: releaseParts(), needs: [needs.history] },
     single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
     single('console', 240, ['tools/console/browser.js'], alone, { needs: [needs.chromium] }),
