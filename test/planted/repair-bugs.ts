@@ -34,8 +34,8 @@ export const repairBugs: readonly PlantedBug[] = [
   {
     name: 'the audit starts over after each restart',
     file: 'src/store/core/backend/audit-step.js',
-    find: 'step.below ?? readNote(step, deps)',
-    replace: 'step.below ?? Number.MAX_SAFE_INTEGER',
+    find: '?.below ?? readNote(step, deps)',
+    replace: '?.below ?? Number.MAX_SAFE_INTEGER',
     test: damage,
     filter: 'the audit goes on',
     expects: 'the audit goes on after a restart',

@@ -118,6 +118,8 @@ export const snapshotIntervalBytesMax = 256 * MiB;
 export const groupTablesMax = 16;
 /** Delay of the first step of the audit after an open. A short-lived process takes none. */
 export const auditDelayMs = 2_000;
+/** Files that one step of the audit looks at, however short they are. Snapshots wait for a step. */
+export const auditStepFilesMax = 64;
 
 /**
  * Applying may wait for a larger batch while fewer records than this are committed and unapplied.

@@ -143,9 +143,10 @@ export {
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';
 export { tableFiles } from './table-files.js';
-export { hasSoundParity, parityBytesOf, parityName } from './table-groups.js';
+export { hasSoundParity, parityBytesOf, parityName, type TableGroup } from './table-groups.js';
 export {
   bytesOfTables,
+  type NamedTable,
   repairTable,
   type TableDeps,
   tableDeps,

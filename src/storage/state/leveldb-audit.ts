@@ -25,6 +25,7 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import { checkLog } from './leveldb-log.js';
 import { WriteSequence } from './leveldb-sequence.js';
 import { checkTable } from './leveldb-table.js';
+import { type FolderTables, folderTables } from './leveldb-unused.js';
 import { LevelDbVersion } from './leveldb-version.js';
 
 export type AuditResult =
@@ -41,6 +42,8 @@ export type AuditResult =
 export interface AuditOptions {
   /** Skips the tables, which the caller then checks (state-check.ts). */
   readonly skipsTables?: boolean;
+  /** Receives the tables of a sound MANIFEST, which the caller then need not read again. */
+  readonly onTables?: (tables: FolderTables) => void;
 }
 
 type AuditDamage = Extract<AuditResult, { kind: 'damaged' }>;
@@ -56,6 +59,7 @@ interface Live {
   readonly lastSequence: number;
   /** Bytes by name. */
   readonly tables: ReadonlyMap<string, number>;
+  readonly listed: FolderTables;
 }
 
 type FileVerdict =
@@ -77,6 +81,7 @@ export function auditLevelDb(
   if (!audit.present()) return { kind: 'absent' };
   const start = audit.live();
   if (start.kind === 'damaged') return start;
+  options.onTables?.(start.listed);
   const gap = audit.settled(start, (live) => audit.logs(live));
   if (gap !== null) return gap;
   for (const name of options.skipsTables === true ? [] : start.tables.keys()) {
@@ -140,8 +145,8 @@ class Audit {
   /** False for a new database that has no CURRENT, logs or tables yet. */
   present(): boolean {
     if (this.#fs.stat(this.#directory) === null) return false;
-    const names = this.#fs.list(this.#directory);
-    return names.some((name) => name === 'CURRENT' || /^\d+\.(log|ldb|sst)$/.test(name));
+    if (this.#fs.stat(`${this.#directory}/CURRENT`) !== null) return true;
+    return this.#fs.list(this.#directory).some((name) => /^\d+\.(log|ldb|sst)$/.test(name));
   }
 
   sum(): AuditResult {
@@ -277,7 +282,9 @@ class Audit {
       tables.set(present.has(`${stem}.sst`) ? `${stem}.sst` : `${stem}.ldb`, bytes);
     }
     const lastSequence = version.lastSequence ?? 0;
-    return { kind: 'live', stamp, logs: logs.map(({ name }) => name), lastSequence, tables };
+    const listed = folderTables(this.#directory, version, names);
+    const logNames = logs.map(({ name }) => name);
+    return { kind: 'live', stamp, logs: logNames, lastSequence, tables, listed };
   }
 
   /** Runs a check over an open file; a file that is missing or unreadable is damaged. */

@@ -14,6 +14,8 @@ export interface FolderTables {
   readonly live: readonly LiveTable[];
   /** Paths of tables that are being written, were abandoned, or are kept for a reader. */
   readonly unused: readonly string[];
+  /** Live tables without a file. */
+  readonly missing: readonly LiveTable[];
   /** False if a listed file is missing: a MANIFEST that lost its end looks like a crash. */
   readonly isComplete: boolean;
 }
@@ -27,18 +29,7 @@ export function tablesIn(
   try {
     const name = manifestName(fileSystem, path);
     const version = name === undefined ? null : readVersion(fileSystem, `${path}/${name}`, kernel);
-    if (version === null) return null;
-    const numbers = version.tables();
-    const names = fileSystem.list(path);
-    const unused = names.flatMap((name) => {
-      const number = /^(\d+)\.(?:ldb|sst)$/.exec(name)?.[1];
-      return number === undefined || numbers.has(Number(number)) ? [] : `${path}/${name}`;
-    });
-    const present = new Set(names.map((name) => Number.parseInt(name, 10)));
-    const isComplete = [version.logNumber, ...numbers.keys()].every(
-      (one) => !one || present.has(one),
-    );
-    return { live: version.liveTables, unused, isComplete };
+    return version && folderTables(path, version, fileSystem.list(path));
   } catch (error) {
     // The audit reports these as damage.
     if (codeOf(error) === 'ENOENT' || codeOf(error) === 'EIO') return null;
@@ -46,9 +37,31 @@ export function tablesIn(
   }
 }
 
+/** Compares a MANIFEST with the names in its folder. */
+export function folderTables(
+  path: string,
+  version: LevelDbVersion,
+  names: readonly string[],
+): FolderTables {
+  const numbers = version.tables();
+  const unused = names.flatMap((name) => {
+    const number = /^(\d+)\.(?:ldb|sst)$/.exec(name)?.[1];
+    return number === undefined || numbers.has(Number(number)) ? [] : `${path}/${name}`;
+  });
+  const present = new Set(names.map((name) => Number.parseInt(name, 10)));
+  const live = version.liveTables;
+  const missing = live.filter(({ number }) => !present.has(number));
+  const hasLog = !version.logNumber || present.has(version.logNumber);
+  return { live, unused, missing, isComplete: hasLog && missing.length === 0 };
+}
+
 /** Deletes the unused tables. The LevelDB must be closed, or accept no more writes. */
-export function removeUnusedTables(fileSystem: FileSystem, path: string, kernel: Kernel): void {
-  const tables = tablesIn(fileSystem, path, kernel);
+export function removeUnusedTables(
+  fileSystem: FileSystem,
+  path: string,
+  kernel: Kernel,
+  tables = tablesIn(fileSystem, path, kernel),
+): void {
   if (tables?.isComplete === true) for (const table of tables.unused) fileSystem.unlink(table);
 }
 

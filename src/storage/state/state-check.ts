@@ -1,22 +1,17 @@
 /**
- * Checks the files of a state before it is opened, at a cost that does not grow with its size.
+ * Checks the files of a state before it is opened. It reads the MANIFEST once, lists the folder
+ * once, and opens no table of a large state.
  *
  *                    a small state, or no addon     a large state
  *   MANIFEST, logs   every byte                     every byte
- *   tables           every byte                     length and footer; reads verify each block, and
- *                                                   the background audit reads the rest
+ *   tables           every byte                     the name; reads verify each block, and the
+ *                                                   background audit reads the rest
  */
 import { limits } from '../../runtime/config/index.js';
 import { rewriteStaleKeys } from './classic-order.js';
 import { type AuditResult, repairLevelDb } from './leveldb-audit.js';
-import { tablesIn } from './leveldb-unused.js';
-import {
-  bytesOfTables,
-  looksWhole,
-  repairTable,
-  type TableDeps,
-  tableName,
-} from './table-repair.js';
+import { type FolderTables, removeUnusedTables } from './leveldb-unused.js';
+import { bytesOfTables, repairTable, type TableDeps, tableName } from './table-repair.js';
 
 export type CheckedState = AuditResult & {
   /** Tables that were repaired by their parity. */
@@ -25,17 +20,23 @@ export type CheckedState = AuditResult & {
   readonly unreadBytes?: number;
 };
 
-/** Repairs what it can: logs are cut at a gap, and tables use their parity. */
+/**
+ * Repairs what it can: unused tables are deleted, logs are cut at a gap, and tables use their parity.
+ */
 export function checkState(folder: string, deps: TableDeps): CheckedState {
   const { fileSystem, kernel } = deps;
   if (deps.tableFiles === null) return checkWithoutAddon(folder, deps);
-  const found = repairLevelDb(fileSystem, folder, kernel, { skipsTables: true });
+  let listed: Pick<FolderTables, 'live' | 'missing'> = { live: [], missing: [] };
+  const onTables = (tables: FolderTables): void => {
+    listed = tables;
+    removeUnusedTables(fileSystem, folder, kernel, tables);
+  };
+  const found = repairLevelDb(fileSystem, folder, kernel, { skipsTables: true, onTables });
   if (found.kind !== 'sound') return found;
-  const tables = tablesIn(fileSystem, folder, kernel)?.live ?? [];
+  const tables = listed.live;
   const isLarge = bytesOfTables(tables) > limits.smallStateBytesMax;
   let repairs = 0;
-  for (const table of tables) {
-    if (isLarge && looksWhole(folder, table, deps)) continue;
+  for (const table of isLarge ? listed.missing : tables) {
     const finding = repairTable(folder, table, deps);
     if (finding === 'repaired') repairs++;
     if (finding !== 'damaged') continue;
@@ -48,6 +49,7 @@ export function checkState(folder: string, deps: TableDeps): CheckedState {
 }
 
 function checkWithoutAddon(folder: string, deps: TableDeps): CheckedState {
+  removeUnusedTables(deps.fileSystem, folder, deps.kernel);
   const found = repairLevelDb(deps.fileSystem, folder, deps.kernel);
   const why = found.kind === 'sound' ? rewriteStaleKeys(folder, deps) : null;
   return why === null ? found : { kind: 'damaged', file: 'MANIFEST', offset: 0, why };

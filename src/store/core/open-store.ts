@@ -616,8 +616,13 @@ function createAudit(
     timers: backend.timers,
     pace: isAudited ? new AuditPace(backend.clock, options.scrubBytesPerSecond) : null,
     checkpoint,
-    step: (below) =>
-      backend.compute('audit-step', { ...setting, statePath: renewal.path, segmentBytes, below }),
+    step: (position) =>
+      backend.compute('audit-step', {
+        ...setting,
+        statePath: renewal.path,
+        segmentBytes,
+        position,
+      }),
     opened: { repairs, unreadBytes: unreadBytes + report.unreadBytes },
     readRepairs: () => readHandle.tables?.repairs ?? 0,
     stateDamaged: (error) => marker.readFailed(error),

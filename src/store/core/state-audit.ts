@@ -7,7 +7,7 @@ import { messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { AuditProgress } from '../contract/index.js';
-import type { AuditedStep, AuditFinding } from './backend/audit-step.js';
+import type { AuditedStep, AuditFinding, AuditPosition } from './backend/audit-step.js';
 import type { Checkpoint } from './checkpoint.js';
 
 /** Limits the combined read rate of all audits of a store or node. */
@@ -37,7 +37,7 @@ export interface StateAuditDeps {
   /** Null where there is no background audit: without the addon, and in a read-only store. */
   readonly pace: AuditPace | null;
   readonly checkpoint: Pick<Checkpoint, 'alone' | 'begin'>;
-  readonly step: (below: number | null) => Promise<AuditedStep>;
+  readonly step: (position: AuditPosition | null) => Promise<AuditedStep>;
   /** From the check at the open; see CheckedState. */
   readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
   /** Tables that reads and compactions have repaired. */
@@ -53,7 +53,7 @@ export class StateAudit {
   readonly #deps: StateAuditDeps;
   #timer: TimerHandle | null = null;
   #isClosed = false;
-  #below: number | null = null;
+  #position: AuditPosition | null = null;
   #repairs: number;
   #progress: Omit<AuditProgress, 'repairedTables'>;
   /** The newest damage in a snapshot or in the log. */
@@ -105,18 +105,18 @@ export class StateAudit {
     // Reserve the bytes before the read, so that the audits of a node's other states wait.
     pace.spend(limits.stateFileBytes);
     try {
-      const done = await checkpoint.alone(() => step(this.#below));
-      const { below, leftBytes, totalBytes } = done;
+      const done = await checkpoint.alone(() => step(this.#position));
+      const { position, leftBytes, totalBytes } = done;
       pace.spend(done.bytes - limits.stateFileBytes);
-      this.#below = below;
+      this.#position = position;
       this.#failure = null;
       this.#progress = {
-        isRunning: below !== null,
+        isRunning: position !== null,
         checkedBytes: totalBytes - leftBytes,
         totalBytes,
       };
       if (!this.#isClosed) this.#act(done.findings);
-      return below === null ? limits.scrubPauseMs : pace.waitMs;
+      return position === null ? limits.scrubPauseMs : pace.waitMs;
     } catch (error) {
       this.#failure = messageOf(error);
       return retryMs;

@@ -256,7 +256,7 @@ export class ShardReplica {
       timers: backend.timers,
       pace,
       checkpoint: this.checkpoint,
-      step: (below) => backend.compute('audit-step', { ...setting, statePath, below }),
+      step: (position) => backend.compute('audit-step', { ...setting, statePath, position }),
       opened,
       readRepairs: () => state.store.tables?.repairs ?? 0,
       stateDamaged: (error) => this.stateFailed(error),

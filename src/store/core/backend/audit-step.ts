@@ -1,6 +1,7 @@
 /**
  * One step of the background audit (state-audit.ts), in a compute thread: it verifies about one
- * table's size of the files that an open does not read, and repairs tables by their parity.
+ * table's size of the files that an open does not read, and repairs tables by their parity. It
+ * takes them from a plan (audit-plan.ts), so its cost does not grow with the number of tables.
  *
  * A pass goes through the tables of state and snapshot, then through the sealed segments of the
  * log, each from the newest down. So files that are written meanwhile do not prolong it, and one
@@ -22,40 +23,41 @@ import {
   alignedBytes,
   hardLinks,
   readSmallFile,
-  unchangedFiles,
   withFile,
   writeWhole,
 } from '../../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, sealBlock } from '../../../runtime/kernel/index.js';
 import {
   hasSoundParity,
-  type LinkedSnapshot,
-  parityBytesOf,
+  type NamedTable,
   parityName,
-  readLinked,
   repairTable,
   type TableDeps,
+  type TableGroup,
   tableName,
   tablesIn,
 } from '../../../storage/state/index.js';
+import { checkSegment, verifySnapshot } from '../../../storage/wal/index.js';
 import {
-  checkSegment,
-  logDirectory,
-  segmentSequence,
-  verifySnapshot,
-} from '../../../storage/wal/index.js';
+  type AuditPlan,
+  type AuditTarget,
+  nextFile,
+  type PlannedFile,
+  planAudit,
+  planStamp,
+} from './audit-plan.js';
 import { stagingBytes } from './log-service.js';
-import { findSnapshots, type SnapshotOwner, type StoredSnapshot } from './snapshot-tasks.js';
+
+/** How far a pass has come: it has read all files from the rank `below` on. */
+export interface AuditPosition {
+  readonly below: number;
+  readonly plan: AuditPlan;
+}
 
 /** Plain data, sent between threads. */
-export interface AuditStep extends SnapshotOwner {
-  readonly statePath: string;
-  /**
-   * The segment size of a plain store's log. Absent for a node, which reads its whole log at start.
-   */
-  readonly segmentBytes?: number | undefined;
-  /** The rank that the previous step returned; null for the first step of a process or a pass. */
-  readonly below: number | null;
+export interface AuditStep extends AuditTarget {
+  /** From the previous step; null for the first step of a process or a pass. */
+  readonly position: AuditPosition | null;
 }
 
 export type AuditFinding =
@@ -67,7 +69,7 @@ export type AuditFinding =
 
 export interface AuditedStep {
   /** Null at the end of the pass. */
-  readonly below: number | null;
+  readonly position: AuditPosition | null;
   /** Bytes that this step read, that remain in the pass, and that all files have. */
   readonly bytes: number;
   readonly leftBytes: number;
@@ -75,147 +77,129 @@ export interface AuditedStep {
   readonly findings: readonly AuditFinding[];
 }
 
-interface AuditedFile {
-  readonly rank: number;
-  readonly bytes: number;
-  check(): AuditFinding | null;
-}
-
 const format: BlockFormat = { magic: 'THEMISAU', version: 1 };
 const noteBytes = 28;
-/** The rank of a table is this plus its number, which is above the sequence of any segment. */
-const tablesRank = 2 ** 48;
 
 export function auditStep(step: AuditStep, deps: TableDeps): AuditedStep {
-  const all = [...tablesOf(step, deps), ...snapshotFiles(step, deps), ...segmentsOf(step, deps)];
-  let below = step.below ?? readNote(step, deps);
-  const left = all.filter(({ rank }) => rank < below).sort((a, b) => b.rank - a.rank);
+  let below = step.position?.below ?? readNote(step, deps);
+  const earlier = step.position?.plan;
+  let plan = earlier?.stamp === planStamp(step, deps) ? earlier : planAudit(step, below, deps);
   const findings: AuditFinding[] = [];
   let bytes = 0;
-  for (const file of left) {
-    if (bytes >= limits.stateFileBytes && file.rank < below) break;
-    findings.push(...[file.check()].filter((finding) => finding !== null));
-    bytes += file.bytes;
+  let next = nextFile(plan);
+  for (let files = 0; next !== null; files++, next = nextFile(plan)) {
+    const { file, rest } = next;
+    const isFull = bytes >= limits.stateFileBytes || files >= limits.auditStepFilesMax;
+    if (isFull && file.rank < below) break;
+    const checked = checkFile(file, step, deps);
+    if (checked.finding !== null) findings.push(checked.finding);
+    bytes += checked.bytes;
     below = file.rank;
+    plan = rest;
   }
-  const next = left.some(({ rank }) => rank < below) ? below : null;
-  writeNote(step, next, deps);
-  return {
-    below: next,
-    bytes,
-    leftBytes: bytesOf(left) - bytes,
-    totalBytes: bytesOf(all),
-    findings,
-  };
+  const position = next === null ? null : { below, plan };
+  writeNote(step, position?.below ?? null, deps);
+  return { position, bytes, leftBytes: plan.leftBytes, totalBytes: plan.totalBytes, findings };
 }
 
-function bytesOf(files: readonly AuditedFile[]): number {
-  return files.reduce((sum, { bytes }) => sum + bytes, 0);
-}
-
-function tablesOf({ statePath }: AuditStep, deps: TableDeps): AuditedFile[] {
-  const live = () => tablesIn(deps.fileSystem, statePath, deps.kernel)?.live ?? [];
-  return live().map((table) => {
-    const isLive = () => live().some(({ number }) => number === table.number);
-    const check = (): AuditFinding | null => {
-      try {
-        const found = repairTable(statePath, table, deps);
-        if (found !== 'damaged') return found === 'repaired' ? { kind: 'repaired' } : null;
-      } catch (error) {
-        // A compaction may delete the table at any time.
-        if (isLive()) throw error;
-      }
-      const why = `The table ${tableName(table)} is damaged beyond its parity.`;
-      return isLive() ? { kind: 'state', why } : null;
-    };
-    return { rank: tablesRank + table.number, bytes: table.bytes, check };
-  });
-}
-
-/** No snapshot is taken or removed during a step. */
-function snapshotFiles(step: AuditStep, deps: TableDeps): AuditedFile[] {
-  const { snapshots, setAside } = findSnapshots(step, {
-    ...deps,
-    fileSystem: unchangedFiles(deps.fileSystem),
-  });
-  const unreadable = setAside.map(({ why }): AuditedFile => {
-    return { rank: tablesRank, bytes: 0, check: () => ({ kind: 'source', why }) };
-  });
-  const files = snapshots.flatMap((snapshot) =>
-    snapshot.kind === 'copy'
-      ? copiedFiles(snapshot, deps)
-      : linkedFiles(readLinked(snapshot.path, step.identity, deps), step, deps),
-  );
-  return [...unreadable, ...files];
-}
-
-/** Skips the copy of a large state: it is too long for one step, and links soon replace it. */
-function copiedFiles({ path, bytes }: StoredSnapshot, deps: TableDeps): AuditedFile[] {
-  const check = (): AuditFinding | null => {
-    try {
-      verifySnapshot(deps.fileSystem, path, deps.kernel);
-      return null;
-    } catch (error) {
-      if (codeOf(error) !== 'THEMIS_SNAPSHOT_CORRUPT') throw error;
-      return { kind: 'source', why: messageOf(error) };
-    }
-  };
-  return bytes > limits.snapshotIntervalBytesMin ? [] : [{ rank: tablesRank, bytes, check }];
-}
-
-/** The parity files of a linked snapshot, and those of its tables that the state has deleted. */
-function linkedFiles(
-  { path, tables, groups }: LinkedSnapshot,
-  { statePath }: AuditStep,
+/** `bytes` is what the check has read: compactions change that after the plan was made. */
+function checkFile(
+  file: PlannedFile,
+  step: AuditStep,
   deps: TableDeps,
-): AuditedFile[] {
-  const { fileSystem } = deps;
-  const damaged = (name: string): AuditFinding => {
-    return { kind: 'source', why: `${path}/${name} is damaged.` };
-  };
-  const isOwn = (name: string) => !hardLinks.isSame(`${path}/${name}`, `${statePath}/${name}`);
-  const ownTables = tables.filter((table) => isOwn(tableName(table)));
-  const tableFiles = ownTables.map((table): AuditedFile => {
-    const check = (): AuditFinding | null => {
-      const found = repairTable(path, table, deps);
-      if (found === 'damaged') return damaged(tableName(table));
-      return found === 'repaired' ? { kind: 'repaired' } : null;
-    };
-    return { rank: tablesRank + table.number, bytes: table.bytes, check };
-  });
-  const parityFiles = groups.map((group): AuditedFile => {
-    const name = parityName(group);
-    const check = (): AuditFinding | null => {
-      if (hasSoundParity(path, group, deps)) return null;
-      // Delete the damaged parity, or the next snapshot would reuse it.
-      if (fileSystem.stat(`${path}/${name}`) !== null) fileSystem.unlink(`${path}/${name}`);
-      return damaged(name);
-    };
-    return {
-      rank: tablesRank + (group.tables[0]?.number ?? 0),
-      bytes: parityBytesOf(group),
-      check,
-    };
-  });
-  return [...tableFiles, ...parityFiles];
+): { readonly finding: AuditFinding | null; readonly bytes: number } {
+  const { bytes } = file;
+  const skipped = { finding: null, bytes: 0 };
+  switch (file.kind) {
+    case 'table':
+      // Most likely a compaction has deleted it. If not, the listing at the end of the pass finds it.
+      if (deps.fileSystem.stat(`${step.statePath}/${tableName(file.table)}`) === null)
+        return skipped;
+      return { finding: checkTable(file.table, step, deps), bytes };
+    case 'snapshot table': {
+      const { path, table } = file;
+      const name = tableName(table);
+      if (hardLinks.isSame(`${path}/${name}`, `${step.statePath}/${name}`)) return skipped;
+      return { finding: checkSnapshotTable(path, table, deps), bytes: table.bytes };
+    }
+    case 'parity':
+      return { finding: checkParity(file.path, file.group, deps), bytes };
+    case 'copy':
+      return { finding: checkCopy(file.path, deps), bytes };
+    case 'unreadable snapshot':
+      return { finding: { kind: 'source', why: file.why }, bytes };
+    case 'segment':
+      return { finding: checkLog(file.rank, file.segmentBytes, step, deps), bytes };
+    case 'listing':
+      return { finding: checkListing(step, deps), bytes };
+  }
 }
 
-function segmentsOf({ directory, segmentBytes }: AuditStep, deps: TableDeps): AuditedFile[] {
-  if (segmentBytes === undefined) return [];
-  const folder = logDirectory(directory);
-  const names = deps.fileSystem.list(folder).filter((name) => segmentSequence(name) !== null);
-  // Skip the last segment, which is being written.
-  return names.slice(0, -1).map((name) => {
-    const rank = segmentSequence(name) ?? 0;
-    const check = (): AuditFinding | null => {
-      const staging = alignedBytes(stagingBytes);
-      const found = checkSegment({ ...deps, directory, segmentBytes, staging }, rank);
-      if (found.kind !== 'damaged') return null;
-      const { file, offset, what } = found.damage;
-      return { kind: 'source', why: `${file} is damaged at offset ${offset}: ${what}.` };
-    };
-    return { rank, bytes: deps.fileSystem.stat(`${folder}/${name}`)?.bytes ?? 0, check };
-  });
+function checkTable(table: NamedTable, step: AuditStep, deps: TableDeps): AuditFinding | null {
+  try {
+    const found = repairTable(step.statePath, table, deps);
+    if (found !== 'damaged') return found === 'repaired' ? { kind: 'repaired' } : null;
+  } catch (error) {
+    // A compaction may delete the table at any time.
+    if (isLive(table, step, deps)) throw error;
+  }
+  const why = `The table ${tableName(table)} is damaged beyond its parity.`;
+  return isLive(table, step, deps) ? { kind: 'state', why } : null;
+}
+
+function checkListing(step: AuditStep, deps: TableDeps): AuditFinding | null {
+  const missing = tablesIn(deps.fileSystem, step.statePath, deps.kernel)?.missing ?? [];
+  // A compaction may have ended between the read of the MANIFEST and the listing.
+  const lost = missing.find((table) => isLive(table, step, deps));
+  return lost ? { kind: 'state', why: `The table ${tableName(lost)} is missing.` } : null;
+}
+
+/** Reads the whole MANIFEST. A rebuilt state reuses numbers, so the lengths are compared too. */
+function isLive(table: NamedTable, { statePath }: AuditStep, deps: TableDeps): boolean {
+  const live = tablesIn(deps.fileSystem, statePath, deps.kernel)?.live ?? [];
+  return live.some(({ number, bytes }) => number === table.number && bytes === table.bytes);
+}
+
+function checkSnapshotTable(path: string, table: NamedTable, deps: TableDeps): AuditFinding | null {
+  const found = repairTable(path, table, deps);
+  if (found === 'damaged') return damagedSource(path, tableName(table));
+  return found === 'repaired' ? { kind: 'repaired' } : null;
+}
+
+function checkParity(path: string, group: TableGroup, deps: TableDeps): AuditFinding | null {
+  const { fileSystem } = deps;
+  const name = parityName(group);
+  if (hasSoundParity(path, group, deps)) return null;
+  // Delete the damaged parity, or the next snapshot would reuse it.
+  if (fileSystem.stat(`${path}/${name}`) !== null) fileSystem.unlink(`${path}/${name}`);
+  return damagedSource(path, name);
+}
+
+function damagedSource(path: string, name: string): AuditFinding {
+  return { kind: 'source', why: `${path}/${name} is damaged.` };
+}
+
+function checkCopy(path: string, deps: TableDeps): AuditFinding | null {
+  try {
+    verifySnapshot(deps.fileSystem, path, deps.kernel);
+    return null;
+  } catch (error) {
+    if (codeOf(error) !== 'THEMIS_SNAPSHOT_CORRUPT') throw error;
+    return { kind: 'source', why: messageOf(error) };
+  }
+}
+
+function checkLog(
+  sequence: number,
+  segmentBytes: number,
+  { directory }: AuditStep,
+  deps: TableDeps,
+): AuditFinding | null {
+  const staging = alignedBytes(stagingBytes);
+  const found = checkSegment({ ...deps, directory, segmentBytes, staging }, sequence);
+  if (found.kind !== 'damaged') return null;
+  const { file, offset, what } = found.damage;
+  return { kind: 'source', why: `${file} is damaged at offset ${offset}: ${what}.` };
 }
 
 function readNote({ statePath }: AuditStep, { fileSystem, kernel }: TableDeps): number {

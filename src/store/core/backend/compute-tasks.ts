@@ -205,10 +205,10 @@ function auditState(
   { repair, fileSystem, kernel }: ComputeTaskDeps,
 ): CheckedState {
   adoptMovedState(fileSystem, directory);
-  removeUnusedTables(fileSystem, stateDirectory(directory), kernel);
   const why = readCorruptionMarker(fileSystem, directory);
-  if (why !== null) return { kind: 'damaged', file: 'state', offset: 0, why };
-  return repair(stateDirectory(directory));
+  if (why === null) return repair(stateDirectory(directory));
+  removeUnusedTables(fileSystem, stateDirectory(directory), kernel);
+  return { kind: 'damaged', file: 'state', offset: 0, why };
 }
 
 let keptStaging: WeakRef<Uint8Array<SharedArrayBuffer>> | null = null;
