@@ -37,6 +37,7 @@
         "native/kernel/tiers.cc",
         "native/leveldb/environment.cc",
         "native/leveldb/levels.cc",
+        "native/leveldb/order.cc",
         "native/leveldb/peek.cc",
         "native/leveldb/scheduler.cc",
         "native/leveldb/store.cc",

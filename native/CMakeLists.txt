@@ -71,6 +71,7 @@ if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
     binding/tiers.cc
     leveldb/environment.cc
     leveldb/levels.cc
+    leveldb/order.cc
     leveldb/peek.cc
     leveldb/scheduler.cc
     leveldb/store.cc
@@ -88,7 +89,7 @@ if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
     # Parsing napi.h takes most of the time of each file of the glue.
     target_precompile_headers(themis PRIVATE <napi.h>)
     set_source_files_properties(${KERNEL_SOURCES} leveldb/database.cc leveldb/environment.cc
-      leveldb/levels.cc leveldb/peek.cc leveldb/scheduler.cc leveldb/store.cc
+      leveldb/levels.cc leveldb/order.cc leveldb/peek.cc leveldb/scheduler.cc leveldb/store.cc
       leveldb/table_file.cc leveldb/table_parity.cc prebuild/runtime.cc
       PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
   endif()

@@ -3,6 +3,7 @@
 #include "level.h"
 
 #include "../leveldb/levels.h"
+#include "../leveldb/order.h"
 #include "../leveldb/peek.h"
 #include "../leveldb/store.h"
 #include "../leveldb/table_parity.h"
@@ -475,6 +476,22 @@ napi_value link_tables(napi_env env, napi_callback_info info) {
   });
 }
 
+napi_value check_order(napi_env env, napi_callback_info info) {
+  const Call call(env, info);
+  uint64_t bytes = 0;
+  if (call.level == nullptr || !call.integer(1, bytes)) {
+    return call.refuse("checkOrder takes (level, bytes)");
+  }
+  return call.start([bytes](Job& job) {
+    store::OrderStep step;
+    const leveldb::Status status = store::check_order(*job.level->store, bytes, step);
+    job.answer.assign(reinterpret_cast<const char*>(&step.bytes), sizeof step.bytes);
+    job.answer += {step.ends_pass, step.has_fixed};
+    job.answer += step.fixed;
+    return status;
+  });
+}
+
 napi_value repairs(napi_env env, napi_callback_info info) {
   const Call call(env, info);
   if (call.level == nullptr) return call.refuse("repairs takes (level)");
@@ -525,7 +542,7 @@ void add_level(Napi::Env env, Napi::Object exports) {
       {"size", size}, {"snapshot", snapshot}, {"release", release}, {"compact", compact},
       {"peek", peek}, {"peekNext", peek_next}, {"flush", flush},    {"repairs", repairs},
       {"linkTables", link_tables}, {"repairTable", repair_table}, {"addParity", add_parity},
-      {"scanBound", scan_bound},
+      {"scanBound", scan_bound}, {"checkOrder", check_order},
   };
   Napi::Object level = Napi::Object::New(env);
   for (const auto& [name, callback] : functions) {

@@ -6,6 +6,7 @@
 #include "../kernel/kernel.h"
 // The patches call these.
 #include "levels.h"
+#include "order.h"
 #include "table_file.h"
 
 #pragma GCC diagnostic ignored "-Waddress"

@@ -10,6 +10,7 @@
 #include "db/db_impl.h"
 #include "db/memtable.h"
 #include "db/version_set.h"
+#include "util/mutexlock.h"
 
 namespace themis::store {
 
@@ -24,6 +25,35 @@ struct Internals {
   // Null unless one waits to be written to a table.
   static MemTable* full_memtable(DBImpl& db) { return db.imm_; }
   static VersionSet& versions(DBImpl& db) { return *db.versions_; }
+  // Starts the background work that is due.
+  static void schedule(DBImpl& db) { db.MaybeScheduleCompaction(); }
+};
+
+// Keeps the tables of one moment from being deleted.
+class HeldVersion {
+ public:
+  explicit HeldVersion(DBImpl& db) : lock_(Internals::lock(db)) {
+    const leveldb::MutexLock locked(&lock_);
+    VersionSet& versions = Internals::versions(db);
+    tables = versions.current();
+    tables->Ref();
+    sequence = versions.LastSequence();
+    next_file = versions.NewFileNumber();
+    order_mark = versions.order_mark;
+  }
+  ~HeldVersion() {
+    const leveldb::MutexLock locked(&lock_);
+    tables->Unref();
+  }
+
+  leveldb::Version* tables;
+  leveldb::SequenceNumber sequence;
+  uint64_t next_file;
+  // Holds for these tables, though their MANIFEST may not have it yet.
+  std::string order_mark;
+
+ private:
+  leveldb::port::Mutex& lock_;
 };
 
 }  // namespace themis::store

@@ -8,9 +8,9 @@
 #include <cerrno>
 
 #include "internals.h"
+#include "order.h"
 // After the header that silences their warnings.
 #include "db/filename.h"
-#include "util/mutexlock.h"
 
 namespace themis::store {
 
@@ -39,30 +39,6 @@ Status write_manifest(const std::string& name, const leveldb::VersionEdit& edit)
   if (status.ok()) status = file->Sync();
   return status.ok() ? file->Close() : status;
 }
-
-// Keeps the tables of one moment from being deleted.
-class HeldVersion {
- public:
-  explicit HeldVersion(DBImpl& db) : lock_(Internals::lock(db)) {
-    const leveldb::MutexLock locked(&lock_);
-    VersionSet& versions = Internals::versions(db);
-    tables = versions.current();
-    tables->Ref();
-    sequence = versions.LastSequence();
-    next_file = versions.NewFileNumber();
-  }
-  ~HeldVersion() {
-    const leveldb::MutexLock locked(&lock_);
-    tables->Unref();
-  }
-
-  leveldb::Version* tables;
-  leveldb::SequenceNumber sequence;
-  uint64_t next_file;
-
- private:
-  leveldb::port::Mutex& lock_;
-};
 
 }  // namespace
 
@@ -101,6 +77,7 @@ Status link_tables(const Store& store, const std::string& target, const std::str
   edit.SetLogNumber(0);
   edit.SetNextFile(held.next_file);
   edit.SetLastSequence(held.sequence);
+  add_order_mark(edit, 1, held.order_mark);
   for (int level = 0; level < kNumLevels; level += 1) {
     std::vector<FileMetaData*> files;
     held.tables->GetOverlappingInputs(level, nullptr, nullptr, &files);

@@ -109,6 +109,8 @@ export interface LevelCalls {
   flush(level: number): Promise<unknown>;
   /** See native/leveldb/levels.h. Resolves with the value of `key` in the linked tables. */
   linkTables(level: number, target: string, key: Uint8Array): Promise<Buffer>;
+  /** An OrderStep of native/leveldb/order.h: bytes (u64), its two flags, and the key. */
+  checkOrder(level: number, bytes: number): Promise<Buffer>;
   /** Tables that reads and compactions have repaired since the folder was opened. */
   repairs(level: number): number;
   /** This and `addParity` block their thread. Returns a TableCondition of table_parity.h. */

@@ -111,6 +111,11 @@ export class AddonStore implements KeyValueStore {
         const value = await calls.linkTables(level, folder, key);
         return value.length === 0 ? null : value;
       },
+      checkOrder: async (bytes) => {
+        const step = await calls.checkOrder(level, bytes);
+        const fixed = step[9] === 1 ? step.subarray(10) : null;
+        return { bytes: readU64(viewOf(step), 0), endsPass: step[8] === 1, fixed };
+      },
     };
   }
 

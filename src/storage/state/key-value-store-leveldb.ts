@@ -206,7 +206,12 @@ class LevelStore implements KeyValueStore {
 
   get tables(): StoreTables | undefined {
     const tables = this.#isOpen ? this.#store.tables : undefined;
-    return tables && { ...tables, link: (...what) => this.#ask(() => tables.link(...what)) };
+    if (tables === undefined) return undefined;
+    return {
+      ...tables,
+      link: (...what) => this.#ask(() => tables.link(...what)),
+      checkOrder: (bytes) => this.#ask(() => tables.checkOrder(bytes)),
+    };
   }
 
   async close(): Promise<void> {

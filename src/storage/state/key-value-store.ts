@@ -52,6 +52,19 @@ export interface StoreTables {
    * or with null if the file system refuses a link.
    */
   link(folder: string, key: Uint8Array): Promise<Buffer | null>;
+  /**
+   * Verifies for the next keys, about `bytes` of tables, that no version lies above a newer one.
+   * The folder records how far a pass has come. Gets are slower until the first pass has ended.
+   */
+  checkOrder(bytes: number): Promise<OrderStep>;
+}
+
+export interface OrderStep {
+  /** Bytes that the step has read. */
+  readonly bytes: number;
+  readonly endsPass: boolean;
+  /** A key that was out of order, and has been compacted. */
+  readonly fixed: Uint8Array | null;
 }
 
 export interface KeyCount {

@@ -8,7 +8,7 @@ import * as path from 'node:path';
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, MiB } from '../../../src/runtime/base/index.js';
+import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
 import {
   heldPause,
   holdProcess,
@@ -29,7 +29,7 @@ import { fragment } from './leveldb-log-bytes.js';
 const root = fs.mkdtempSync(path.join(os.tmpdir(), 'themis-order-'));
 let folders = 0;
 const nextPath = (): string => path.join(root, `state-${folders++}`);
-const bindings = { 'classic-level': 'portable' } as const;
+const bindings = { addon: undefined, 'classic-level': 'portable' } as const;
 const keys = [...'abcdefgh'];
 const everything = [Uint8Array.of(0), Uint8Array.of(255)] as const;
 
@@ -105,6 +105,7 @@ const key = fc.constantFrom(...keys);
 const steps = fc.array(
   fc.oneof(
     fc.record({ kind: fc.constant('compact' as const), key }),
+    fc.record({ kind: fc.constant('check' as const), steps: fc.integer({ min: 1, max: 12 }) }),
     fc.record({
       kind: fc.constant('write' as const),
       key,
@@ -128,6 +129,8 @@ for (const [name, kernel] of Object.entries(bindings)) {
         for (const step of later) {
           if (step.kind === 'compact') {
             await store.compact(Buffer.from(step.key), Buffer.from(step.key));
+          } else if (step.kind === 'check') {
+            for (let i = 0; i < step.steps; i++) await store.tables?.checkOrder(1);
           } else if (step.kind === 'write') {
             await write(store, step.key, step.value);
             model.set(step.key, step.value);
@@ -156,6 +159,73 @@ function splitTables(level: number, sequence: number): [Table, Table] {
     { level, number: 91, writes: [{ key: 'b', sequence, value: 'old' }] },
   ];
 }
+
+/** The keys that a whole pass fixes, and its steps. */
+async function pass(store: KeyValueStore): Promise<{ fixed: string; steps: number }> {
+  for (let [fixed, steps] = ['', 1]; ; steps++) {
+    const step = await must(store.tables, 'the addon').checkOrder(1);
+    fixed += step.fixed?.toString() ?? '';
+    if (step.endsPass) return { fixed, steps };
+  }
+}
+
+/** Each key has a value at level 3, and a newer one at level 2; but `c` and `f` an older one. */
+function staleFolder(): string {
+  const folder = nextPath();
+  const table = (level: number): Table => {
+    const writes = keys.map((one, i) => {
+      const isNewer = (level === 2) !== 'cf'.includes(one);
+      return { key: one, sequence: 1 + 2 * i + Number(isNewer), value: isNewer ? 'new' : 'old' };
+    });
+    return { level, number: level, writes };
+  };
+  // Tables of one key each, so that a compaction of one key moves no other.
+  const tables = [table(2), table(3)].flatMap(({ level, writes }) => {
+    return writes.map((one, i) => ({ level, number: 10 * level + i, writes: [one] }));
+  });
+  writeFolder(folder, tables);
+  return folder;
+}
+
+test('addon: a pass fixes the stale keys alone, and resumes after an open', async () => {
+  const folder = staleFolder();
+  let store = await open(folder, undefined);
+  for (const _key of 'ab') assert.is((await store.tables?.checkOrder(1))?.fixed, null);
+  // Waits for LevelDB's thread, which records the progress.
+  await store.compact(Buffer.from('0'), Buffer.from('1'));
+  await store.close();
+  store = await open(folder, undefined);
+  assert.equal(await pass(store), { fixed: 'cf', steps: 6 });
+  assert.is((await pass(store)).fixed, '');
+  await store.close();
+  // This LevelDB trusts the order of levels.
+  store = await levelStores(nodeFileSystem(), 'portable').open(folder);
+  await compare(store, new Map(keys.map((one) => [one, 'new'])));
+  await store.close();
+});
+
+test('addon: the order is trusted after a pass, also in links, until another program opens', async () => {
+  const [folder, linked] = [staleFolder(), nextPath()];
+  /** Whether a get ends at the first level: the table below is removed meanwhile. */
+  const isTrusted = async (where: string): Promise<boolean> => {
+    const store = await levelStores(nodeFileSystem()).open(where);
+    fs.renameSync(`${where}/000030.ldb`, `${where}/hidden`);
+    const outcome = await store.get(Buffer.from('a')).then(String, codeOf);
+    fs.renameSync(`${where}/hidden`, `${where}/000030.ldb`);
+    await store.close();
+    return outcome === 'new';
+  };
+  assert.is(await isTrusted(folder), false);
+  const store = await open(folder, undefined);
+  await pass(store);
+  fs.mkdirSync(linked);
+  await store.tables?.link(linked, Buffer.from('a'));
+  fs.writeFileSync(`${linked}/CURRENT`, 'MANIFEST-000001\n');
+  await store.close();
+  assert.equal([await isTrusted(folder), await isTrusted(linked)], [true, true]);
+  await (await levelStores(nodeFileSystem(), 'portable').open(folder)).close();
+  assert.is(await isTrusted(folder), false);
+});
 
 test('classic-level: the tables are searched once, and again after another program', async () => {
   const folder = nextPath();
