@@ -3,8 +3,33 @@ import type { PlantedBug } from './run-planted.js';
 
 const memory = 'test/store/core/backend/backend-memory.test.js';
 const scans = 'test/api/database/scan-model.test.js';
+const order = 'test/storage/state/level-order.test.js';
 
 export const readBugs: readonly PlantedBug[] = [
+  {
+    name: 'without the addon, a split key is not written again',
+    file: 'src/storage/state/stale-keys.js',
+    find: `key === split || newest !== versions[0]`,
+    replace: `newest !== versions[0]`,
+    test: order,
+    expects: 'classic-level: reads give the newest version',
+  },
+  {
+    name: 'without the addon, a stale key is written over a newer write in the log',
+    file: 'src/storage/state/classic-order.js',
+    find: `logged.keys.has(nameOf(entry.key))`,
+    replace: `false`,
+    test: order,
+    expects: 'a write in the log outranks',
+  },
+  {
+    name: 'without the addon, a long snapshot keeps that of LevelDB',
+    file: 'src/storage/state/classic-snapshot.js',
+    find: `this.#level.status !== 'open'`,
+    replace: `true`,
+    test: order,
+    expects: 'long readers keep their view',
+  },
   {
     name: 'the checksum of a record in the state is not looked at',
     file: 'src/storage/state/state-record.js',

@@ -49,6 +49,7 @@ export type {
   KeyValueIterator,
   KeyValueStore,
   KeyValueStores,
+  StoreTables,
 } from './key-value-store.js';
 /** @internal The declarations of classic-level do not compile under strict options. */
 export { classicLevel } from './key-value-store-classic.js';
@@ -114,7 +115,14 @@ export {
   readStateMeta,
   type StateFolderDeps,
 } from './state-folder.js';
-export { type Expiry, historyBound, toStoredKey, versionsKey } from './state-key.js';
+export {
+  type Expiry,
+  historyBound,
+  toStoredKey,
+  toUserKey,
+  userKeysEnd,
+  versionsKey,
+} from './state-key.js';
 export type { BlobEntry, StateMeta } from './state-record.js';
 export { StateLoop } from './state-thread.js';
 export {

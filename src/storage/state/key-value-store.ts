@@ -64,7 +64,7 @@ export interface OrderStep {
   readonly bytes: number;
   readonly endsPass: boolean;
   /** A key that was out of order, and has been compacted. */
-  readonly fixed: Uint8Array | null;
+  readonly fixed: Buffer | null;
 }
 
 export interface KeyCount {

@@ -4,6 +4,7 @@
  * acknowledged write; nothing is served that failed its checksum.
  */
 
+export { AuditPace } from './audit-loop.js';
 export type { Backend } from './backend/backend.js';
 export {
   type ClusterBackends,
@@ -84,7 +85,7 @@ export { Observation } from './observation.js';
 export { openStore, openStoreOn } from './open-store.js';
 export { ShardSpace } from './shard-space.js';
 export { freeSpace } from './space-relief.js';
-export { AuditPace, StateAudit } from './state-audit.js';
+export { StateAudit } from './state-audit.js';
 export { Store } from './store.js';
 export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';

@@ -43,6 +43,7 @@ import {
   unpackPage,
   ValueWriter,
 } from '../contract/index.js';
+import { AuditPace } from './audit-loop.js';
 import type { Backend, SharedDeps, StartedLogClient } from './backend/backend.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
 import type { ComputeTarget } from './backend/compute-tasks.js';
@@ -68,7 +69,7 @@ import { createExpiringCommitter } from './expiring-committer.js';
 import { Observation, type ObservedDeps } from './observation.js';
 import { ShardSpace } from './shard-space.js';
 import { freeSpace } from './space-relief.js';
-import { AuditPace, StateAudit } from './state-audit.js';
+import { StateAudit } from './state-audit.js';
 import { Store } from './store.js';
 import type { ReadChanges } from './store-changes.js';
 
@@ -624,7 +625,8 @@ function createAudit(
         position,
       }),
     opened: { repairs, unreadBytes: unreadBytes + report.unreadBytes },
-    readRepairs: () => readHandle.tables?.repairs ?? 0,
+    events: backend.events,
+    tables: () => readHandle.tables,
     stateDamaged: (error) => marker.readFailed(error),
   });
   undo.add(async () => audit.close());

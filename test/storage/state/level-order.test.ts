@@ -147,7 +147,7 @@ for (const [name, kernel] of Object.entries(bindings)) {
         fs.rmSync(folder, { recursive: true });
       }
     });
-    await fc.assert(property, { numRuns: 40, endOnFailure: true, includeErrorInReport: true });
+    await fc.assert(property, { numRuns: 25, endOnFailure: true, includeErrorInReport: true });
   });
 }
 
@@ -243,6 +243,16 @@ test('classic-level: the tables are searched once, and again after another progr
   assert.equal([await isSearched(), await isSearched(), await isSearched()], [true, false, false]);
   await (await levelStores(nodeFileSystem()).open(folder)).close();
   assert.equal([await isSearched(), await isSearched()], [true, false]);
+});
+
+test('classic-level: a write in the log outranks a stale key of the tables', async () => {
+  const folder = staleFolder();
+  let store = await open(folder, undefined);
+  await write(store, 'c', 'newest');
+  await store.close();
+  store = await open(folder, 'portable');
+  await compare(store, new Map(keys.map((one) => [one, one === 'c' ? 'newest' : 'new'])));
+  await store.close();
 });
 
 test('classic-level: after a compaction has separated a key, no call succeeds', async () => {

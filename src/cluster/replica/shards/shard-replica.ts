@@ -258,7 +258,8 @@ export class ShardReplica {
       checkpoint: this.checkpoint,
       step: (position) => backend.compute('audit-step', { ...setting, statePath, position }),
       opened,
-      readRepairs: () => state.store.tables?.repairs ?? 0,
+      events: backend.events,
+      tables: () => state.store.tables,
       stateDamaged: (error) => this.stateFailed(error),
     });
   }
