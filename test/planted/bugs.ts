@@ -517,6 +517,30 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'a record that LevelDB lost is back',
   },
   {
+    name: 'replicas are compared by a scan alone',
+    file: 'src/storage/state/range-digest.js',
+    find: 'isMisread ||= differs;',
+    replace: '',
+    test: 'test/cluster/member/compare/replica-comparisons.test.js',
+    expects: 'a get that gives an older value',
+  },
+  {
+    name: 'a replica is rebuilt from another that is wrong, too',
+    file: 'src/cluster/member/compare/comparison-pass.js',
+    find: 'spare < 0 ? [] :',
+    replace: 'false ? [] :',
+    test: 'test/cluster/member/compare/replica-comparisons.test.js',
+    expects: 'two nodes that are wrong at different keys',
+  },
+  {
+    name: 'a replica that was not compared counts as equal',
+    file: 'src/cluster/member/compare/comparison-pass.js',
+    find: 'uncompared.length > 0 ?',
+    replace: 'false ?',
+    test: 'test/cluster/member/compare/replica-comparisons.test.js',
+    expects: 'a node that is down is not called equal',
+  },
+  {
     name: 'reads do not ask whether the leader leads still',
     file: 'src/cluster/replica/shards/replica-service.js',
     find: `await replica.confirm();

@@ -13,6 +13,7 @@
  *
  *   directory/   the handshake, gossip, transfers of leadership, and the metadata leader's duties
  *   peers/       sessions with other nodes, and the store of the whole cluster
+ *   compare/     comparisons of the replicas of a group
  *   observe/     status, health, events and probes
  *   stopped/     the folders of stopped nodes: their survey, and recovery without a majority
  *   start/       the process of a node, from its folder to its stop

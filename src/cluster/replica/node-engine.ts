@@ -100,6 +100,7 @@ export class NodeEngine {
   readonly arena: NodeTelemetry['arena'];
   /** Counts the sagas that clients report. */
   readonly sagaMeter: EngineMetrics['sagas'];
+  readonly comparisons: EngineMetrics['comparisons'];
   readonly #reconciler: MembershipReconciler;
   readonly #metrics: Metrics;
   readonly #machine: EngineMachine;
@@ -155,6 +156,7 @@ export class NodeEngine {
     const { timers } = machine.own;
     this.pins = createPins(machine.own, machine.options, telemetry.metrics);
     this.sagaMeter = telemetry.metrics.sagas;
+    this.comparisons = telemetry.metrics.comparisons;
     this.#reconciler = new MembershipReconciler({
       timers,
       leaderOf: (group) => (this.#isServing(group) ? node.replicaNode : null),
@@ -243,6 +245,10 @@ export class NodeEngine {
   /** Whether it serves any shard other than the metadata shard. */
   get servesData(): boolean {
     return this.node.hosts.some(({ group, isServing }) => group !== 0 && isServing);
+  }
+
+  get isReadOnly(): boolean {
+    return this.#machine.options.readOnly;
   }
 
   get isRunning(): boolean {

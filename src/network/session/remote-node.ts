@@ -7,7 +7,7 @@ import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import type { FramePort, Runtime, TimerHandle } from '../../runtime/io/index.js';
-import type { NodeReport } from '../../store/contract/index.js';
+import type { ComparisonRequest, NodeReport, ShardComparison } from '../../store/contract/index.js';
 import { type Caller, callerOver } from '../frames/index.js';
 import { methods } from './calls/table.js';
 import { releaseIn } from './node-identity.js';
@@ -80,6 +80,14 @@ export class RemoteNode {
 
   async takeSnapshot(): Promise<void> {
     return this.caller().call(methods.takeSnapshot);
+  }
+
+  async compareReplicas(shard: number | null): Promise<ShardComparison[]> {
+    return this.caller().call(methods.compareReplicas, shard);
+  }
+
+  async comparisonRequest(request: ComparisonRequest): Promise<unknown> {
+    return this.caller().call(methods.comparisonRequest, request);
   }
 
   close(): void {

@@ -27,6 +27,7 @@ import {
   positionInvalid,
   type ReadPoint,
   type RepairRequest,
+  type ShardComparison,
   SnapshotPins,
   type StoreSpace,
   type StoreStatus,
@@ -276,6 +277,10 @@ export class RemoteStore implements PublicStore {
 
   async takeSnapshot(): Promise<void> {
     await this.#ask('takeSnapshot', {});
+  }
+
+  compareReplicas(shard: number | null): Promise<ShardComparison[]> {
+    return this.#ask('compareReplicas', { shard });
   }
 
   status(): Promise<StoreStatus> {

@@ -172,6 +172,7 @@ const questions: {
     await store.takeSnapshot();
     return null;
   },
+  compareReplicas: async (store, { shard }) => (await store.compareReplicas?.(shard)) ?? [],
   blobs: async ({ blobs: { inUse, devices } }) => ({ inUse, devices }),
   addDevice: ({ blobs }, { path, isSpare }) => blobs.addDevice(path, isSpare),
   replaceDevice: ({ blobs }, { device, path }) => blobs.replaceDevice(device, path),

@@ -21,9 +21,11 @@ import {
   type Observable,
 } from '../../runtime/slo/index.js';
 import type {
+  ComparisonRequest,
   NodeCoordinator,
   NodeReport,
   ServedFragments,
+  ShardComparison,
   ShardService,
   SnapshotPins,
   ValueService,
@@ -61,6 +63,10 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   /** Absent: no node drains. */
   readonly drains?: Drains;
   readonly report: () => NodeReport;
+  readonly comparisons: () => {
+    compare(shard: number | null): Promise<ShardComparison[]>;
+    answer(request: ComparisonRequest): Promise<unknown>;
+  };
   readonly events?: EventLog;
   /** Learns the client of each call. Undefined while the node is not serving. */
   readonly meter?: () => Pick<CallMeter, 'client'> | undefined;
@@ -185,19 +191,24 @@ export class ServedNode {
 
   #nodeHandlers(guard: SessionGuard): Handlers {
     const deps = this.#deps;
+    const audited = async <T>(call: string, work: () => Promise<T>): Promise<T> => {
+      try {
+        const result = await work();
+        guard.audit(call, null);
+        return result;
+      } catch (error) {
+        guard.audit(call, error);
+        throw error;
+      }
+    };
     return handlersOf({
       report: () => deps.report(),
       events: (query) => selectEvents(deps.events?.all ?? [], checkEventQuery({ ...query })),
       wallClock: () => (deps.clock ?? nodeClock()).wallMs(),
-      takeSnapshot: async () => {
-        try {
-          await deps.engine().takeSnapshot();
-          guard.audit('takeSnapshot', null);
-        } catch (error) {
-          guard.audit('takeSnapshot', error);
-          throw error;
-        }
-      },
+      takeSnapshot: () => audited('takeSnapshot', () => deps.engine().takeSnapshot()),
+      compareReplicas: (shard) =>
+        audited('compareReplicas', () => deps.comparisons().compare(shard)),
+      comparisonRequest: (request) => deps.comparisons().answer(request),
       observe: (question) => deps.engine().monitor.observe(checkedQuestion(question)),
       observeCalls: (question) => {
         return deps.engine().monitor.observe({ ...checkedQuestion(question), withCalls: true });

@@ -7,7 +7,12 @@ import type {
 } from '../../protocols/transaction/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
-import type { DeviceStatus, Health, StoreStatus } from '../../store/contract/index.js';
+import type {
+  DeviceStatus,
+  Health,
+  ShardComparison,
+  StoreStatus,
+} from '../../store/contract/index.js';
 
 export interface Greeting {
   /** The package version. */
@@ -49,6 +54,7 @@ export interface StoreQuestions {
   metrics: Question<Nothing, string>;
   observe: Question<SloQuestion, Measurements>;
   takeSnapshot: Question<Nothing, null>;
+  compareReplicas: Question<{ readonly shard: number | null }, ShardComparison[]>;
   blobs: Question<Nothing, BlobsAnswer>;
   addDevice: Question<{ readonly path: string; readonly isSpare: boolean }, DeviceStatus>;
   replaceDevice: Question<{ readonly device: number; readonly path: string }, DeviceStatus>;

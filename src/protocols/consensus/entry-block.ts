@@ -439,13 +439,22 @@ export const stateMark: EntryDraft = {
   clientSequence: 0,
 };
 
-/** Index of the last mark in the blocks, or 0. */
-export function markIn(blocks: readonly EntryBlock[]): number {
+/**
+ * A mark at which members hash one range of their states. It has no payload and no session, so
+ * releases without such marks take it for a plain no-op. `id` is from 1 to 2^32 - 1.
+ */
+export function rangeMark(id: number): EntryDraft {
+  return { ...stateMark, payload: new Uint8Array(0), clientSequence: id };
+}
+
+/** Index of the last entry in the blocks that is this mark, or 0. */
+export function markIn(blocks: readonly EntryBlock[], wanted = stateMark): number {
   let mark = 0;
   for (const block of blocks) {
     if (!block.hasKind(entryKinds.noop)) continue;
-    for (const { index, kind, payload } of block.entries()) {
-      if (kind === entryKinds.noop && payload.length > 0) mark = index;
+    for (const { index, kind, payload, clientSequence } of block.entries()) {
+      const isMark = kind === entryKinds.noop && payload.length === wanted.payload.length;
+      if (isMark && clientSequence === wanted.clientSequence) mark = index;
     }
   }
   return mark;

@@ -25,6 +25,7 @@ export {
   entryKinds,
   logStart,
   markIn,
+  rangeMark,
   splitAt,
   stateMark,
 } from './entry-block.js';

@@ -4,6 +4,7 @@ export * from './blob-limits.js';
 export * from './call-limits.js';
 export * from './cluster-limits.js';
 export * from './cluster-value-limits.js';
+export * from './comparison-limits.js';
 export * from './console-limits.js';
 export * from './failover-limits.js';
 export * from './health-limits.js';

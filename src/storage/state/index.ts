@@ -72,6 +72,7 @@ export { writeLinkedSnapshot } from './linked-snapshot-writer.js';
 export { LiveSnapshots } from './live-snapshots.js';
 export { LogReplay } from './log-replay.js';
 export { PendingIndex } from './pending-index.js';
+export { type DigestQuery, digestRange, type RangeDigest } from './range-digest.js';
 export { ReadCache, type ReadCacheMeter } from './read-cache.js';
 export { type ReopenSpace, reopenSpace } from './reopen-space.js';
 export {
@@ -103,7 +104,7 @@ export {
   versionFloorKey,
   writeReceiptsStart,
 } from './reserved-keys.js';
-export { hashState, type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
+export { type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
 export { gatedStores } from './space-gate.js';
 export { type CheckedState, checkState } from './state-check.js';
 export { StateControl } from './state-control.js';

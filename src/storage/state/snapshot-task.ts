@@ -1,5 +1,5 @@
 /**
- * Copies or hashes all entries of the applied state: in a compute thread, from a handle of its own,
+ * Copies all entries of the applied state: in a compute thread, from a handle of its own,
  * so that neither the main loop nor the state thread waits. The applied index is read from the same
  * snapshot of the store as the records (one iterator serves both), so they always agree.
  */
@@ -7,7 +7,7 @@ import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FileSystem } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import { type Identity, SnapshotWriter, StateHash, snapshotPath } from '../wal/index.js';
+import { type Identity, SnapshotWriter, snapshotPath } from '../wal/index.js';
 import type { KeyValueSnapshot, KeyValueStore } from './key-value-store.js';
 import { metaKey, toUserKey, userKeysEnd } from './state-key.js';
 import {
@@ -76,27 +76,7 @@ export async function writeStateSnapshot(deps: SnapshotTaskDeps): Promise<Writte
   }
 }
 
-/** The hash that a copied snapshot would have, without the copy. */
-export async function hashState(
-  deps: Pick<SnapshotTaskDeps, 'store' | 'kernel' | 'begun' | 'check'>,
-): Promise<Pick<WrittenSnapshot, 'index' | 'stateHash'>> {
-  const { kernel } = deps;
-  const state = deps.store.snapshot();
-  deps.begun?.();
-  try {
-    const { appliedIndex: index } = await readMeta(state, kernel);
-    const hash = new StateHash();
-    const crcOf = (bytes: Uint8Array): number => kernel.crc32c(bytes, 0, bytes.length, 0);
-    const add: SnapshotWriter['add'] = (key, value, version) =>
-      hash.add(crcOf(key), key.length, crcOf(value), value.length, version);
-    await readRecords(state, { add }, deps);
-    return { index, stateHash: hash.value };
-  } finally {
-    await state.close();
-  }
-}
-
-async function readMeta(state: KeyValueSnapshot, kernel: Kernel) {
+export async function readMeta(state: KeyValueSnapshot, kernel: Kernel) {
   const iterator = state.iterate({ gte: metaKey, lte: metaKey });
   try {
     const [entry] = await iterator.nextv(1);
@@ -110,7 +90,7 @@ async function readMeta(state: KeyValueSnapshot, kernel: Kernel) {
 
 async function readRecords(
   state: KeyValueSnapshot,
-  writer: Pick<SnapshotWriter, 'add'>,
+  writer: SnapshotWriter,
   { kernel, check }: Pick<SnapshotTaskDeps, 'kernel' | 'check'>,
 ): Promise<void> {
   const iterator = state.iterate({ lt: userKeysEnd });

@@ -43,10 +43,11 @@ export type {
   SealedRoom,
   ServedFragments,
 } from './fragment-node.js';
+export { differenceText } from './health/difference-text.js';
 export { durabilityOf } from './health/durability.js';
 export { judge, verdictCodes } from './health/judge.js';
 export { withoutNode } from './health/without-node.js';
-export { groupName } from './health/words.js';
+export { capitalized, counted, groupName, named } from './health/words.js';
 export type {
   Activity,
   ClusterReport,
@@ -83,6 +84,11 @@ export {
   repairStart,
   repairSteps,
 } from './repair-step.js';
+export type {
+  ComparisonRequest,
+  ReplicaDifference,
+  ShardComparison,
+} from './replica-comparison.js';
 export { RestoreFences } from './restore-fences.js';
 export {
   decodeRestore,

@@ -20,6 +20,7 @@ import type { BlobSource } from './blob-source.js';
 import type { ChangeFeed } from './change-feed.js';
 import type { Health } from './health-report.js';
 import type { OrderedWrites, WriteHooks } from './ordered-writes.js';
+import type { ShardComparison } from './replica-comparison.js';
 import type { SnapshotPins } from './snapshot-pins.js';
 import type { StoreStatus, ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
@@ -74,6 +75,8 @@ export interface PublicStore extends Observable {
   writeFloor?(record: Uint8Array, writeAt?: (shard: number) => Promise<void>): Promise<void>;
   /** Takes a checkpoint of the state, which shortens the log. */
   takeSnapshot(): Promise<void>;
+  /** Compares the replicas of one shard, or of all; absent where a store has none of its own. */
+  compareReplicas?(shard: number | null): Promise<ShardComparison[]>;
   /** The log that has the keys of a range. Throws THEMIS_ACROSS_SHARDS where several have. */
   changes(range: KeyRange): Promise<ChangeFeed>;
   readonly watches: StoreWatches;

@@ -22,6 +22,7 @@ export function unchangingStore(store: PublicStore): PublicStore {
     clear: refuse,
     putStream: refuse,
     takeSnapshot: refuse,
+    compareReplicas: refuse,
     transactions: {
       run: (work, budget) => {
         const commit = (attempt: Attempt) => work.commit(unchangingAttempt(attempt));

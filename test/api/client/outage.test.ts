@@ -36,7 +36,7 @@ class Outage extends VirtualTime {
     const engine = { takeSnapshot: async (): Promise<void> => void this.snapshots.push(node) };
     const service = { confirm: () => this.after(10).then(() => 1) };
     return new ServedNode({
-      ...{ timers: this.timers, hold, coordinator: unused, report: unused },
+      ...{ timers: this.timers, hold, coordinator: unused, report: unused, comparisons: unused },
       identity: () => ({ clusterId: 'a', node }),
       serviceOf: () => service as ReturnType<ServedNodeDeps['serviceOf']>,
       engine: () => engine as ReturnType<ServedNodeDeps['engine']>,

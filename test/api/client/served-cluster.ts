@@ -114,6 +114,7 @@ export async function serveCluster(
         takeSnapshot: async () => undefined,
       }),
       coordinator: () => coordinator,
+      comparisons: () => ({ compare: async () => [], answer: async () => null }),
       report: () => ({ ...reportOf(store, number), oldestSnapshot: pins.oldest }),
       openPeer: (node) => openTo(node, setImmediate),
     });

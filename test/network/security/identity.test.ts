@@ -109,6 +109,8 @@ test('clients need the role of a method, and never those between nodes', () => {
     // Both roles, and each client here has one.
     [`${service}/Session/transaction`]: 'none',
     [`${service}/Session/takeSnapshot`]: 'admin',
+    [`${service}/Session/compareReplicas`]: 'admin',
+    [`${service}/Session/comparisonRequest`]: 'none',
     [`${service}/Session/changeMetadata`]: 'none',
     '/themis.v1.TransactionService/Read': 'read',
     '/themis.v1.TransactionService/Write': 'none',

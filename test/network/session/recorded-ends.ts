@@ -280,6 +280,7 @@ export function stubbedNode(recorder: Recorder): (port: FramePort) => void {
     serviceOf: (group) => (group === 9 ? undefined : service),
     engine: () => served as never,
     coordinator: () => coordinating as never,
+    comparisons: () => ({ compare: async () => [], answer: async () => null }),
     report: () => ({ kernel: 'portable', findings: [], groups: [] }),
     openPeer,
   });

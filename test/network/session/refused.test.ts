@@ -30,6 +30,7 @@ function shardNowhere(): { readonly shard: RemoteShard; readonly close: () => vo
     engine: unused,
     coordinator: unused,
     report: unused,
+    comparisons: unused,
     openPeer: unused,
   });
   const connect = (): FramePort => {

@@ -348,6 +348,11 @@ const moveSteps: Steps = {
   },
 };
 
+const comparisonSteps: Steps = {
+  'compare replicas': () => Promise.all([node.compareReplicas(null), node.compareReplicas(2)]),
+  'request of a comparison': () => node.comparisonRequest({ kind: 'digest', group: 2, id: 7 }),
+};
+
 test('every call and its answer have the recorded bytes, and arrive as sent', async () => {
   const lines: string[] = [];
   const steps = {
@@ -357,6 +362,7 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     ...storeSteps,
     ...rangesSteps,
     ...expirySteps,
+    ...comparisonSteps,
     ...versionSteps,
     ...moveSteps,
   };

@@ -24,7 +24,7 @@ test('the commands of the manual are there', () => {
     node: 'drain fence',
     object: 'get list put stat',
     saga: 'list resume show',
-    shard: 'list move split',
+    shard: 'compare list move split',
     transaction: 'list resolve show',
   };
   const listed = Object.entries(verbs).flatMap(([noun, words]) =>

@@ -15,6 +15,7 @@ export interface NodeContext {
   /** This node's copy of the directory, and its own name. */
   readonly record: MembershipRecord;
   readonly gossip: Gossip;
+  readonly comparisons: { readonly findings: readonly string[] };
   readonly address: string;
   readonly phase: NodePhase;
   /** Why the node does not serve, as a clause. */

@@ -13,6 +13,7 @@ import {
   type Health,
   judge,
   type RecoveryReport,
+  type ShardComparison,
   type SnapshotPins,
   type StoreStatus,
 } from '../../../store/contract/index.js';
@@ -70,6 +71,10 @@ export class ClusterStore extends RoutedStore {
 
   async takeSnapshot(): Promise<void> {
     for (const host of this.cluster.runningHosts()) await host.replica?.checkpoint.take();
+  }
+
+  compareReplicas(shard: number | null): Promise<ShardComparison[]> {
+    return this.cluster.compareReplicas(shard);
   }
 
   status(): StoreStatus {

@@ -1,11 +1,12 @@
 /** The nodes of an embedded cluster, as its router, its status and its health see them. */
-import { assert, messageOf, must } from '../../../runtime/base/index.js';
+import { assert, messageOf, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type {
   FragmentNode,
   GroupStatus,
   ReplicaStatus,
   ReportedNode,
+  ShardComparison,
   ShardService,
 } from '../../../store/contract/index.js';
 import type { Backend } from '../../../store/core/index.js';
@@ -86,6 +87,14 @@ export class Cluster {
       const replica = this.leaderOf(group);
       if (replica !== null) return replica;
     }
+  }
+
+  /** Any running node can ask the leaders. */
+  async compareReplicas(shard: number | null): Promise<ShardComparison[]> {
+    const [first] = this.#members.flatMap((member) => member?.comparisons ?? []);
+    if (first === undefined)
+      throw new ThemisError('THEMIS_UNAVAILABLE', 'No node runs; reopen the store.');
+    return first.compare(shard).finally(this.#backend.hold());
   }
 
   /** Stops a node as a crash would; the others continue. */

@@ -97,6 +97,11 @@ export class LocalNode implements NodeOwner {
     return this.#running?.observer.report() ?? null;
   }
 
+  /** Null unless the node runs. */
+  get comparisons(): NodeProcess['comparisons'] | null {
+    return this.stage.kind === 'started' ? (this.#running?.comparisons ?? null) : null;
+  }
+
   rejoins(why: string): void {
     this.lostBecause ??= { kind: 'failure', message: why };
     this.#reach({ kind: 'rejoining' });

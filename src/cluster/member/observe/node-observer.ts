@@ -254,6 +254,7 @@ export class NodeObserver {
         : [
             ...(engine?.findings() ?? []),
             ...this.#slots.findings(),
+            ...this.#node.comparisons.findings,
             ...(this.#isRestoring ? ['A restore is unfinished; wait, or run it again.'] : []),
             ...this.#security().map((one) => `${subject}: ${one}`),
             ...[elections, archive?.problem, whyNoThreads()].flatMap((one) =>

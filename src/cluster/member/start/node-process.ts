@@ -31,6 +31,7 @@ import { MetricsArena } from '../../../runtime/telemetry/index.js';
 import type { Health } from '../../../store/contract/index.js';
 import { arenaText } from '../../../store/core/index.js';
 import { NodeEngine, type NodeEngineDeps, type NodeFolder } from '../../replica/index.js';
+import { ReplicaComparisons } from '../compare/replica-comparisons.js';
 import { DirectoryLeader } from '../directory/directory-leader.js';
 import { Gossip } from '../directory/gossip.js';
 import { isReplaced, merged, replaced } from '../directory/handshake.js';
@@ -91,6 +92,7 @@ export class NodeProcess implements RunningNode, NodeContext {
   readonly gossip: Gossip;
   /** Status, checks, reports and events. */
   readonly observer: NodeObserver;
+  readonly comparisons: ReplicaComparisons;
   readonly #folder: NodeFolder;
   readonly #eventFile: EventFile | null;
   readonly #journals: KnownJournals;
@@ -144,6 +146,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     });
     this.#policy = new CallPolicy({ clock, timers, random, arena: this.#callMetrics });
     this.#peers = new NodePeers(this, this.#policy);
+    this.comparisons = new ReplicaComparisons(this, this.#peers);
     this.#directory = new DirectoryLeader(this);
     this.#slots = new NodeSlots(this);
     this.#transfers = new LeaderTransfers(this);
@@ -167,6 +170,7 @@ export class NodeProcess implements RunningNode, NodeContext {
         hasHandedOver: () => this.#isDraining() && this.#engine?.servesData === false,
       },
       report: () => this.observer.report(),
+      comparisons: () => this.comparisons,
       openPeer: (node) => this.#peers.openRelayed(node),
     });
   }
@@ -419,6 +423,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     this.#reconcileMembers();
     this.observer.poll();
     this.#failover.poll();
+    this.comparisons.poll();
     engine.leadIfNeeded();
     if (this.#phase === 'draining') this.#transfers.whileDraining(engine);
     // The nodes of an embedded cluster share one event loop, so balancing them gains nothing.

@@ -32,6 +32,7 @@ import { groupName } from '../../../store/contract/index.js';
 import { type Backend, firstRecord, stateDirectory } from '../../../store/core/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import type { GroupListener } from './hosted-replica.js';
+import { RangeDigests } from './range-digests.js';
 import type { ReplicaNode } from './replica-node.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';
 import {
@@ -74,6 +75,7 @@ export class ReplicaHost implements GroupListener {
   #replica: ShardReplica | null = null;
   /** The snapshots of the most recently opened replica. */
   #snapshots: ReplicaSnapshots | null = null;
+  #digests: RangeDigests | null = null;
   /** Serializes installs, restores and retirements. */
   readonly #changes = new SerialQueue();
   readonly #failure: StateFailure;
@@ -116,6 +118,11 @@ export class ReplicaHost implements GroupListener {
   /** Null while it is dormant or a snapshot is installed, and before the node runs. */
   get replica(): ShardReplica | null {
     return this.#replica;
+  }
+
+  /** Null while the state cannot be read. */
+  get digests(): RangeDigests | null {
+    return this.isRestoring ? null : this.#digests;
   }
 
   get isDormant(): boolean {
@@ -207,7 +214,8 @@ export class ReplicaHost implements GroupListener {
   committed(blocks: readonly EntryBlock[], index: number): void {
     this.#committedIndex = index;
     this.#sessions.committed(blocks);
-    if (this.#replica !== null) this.#snapshots?.committed(blocks, index);
+    if (this.#replica === null) return;
+    this.#digests?.committed(blocks, index, (...part) => this.#snapshots?.committed(...part));
   }
 
   stateDiverged(index: number): void {
@@ -283,7 +291,8 @@ export class ReplicaHost implements GroupListener {
     this.#failure.cancelRetry();
     this.#transfers.close();
     await this.#changes.ended();
-    await this.#snapshots?.close();
+    this.#snapshots?.close();
+    await this.#digests?.close();
     await this.#replica?.close();
     this.#replica = null;
   }
@@ -341,7 +350,7 @@ export class ReplicaHost implements GroupListener {
       state,
       opened: prepared.prepared.checked ?? {},
       checkpoint: (replica) => {
-        this.#snapshots = new ReplicaSnapshots({
+        const deps = {
           ...this.#options,
           node: this.node,
           log: replica.log,
@@ -349,8 +358,10 @@ export class ReplicaHost implements GroupListener {
           found: prepared.survey.snapshots,
           journalBase: this.#paxos?.journalBase ?? this.#committedIndex,
           sessions: () => this.#encodedSessions(),
-          stateFailed: (error) => replica.stateFailed(error),
-        });
+          stateFailed: (error: ThemisError) => replica.stateFailed(error),
+        };
+        this.#snapshots = new ReplicaSnapshots(deps);
+        this.#digests = new RangeDigests(deps, this.#snapshots.checkpoint);
         return this.#snapshots.checkpoint;
       },
       sessions: this.#sessions,
@@ -517,7 +528,8 @@ export class ReplicaHost implements GroupListener {
   async #closeReplica(): Promise<void> {
     const before = this.#replica;
     this.#replica = null;
-    await this.#snapshots?.close();
+    this.#snapshots?.close();
+    await this.#digests?.close();
     // A failed state may also fail to close; `findings` reports its failure already.
     await before?.close().catch(() => undefined);
   }

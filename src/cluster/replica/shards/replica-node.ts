@@ -349,6 +349,16 @@ export class ReplicaNode {
     this.#step({ type: 'stateHash', group, index, hash });
   }
 
+  /** A comparison has found this replica's state wrong. If that recurs, the node fails. */
+  stateDiverged(group: number, index: number): void {
+    const { listener } = this.#hostedOf(group);
+    try {
+      listener.stateDiverged(index);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
   /** Sends a message outside the protocol's steps: a part of a snapshot, or its answer. */
   send(to: number, message: GroupMessage): void {
     const { replica } = this.#hostedOf(message.group);

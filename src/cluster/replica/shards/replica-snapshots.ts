@@ -8,13 +8,12 @@
  *   a member that differs from a quorum rebuilds its state (state-hashes.ts, replica-host.ts)
  *
  * Copies are hashed as they are written, so a comparison costs an entry and a few messages. Linked
- * snapshots read no entry and need no mark: each member takes them by itself. At a mark it then
- * only hashes its state, beside further snapshots.
+ * snapshots read no entry and need no mark: each member takes them by itself, and their states are
+ * compared range by range (range-digests.ts).
  */
 
 import { type EntryBlock, markIn, splitAt, stateMark } from '../../../protocols/consensus/index.js';
 import { isThemisError, type ThemisError } from '../../../runtime/base/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import {
   type Backend,
   Checkpoint,
@@ -27,6 +26,7 @@ import {
   type StateClient,
   stateDirectory,
 } from '../../../store/core/index.js';
+import { HeldState } from './held-state.js';
 import type { NodeMemory, SnapshotTaker } from './node-memory.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ShardLog } from './shard-log.js';
@@ -53,17 +53,15 @@ export interface ReplicaSnapshotsDeps {
 
 /** A follower waits one more snapshot interval for the leader's mark. */
 const followerIntervals = 2;
-/** Minimum bytes of log between two hashes of a linked state, as a multiple of the state's size. */
-const hashedStates = 2;
 
 /**
- * Invariants: the state is paused at a mark for at most `holdMsMax`; one hash runs at a time; the
- * journal is truncated only up to a committed entry that is durable in a snapshot or the state.
+ * Invariants: the state is paused at a mark for at most `holdMsMax`; the journal is truncated only
+ * up to a committed entry that is durable in a snapshot or the state.
  */
 export class ReplicaSnapshots implements SnapshotTaker {
   readonly checkpoint: Checkpoint;
   readonly #deps: ReplicaSnapshotsDeps;
-  /** Set while the state is paused at a mark, until its snapshot or hash has begun. */
+  /** Set while the state is paused at a mark, until its snapshot has begun. */
   #held: HeldState | null = null;
   /** Index of the newest mark that was proposed here. */
   #markIndex = 0;
@@ -74,9 +72,6 @@ export class ReplicaSnapshots implements SnapshotTaker {
   #since: EntryBlock[] = [];
   /** The `begun` word of that snapshot (see HeldState); null once `#since` is complete. */
   #begun: Int32Array | null = null;
-  /** The running hash of a linked state, and the bytes of log at the last mark. */
-  #hashing: Promise<void> | null = null;
-  #markedAtBytes = 0;
   /** False once the folder has turned out to have no hard links. */
   #canLink = true;
 
@@ -112,7 +107,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
   get isBusy(): boolean {
     const { log } = this.#deps;
     const isMarked = log.ballot !== 0 && this.#markIndex > log.committedIndex;
-    return this.checkpoint.isRunning || this.#hashing !== null || isMarked;
+    return this.checkpoint.isRunning || isMarked;
   }
 
   retry(): void {
@@ -129,7 +124,6 @@ export class ReplicaSnapshots implements SnapshotTaker {
       this.#reached(mark, before);
       if (later.length > 0) this.#feed(later, index);
     }
-    if (this.#isLinked && this.#isMarkDue) this.#markSoon();
   }
 
   /** Begins a linked snapshot, so that the journal can be truncated. */
@@ -158,26 +152,15 @@ export class ReplicaSnapshots implements SnapshotTaker {
     });
   }
 
-  /** Aborts a running hash, whose handle keeps the state's folder open. */
-  async close(): Promise<void> {
+  /** Aborts a running copy, whose handle keeps the state's folder open. */
+  close(): void {
     this.#deps.memory.snapshotTurns.leave(this);
     this.#held?.release();
     Atomics.store(this.checkpoint.stop, 0, 1);
-    await this.#hashing;
   }
 
   get #isLinked(): boolean {
     return this.checkpoint.newest?.kind === 'links';
-  }
-
-  get #isMarkDue(): boolean {
-    if (!this.#isLinked) return this.checkpoint.isDue();
-    const { log, snapshotLogBytes } = this.#deps;
-    const interval = Math.max(
-      snapshotLogBytes,
-      hashedStates * (this.checkpoint.newest?.bytes ?? 0),
-    );
-    return this.#hashing === null && log.takenBytes - this.#markedAtBytes >= interval;
   }
 
   #feed(blocks: readonly EntryBlock[], index: number): void {
@@ -220,7 +203,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
   #mark(): void {
     const { node, group, log, memory } = this.#deps;
     this.#isMarking = false;
-    if (!node.isRunning || !this.#isMarkDue || !this.#hasTurn()) return;
+    if (!node.isRunning || this.#isLinked || !this.checkpoint.isDue() || !this.#hasTurn()) return;
     log.flush();
     // After the flush, the replica may accept no more proposals.
     if (log.ballot === 0) return;
@@ -231,13 +214,9 @@ export class ReplicaSnapshots implements SnapshotTaker {
   /** Called when the entries up to a mark, and no later ones, were passed to the log. */
   #reached(mark: number, blocks: readonly EntryBlock[]): void {
     const { log, state, backend } = this.#deps;
-    this.#markedAtBytes = log.takenBytes;
     // With a full ring the state cannot stop at the mark; only the other members compare.
     const canHold = log.committedIndex === mark && state.appliedIndex <= mark;
-    if (this.#isLinked) {
-      if (canHold) this.#hashing ??= this.#hash(mark);
-      return;
-    }
+    if (this.#isLinked) return;
     // After an open, old marks are delivered again.
     if (this.checkpoint.isRunning || this.checkpoint.index >= mark) return;
     if (canHold) {
@@ -248,33 +227,9 @@ export class ReplicaSnapshots implements SnapshotTaker {
     this.checkpoint.begin();
   }
 
-  /** Never rejects: a comparison that fails is left out. */
-  async #hash(mark: number): Promise<void> {
-    const { backend, setting, node, group, state, memory } = this.#deps;
-    const held = new HeldState(state, backend.timers);
-    const read = {
-      statePath: stateDirectory(setting.directory),
-      begun: held.begun,
-      stop: this.checkpoint.stop,
-    };
-    this.#held = held;
-    this.#waitsFromBytes = null;
-    try {
-      await state.whenApplied(mark);
-      const { index, stateHash } = await backend.compute('hash-state', { ...setting, ...read });
-      if (node.isRunning) node.stateHash(group, index, stateHash);
-    } catch (error) {
-      if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) this.#deps.stateFailed(error);
-    } finally {
-      held.release();
-      this.#hashing = null;
-      memory.snapshotTurns.ended();
-    }
-  }
-
   async #write(order: Parameters<CheckpointOptions['write']>[0]): Promise<CheckpointResult> {
     const { backend, setting, node, group, state, memory } = this.#deps;
-    const held = this.#held?.isHeld === true && this.#hashing === null ? this.#held : null;
+    const held = this.#held?.isHeld === true ? this.#held : null;
     const begun = held?.begun ?? new Int32Array(new SharedArrayBuffer(4));
     if (held === null) {
       const replica = node.isRunning ? node.replica(group) : undefined;
@@ -323,36 +278,5 @@ export class ReplicaSnapshots implements SnapshotTaker {
     });
     const name = replica.nameAt(index) ?? block?.nameAt(index);
     if (name !== undefined) node.compact(group, name, sessions(), kind === 'links');
-  }
-}
-
-/** Longest hold at a mark, in milliseconds: writers need room in the ring. */
-const holdMsMax = 500;
-/** Interval of checking whether the snapshot has begun, in milliseconds. */
-const checkMs = 1;
-
-/** Pauses the applying of entries until a snapshot of the state has begun. */
-class HeldState {
-  /** Set to 1 once later writes cannot change the snapshot. */
-  readonly begun = new Int32Array(new SharedArrayBuffer(4));
-  readonly #state: StateClient;
-  readonly #checks: TimerHandle;
-  #leftMs = holdMsMax;
-  isHeld = true;
-
-  constructor(state: StateClient, timers: Timers) {
-    this.#state = state;
-    state.hold();
-    this.#checks = timers.every(checkMs, () => {
-      this.#leftMs -= checkMs;
-      if (this.#leftMs <= 0 || Atomics.load(this.begun, 0) === 1) this.release();
-    });
-  }
-
-  release(): void {
-    if (!this.isHeld) return;
-    this.isHeld = false;
-    this.#checks.cancel();
-    this.#state.release();
   }
 }

@@ -29,7 +29,13 @@ import {
 import type { ThemisEvent } from '../../../runtime/events/index.js';
 import type { Measurements } from '../../../runtime/slo/index.js';
 import type { RepairJob } from '../../../storage/blob/index.js';
-import type { NodeReport, RepairStepReport, ValueStat } from '../../../store/contract/index.js';
+import type {
+  ComparisonRequest,
+  NodeReport,
+  RepairStepReport,
+  ShardComparison,
+  ValueStat,
+} from '../../../store/contract/index.js';
 import {
   type AnswerCodec,
   type ArgumentCodecs,
@@ -313,6 +319,14 @@ export const methods = {
   countGivenUp: row(202, read, [json<unknown>()], done, since1),
   /** `observe` with the sampled calls, which show keys. */
   observeCalls: row(203, read, [json<unknown>()], jsonAnswer<Measurements>(), { since: 2 }),
+  /** Of one shard, or of all. Direct, like `takeSnapshot`. */
+  compareReplicas: row(210, ['admin'], [varintOrNull], jsonAnswer<ShardComparison[]>(), {
+    since: 3,
+    isDirect: true,
+  }),
+  comparisonRequest: row(211, 'node', [json<ComparisonRequest>()], jsonAnswer<unknown>(), {
+    since: 3,
+  }),
 };
 
 export type NamedMethod = SessionMethod & { readonly name: string };

@@ -29,3 +29,8 @@ export function adviseUpgrade(error: unknown): never {
 export function ignoreUncounted(error: unknown): void {
   if (!lacksMeasurements(error)) throw error;
 }
+
+/** Whether a node has refused a comparison of replicas because its feature level is below 3. */
+export function lacksComparisons(error: ThemisError): boolean {
+  return error.code === 'THEMIS_CALL_UNKNOWN';
+}

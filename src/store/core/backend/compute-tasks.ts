@@ -12,17 +12,18 @@ import {
   type CheckedState,
   type CompactionStep,
   checkState,
+  type DigestQuery,
   type KeyOperation,
   type KeyValueStores,
   levelStores,
   nextCompactionStep,
+  type RangeDigest,
   type ReopenSpace,
   removeUnusedTables,
   reopenSpace,
   type StepQuery,
   type TableDeps,
   tableDeps,
-  type WrittenSnapshot,
 } from '../../../storage/state/index.js';
 import { adoptSnapshot, type Identity } from '../../../storage/wal/index.js';
 import { type PackedPage, packPage } from '../../contract/index.js';
@@ -44,7 +45,7 @@ import {
   type StateRead,
   surveySnapshots,
   type TakenSnapshot,
-  takeHash,
+  takeDigest,
   takeSnapshot,
 } from './snapshot-tasks.js';
 import { adoptMovedState, copyState, type StateCopy } from './state-copy.js';
@@ -78,10 +79,7 @@ export interface ComputeTasks {
   'audit-step': { argument: ComputeTarget & AuditStep; result: AuditedStep };
   'survey-snapshots': { argument: ComputeTarget; result: SnapshotSurvey };
   'write-snapshot': { argument: ComputeTarget & SnapshotOrder; result: TakenSnapshot };
-  'hash-state': {
-    argument: ComputeTarget & StateRead;
-    result: Pick<WrittenSnapshot, 'index' | 'stateHash'>;
-  };
+  'digest-range': { argument: ComputeTarget & StateRead & DigestQuery; result: RangeDigest };
   /** Verifies a received snapshot, which still has its partial name, and renames it. */
   'adopt-snapshot': { argument: ComputeTarget & { readonly index: number }; result: null };
   'prune-snapshots': { argument: ComputeTarget & SnapshotPruning; result: null };
@@ -130,7 +128,7 @@ const tasks: ComputeTaskTable = {
   },
   'survey-snapshots': surveySnapshots,
   'write-snapshot': takeSnapshot,
-  'hash-state': takeHash,
+  'digest-range': takeDigest,
   'adopt-snapshot': ({ directory, identity, index }, { fileSystem, kernel }) => {
     adoptSnapshot(fileSystem, directory, index, kernel, identity);
     return null;

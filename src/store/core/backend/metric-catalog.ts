@@ -103,6 +103,7 @@ export function defineMetrics(arena: MetricsArena, failed?: (error: unknown) => 
       'themis_state_divergences_total',
       'States of replicas that differed from those of a quorum and were replaced.',
     ),
+    comparisons: defineComparisons(arena),
     cachedReads: defineCachedReads(arena),
     cacheBytes: gauge('themis_state_cache_bytes', 'Memory of what was read and is kept.'),
     repair: defineRepairMetrics(arena, shardId),
@@ -126,6 +127,13 @@ function defineFailures(arena: MetricsArena, failed: ((error: unknown) => void) 
     if (code === 'THEMIS_STATE_CORRUPT') checksumFailures.inc();
   };
   return { checksumFailures, countError, countFailure };
+}
+
+function defineComparisons(arena: MetricsArena) {
+  const help = 'Comparisons of the replicas of a shard, by result.';
+  const of = (result: string) =>
+    arena.counter('themis_replica_comparisons_total', help, { result });
+  return { equal: of('equal'), different: of('different'), incomplete: of('incomplete') };
 }
 
 function defineCachedReads(arena: MetricsArena): ReadCacheMeter {

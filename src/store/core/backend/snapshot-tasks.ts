@@ -10,7 +10,8 @@ import { limits } from '../../../runtime/config/index.js';
 import { hardLinks } from '../../../runtime/io/index.js';
 import {
   bytesOfTables,
-  hashState,
+  type DigestQuery,
+  digestRange,
   hasSoundParity,
   type KeyValueStore,
   type KeyValueStores,
@@ -154,8 +155,10 @@ export function takeSnapshot(order: SnapshotOrder, deps: StateReadDeps): Promise
   });
 }
 
-export function takeHash(read: StateRead, deps: StateReadDeps): ReturnType<typeof hashState> {
-  return readingState(read, deps, (store, hooks) => hashState({ ...deps, store, ...hooks }));
+export function takeDigest(read: StateRead & DigestQuery, deps: StateReadDeps) {
+  return readingState(read, deps, (store, hooks) =>
+    digestRange(read, { ...deps, store, ...hooks }),
+  );
 }
 
 function kindFor(statePath: string, { fileSystem, kernel }: SnapshotFolderDeps): SnapshotKind {

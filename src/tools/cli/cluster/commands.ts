@@ -198,6 +198,22 @@ const split = change('shard split', [{ name: 'shard', description: 'the number o
   ],
 });
 
+const compare = storeCommand('shard compare', async () => (await import('./compare.js')).run, {
+  summary: 'compare the replicas of all shards, and name the keys that differ',
+  about:
+    'Reads every key on every replica while clients go on; nodes also do this daily. A replica ' +
+    'that differs from a quorum is rebuilt. Exits with code 3 if replicas differ, and otherwise ' +
+    'with code 1 if one could not be compared. --dir is a node, or a store with replicas.',
+  arguments: [
+    { name: 'shard', description: 'only this one; 0 is the metadata shard', isOptional: true },
+  ],
+  examples: [
+    { line: 'themis shard compare --dir ./data', what: 'a store with replicas' },
+    { line: 'themis shard compare 2 --endpoints a:7101 --certs ./certs', what: 'one shard' },
+  ],
+  isOfNode: true,
+});
+
 const recover = command('cluster recover', async () => (await import('./recover.js')).run, {
   summary: 'go on from the folders that are left after a majority was lost',
   about:
@@ -234,4 +250,5 @@ export const clusterCommands: readonly Command[] = [
   shards,
   move,
   split,
+  compare,
 ];

@@ -10,6 +10,7 @@ import {
 import { addressesAt } from '../../../network/discovery/index.js';
 import { Deadline } from '../../../network/resilience/index.js';
 import { MetadataClient, type RpcChannel, statusOf } from '../../../network/rpc/index.js';
+import { lacksComparisons } from '../../../network/session/index.js';
 import type { ClusterChange } from '../../../protocols/metadata/index.js';
 import {
   type ErrorCode,
@@ -17,12 +18,18 @@ import {
   hostPortOf,
   isLoopback,
   isThemisError,
+  must,
   ThemisError,
   untilAborted,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { backgroundFilesOver, pause } from '../../../runtime/io/index.js';
-import { type ClusterReport, judge, type ReportedNode } from '../../../store/contract/index.js';
+import {
+  type ClusterReport,
+  judge,
+  type ReportedNode,
+  type ShardComparison,
+} from '../../../store/contract/index.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf, throwIfAborted } from '../common/with-store.js';
@@ -75,6 +82,20 @@ export function readReport(
     const report = await observer.report();
     const nodes = report.nodes.map((node) => withVersion(node, client.shared(node.address)));
     return { clusterId: cluster.clusterId, report: { ...report, nodes: await Promise.all(nodes) } };
+  });
+}
+
+/** Any node of this release asks the leaders. A comparison is safe to repeat at the next node. */
+export function compareAtNodes(
+  context: CommandContext,
+  shard: number | null,
+): Promise<ShardComparison[]> {
+  return withObserver(context, (access, { cluster }) => {
+    const nodes = access.nodes('direct');
+    const addresses = cluster.nodes.map(({ address }) => address);
+    const ask = (address: string) =>
+      must(nodes[addresses.indexOf(address)], 'it is listed').compareReplicas(shard);
+    return firstAnswer(addresses, ask, lacksComparisons);
   });
 }
 

@@ -12,9 +12,10 @@ const kernel = loadKernel();
 const msPerTurn = 0.25;
 
 export class HurriedWorld {
-  readonly #clock = new ManualClock();
-  readonly #timers = memoryTimers(this.#clock);
+  readonly clock = new ManualClock();
+  readonly #timers = memoryTimers(this.clock);
   #random = seededRandom(0).stream('backends');
+  #msPerTurn = msPerTurn;
   #turn = setImmediate(() => this.#advance());
 
   seed(seed: number): void {
@@ -28,7 +29,7 @@ export class HurriedWorld {
         if (phase === 'after' && operation === 'rename' && target) stores.moveBelow(path, target);
       },
     });
-    const shared = { fileSystem, stores, kernel, clock: this.#clock, timers: this.#timers };
+    const shared = { fileSystem, stores, kernel, clock: this.clock, timers: this.#timers };
     const member = () => {
       const random = seededRandom(this.#random.u32());
       return createMemoryBackend({ ...shared, random, defer: setImmediate });
@@ -37,14 +38,21 @@ export class HurriedWorld {
     return openClusterOn({ own: member(), member, network }, options);
   }
 
+  /** Lets time pass in longer steps. */
+  async idle(ms: number): Promise<void> {
+    this.#msPerTurn = 40;
+    await pause(this.#timers, ms);
+    this.#msPerTurn = msPerTurn;
+  }
+
   moment(): Promise<void> {
     return pause(this.#timers, 20);
   }
 
   /** The function says whether a minute has passed. */
   deadline(): () => boolean {
-    const endMs = this.#clock.monotonicMs() + 60_000;
-    return () => this.#clock.monotonicMs() > endMs;
+    const endMs = this.clock.monotonicMs() + 60_000;
+    return () => this.clock.monotonicMs() > endMs;
   }
 
   end(): void {
@@ -53,6 +61,6 @@ export class HurriedWorld {
 
   #advance(): void {
     this.#turn = setImmediate(() => this.#advance());
-    this.#clock.advance(msPerTurn);
+    this.clock.advance(this.#msPerTurn);
   }
 }

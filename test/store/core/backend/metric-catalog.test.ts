@@ -37,6 +37,7 @@ test('every metric has its name, its kind and base units', () => {
     'themis_snapshot_taken_total counter',
     'themis_state_rebuilds_total counter',
     'themis_state_divergences_total counter',
+    'themis_replica_comparisons_total counter',
     'themis_state_cache_reads_total counter',
     'themis_state_cache_scans_total counter',
     'themis_state_cache_bytes gauge',
@@ -120,6 +121,7 @@ test('each instrument moves the metric of its name', () => {
   metrics.snapshotsTaken.add(11);
   metrics.stateRebuilds.add(12);
   metrics.stateDivergences.add(13);
+  metrics.comparisons.equal.add(13.5);
   metrics.checksumFailures.add(14);
   const values = arena
     .names()
@@ -130,7 +132,7 @@ test('each instrument moves the metric of its name', () => {
         ),
     )
     .map((name) => readValue(arena, name));
-  assert.equal(values, [0.5, 4096, 3, 4, 5, 6, 7, 7.5, 8, 9, 10, 10.5, 11, 12, 13, 14]);
+  assert.equal(values, [0.5, 4096, 3, 4, 5, 6, 7, 7.5, 8, 9, 10, 10.5, 11, 12, 13, 13.5, 14]);
 });
 
 test('reads of the cache are counted by result', () => {

@@ -53,6 +53,7 @@ async function startServers(count: number): Promise<{ nodes: NodeRecord[]; serve
     const served = new ServedNode({
       ...{ timers: nodeTimers(), hold: holdProcess, engine: unused, coordinator: unused },
       ...{ identity: () => ({ clusterId, node }), serviceOf: unused, openPeer: unused },
+      comparisons: unused,
       report: () => ({ kernel: '', findings: [], groups }),
     });
     const server = await RpcServer.listen({

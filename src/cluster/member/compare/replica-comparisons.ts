@@ -1,0 +1,255 @@
+/**
+ * Compares the replicas of the groups that this node leads: daily, and on demand. The progress of
+ * each group is a record in the store, so that it outlives restarts and changes of the leader.
+ */
+import { votersOf } from '../../../protocols/consensus/index.js';
+import { isThemisError, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { pause, within } from '../../../runtime/io/index.js';
+import { probeKeysStart } from '../../../storage/state/index.js';
+import {
+  type ComparisonRequest,
+  capitalized,
+  counted,
+  differenceText,
+  groupName,
+  named,
+  notLeader,
+  type ShardComparison,
+} from '../../../store/contract/index.js';
+import { Duty, type NodeContext } from '../directory/node-context.js';
+import type { NodePeers } from '../peers/node-peers.js';
+import { type ComparedGroup, ComparisonPass } from './comparison-pass.js';
+
+/** The record of a group's newest pass. */
+interface PassProgress {
+  readonly beganMs: number;
+  /** See ComparisonPass. */
+  readonly agreedUpTo: string | null;
+}
+
+/** Invariants: a node runs one pass at a time; the daily pass yields to a demanded one. */
+export class ReplicaComparisons {
+  readonly #node: NodeContext;
+  readonly #peers: NodePeers;
+  readonly #duty: Duty;
+  readonly #passes = new SerialQueue();
+  readonly #firstDueMs: number;
+  /** By group: when its record is read again (monotonic). */
+  readonly #dueMs = new Map<number, number>();
+  /** By group: a difference that no rebuild repairs. */
+  readonly #findings = new Map<number, string>();
+  #demands = 0;
+
+  constructor(node: NodeContext, peers: NodePeers) {
+    this.#node = node;
+    this.#peers = peers;
+    this.#duty = new Duty(node);
+    this.#firstDueMs = node.environment.clock.monotonicMs() + limits.comparisonDelayMs;
+  }
+
+  /** Sentences for health(). They name no key, because callers without a role see them. */
+  get findings(): string[] {
+    return [...this.#findings].flatMap(([group, finding]) => (this.#leads(group) ? finding : []));
+  }
+
+  /** Call it once per round. */
+  poll(): void {
+    const { readyEngine: engine, environment } = this.#node;
+    if (engine === null || engine.isReadOnly) return;
+    this.#duty.run(async () => {
+      for (const { group, digests } of engine.node.hosts) {
+        const dueMs = this.#dueMs.get(group) ?? this.#firstDueMs;
+        const isDue = environment.clock.monotonicMs() >= dueMs || digests?.isDue === true;
+        if (!this.#leads(group)) this.#forget(group);
+        else if (isDue) await this.#passes.take(() => this.#daily(group, digests?.isDue === true));
+      }
+    });
+  }
+
+  /** Has the leaders compare one shard, or all. Throws THEMIS_CONFIG_INVALID for an unknown one. */
+  async compare(shard: number | null): Promise<ShardComparison[]> {
+    const all = Array.from({ length: this.#node.record.membership.groups }, (_, group) => group);
+    if (shard !== null && !all.includes(shard)) {
+      throw new ThemisError('THEMIS_CONFIG_INVALID', `The cluster has no shard ${shard}.`);
+    }
+    const results: ShardComparison[] = [];
+    for (const group of shard === null ? all : [shard]) results.push(await this.#atLeader(group));
+    return results;
+  }
+
+  /** Answers a request of another node, or of this one. */
+  async answer(request: ComparisonRequest): Promise<unknown> {
+    const { group } = request;
+    if (request.kind === 'pass') return this.#demanded(group);
+    const host = this.#node.startedEngine?.node.hosts[group];
+    if (!host?.digests) {
+      throw new ThemisError('THEMIS_UNAVAILABLE', 'Its state is not open, or is being rebuilt.');
+    }
+    if (request.kind === 'digest') return host.digests.digest(request.id);
+    if (request.kind === 'expect') host.digests.expect(request.id, request.query);
+    if (request.kind === 'rebuild') host.node.stateDiverged(group, request.index);
+    return null;
+  }
+
+  /** Tries the members in turn. Without a leader that can compare, no replica is compared. */
+  async #atLeader(group: number): Promise<ShardComparison> {
+    const { record, environment } = this.#node;
+    const uncompared = new Map<number, string>();
+    for (let waitedMs = 0; waitedMs < limits.leaderWaitMs; waitedMs += limits.comparisonRetryMs) {
+      const { shards, nodes } = record.membership;
+      const members = shards.find(({ shard }) => shard === group)?.members;
+      for (const node of members ?? nodes.map((one) => one.node)) {
+        try {
+          return (await this.#ask(node, { kind: 'pass', group })) as ShardComparison;
+        } catch (error) {
+          if (!isThemisError(error)) throw error;
+          const isFollower = error.code === 'THEMIS_NOT_LEADER';
+          uncompared.set(node, isFollower ? 'No leader ran the comparison.' : error.message);
+        }
+      }
+      await pause(environment.timers, limits.comparisonRetryMs);
+    }
+    const nothing = { differences: [], unlistedKeys: 0, rebuilt: [] };
+    const whys = [...uncompared].map(([node, why]) => ({ node, why }));
+    return { shard: group, result: 'incomplete', ...nothing, uncompared: whys };
+  }
+
+  async #demanded(group: number): Promise<ShardComparison> {
+    if (!this.#leads(group)) throw notLeader(null);
+    this.#demands++;
+    const run = () => this.#run(group, this.#newProgress(), async () => undefined);
+    return this.#passes.take(run).finally(() => this.#demands--);
+  }
+
+  /** `isEarly` begins a pass although the last one is recent. */
+  async #daily(group: number, isEarly: boolean): Promise<void> {
+    const { clock, timers } = this.#node.environment;
+    this.#dueIn(group, limits.comparisonDelayMs);
+    const stored = await this.#node.store().get(progressKey(group));
+    const last = JSON.parse(stored?.toString() ?? 'null') as PassProgress | null;
+    const ageMs = clock.wallMs() - (last?.beganMs ?? Number.NEGATIVE_INFINITY);
+    // A record from the future comes from a wrong clock, and must not postpone the pass.
+    const isRecent = Math.abs(ageMs) < limits.comparisonIntervalMs;
+    if (last?.agreedUpTo === null && isRecent && !isEarly) return;
+    const progress = last !== null && last.agreedUpTo !== null ? last : this.#newProgress();
+    await this.#run(group, progress, async (stepMs) => {
+      await pause(timers, Math.ceil(stepMs * limits.comparisonPauseFactor));
+      if (this.#demands === 0) return;
+      throw new ThemisError('THEMIS_ABORTED', 'A demanded comparison goes first.');
+    });
+  }
+
+  async #run(
+    group: number,
+    { beganMs, agreedUpTo }: PassProgress,
+    rest: (stepMs: number) => Promise<void>,
+  ): Promise<ShardComparison> {
+    const { clock } = this.#node.environment;
+    const pass = new ComparisonPass(this.#compared(group), agreedUpTo ?? '');
+    let savedMs = clock.monotonicMs();
+    for (let fromMs = savedMs; await pass.step(); fromMs = clock.monotonicMs()) {
+      // A wrong replica serves until the pass ends, so the rest of it does not pause.
+      if (!pass.hasDifferences) await rest(clock.monotonicMs() - fromMs);
+      if (clock.monotonicMs() - savedMs < limits.comparisonSaveMs) continue;
+      await this.#save(group, { beganMs, agreedUpTo: pass.agreedUpTo });
+      savedMs = clock.monotonicMs();
+    }
+    await this.#save(group, { beganMs, agreedUpTo: pass.agreedUpTo });
+    const result = await pass.finish();
+    this.#report(result);
+    const isStuck = result.result !== 'equal' && result.rebuilt.length === 0;
+    this.#dueIn(group, isStuck ? limits.comparisonRepeatMs : limits.comparisonDelayMs);
+    return result;
+  }
+
+  /** Throws THEMIS_NOT_LEADER. */
+  #compared(group: number): ComparedGroup {
+    const { startedEngine: engine, environment } = this.#node;
+    const { timers } = environment;
+    const host = engine?.node.hosts[group];
+    const replica = this.#leads(group) ? host?.node.replica(group) : undefined;
+    if (!host?.digests || replica === undefined) throw notLeader(null);
+    const { digests } = host;
+    const { membership } = replica;
+    const late = (): never => {
+      throw new ThemisError('THEMIS_UNAVAILABLE', 'It does not answer, or lags behind.');
+    };
+    return {
+      group,
+      timers,
+      voters: votersOf(membership).map(({ node }) => node),
+      ask: (node, request) => within(timers, limits.leaderWaitMs, this.#ask(node, request), late),
+      nextId: () => (replica.nextIndex % (2 ** 32 - 1)) + 1,
+      mark: async (id) => {
+        const isSame = this.#leads(group) && host.digests === digests;
+        if (!isSame || replica.membership.epoch !== membership.epoch) throw notLeader(null);
+        return digests.mark(id);
+      },
+    };
+  }
+
+  async #ask(node: number, request: ComparisonRequest): Promise<unknown> {
+    if (this.#node.phase === 'stopped') throw new ThemisError('THEMIS_CLOSED', 'The node stops.');
+    if (node === this.#node.record.membership.self.node) return this.answer(request);
+    const peer = this.#peers.reporters().find(({ number }) => number === node);
+    if (peer === undefined) throw new ThemisError('THEMIS_UNAVAILABLE', 'It has left the cluster.');
+    return peer.comparisonRequest(request);
+  }
+
+  #report({ shard, result, differences, uncompared, rebuilt }: ShardComparison): void {
+    const { engine, environment } = this.#node;
+    const where = capitalized(groupName(shard));
+    engine?.comparisons[result].inc();
+    for (const { node, why } of uncompared) {
+      const message = `${where}: the replica on node ${node} was not compared. ${why}`;
+      environment.events.record('warn', 'replica not compared', message, { shard, peer: node });
+    }
+    if (result === 'equal') this.#findings.delete(shard);
+    if (result !== 'different') return;
+    const ranges = differences.slice(0, limits.comparisonEventRangesMax).map(differenceText);
+    const message = `${where}: replicas differ in ${counted(differences.length, 'range')}; ${ranges.join('; ')}.`;
+    environment.events.record('error', 'replicas differ', message, { shard });
+    const wrong = new Set(differences.flatMap(({ nodes }) => nodes));
+    const left = [...wrong].filter((node) => !rebuilt.includes(node)).sort((a, b) => a - b);
+    const advice = `themis shard compare ${shard} names the keys.`;
+    if (left.length === 0) this.#findings.delete(shard);
+    else
+      this.#findings.set(
+        shard,
+        `${where}: reads may be wrong on ${named('node', left)}; ${advice}`,
+      );
+  }
+
+  async #save(group: number, progress: PassProgress): Promise<void> {
+    try {
+      await this.#node.store().put(progressKey(group), Buffer.from(JSON.stringify(progress)));
+    } catch (error) {
+      // Without the record, work is only repeated. The shard that has it reports its own outage.
+      if (!isThemisError(error)) throw error;
+    }
+  }
+
+  #newProgress(): PassProgress {
+    return { beganMs: this.#node.environment.clock.wallMs(), agreedUpTo: '' };
+  }
+
+  #leads(group: number): boolean {
+    return this.#node.startedEngine?.node.hosts[group]?.isServing === true;
+  }
+
+  #dueIn(group: number, delayMs: number): void {
+    this.#dueMs.set(group, this.#node.environment.clock.monotonicMs() + delayMs);
+  }
+
+  /** Another leader continues from the record. */
+  #forget(group: number): void {
+    this.#dueMs.delete(group);
+    this.#findings.delete(group);
+  }
+}
+
+/** Among the keys of probes, which no backup, watch or objective counts. */
+function progressKey(group: number): Buffer {
+  return Buffer.concat([probeKeysStart, Buffer.from(`comparison/${group}`)]);
+}

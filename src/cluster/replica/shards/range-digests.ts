@@ -1,0 +1,109 @@
+/** A replica's part in a comparison (comparison-pass.ts): it hashes a range at a mark of the log. */
+import { type EntryBlock, markIn, rangeMark, splitAt } from '../../../protocols/consensus/index.js';
+import { Deferred, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { DigestQuery, RangeDigest } from '../../../storage/state/index.js';
+import { notLeader } from '../../../store/contract/index.js';
+import { type Checkpoint, stateDirectory } from '../../../store/core/index.js';
+import { HeldState } from './held-state.js';
+import type { ReplicaSnapshotsDeps } from './replica-snapshots.js';
+
+type Feed = (blocks: readonly EntryBlock[], index: number) => void;
+
+/** Invariant: one mark is expected, and one range is hashed, at a time. */
+export class RangeDigests {
+  readonly #deps: ReplicaSnapshotsDeps;
+  readonly #checkpoint: Checkpoint;
+  /** `query` is null once the mark has passed. */
+  #expected: {
+    readonly id: number;
+    query: DigestQuery | null;
+    readonly digest: Deferred<RangeDigest | ThemisError>;
+  } | null = null;
+  #running: Promise<void> | null = null;
+  /** Bytes of log at the last step of a comparison. */
+  #comparedAtBytes = 0;
+
+  constructor(deps: ReplicaSnapshotsDeps, checkpoint: Checkpoint) {
+    this.#deps = deps;
+    this.#checkpoint = checkpoint;
+  }
+
+  /** Whether so much was written that a linked state should not wait for its daily comparison. */
+  get isDue(): boolean {
+    const { log, snapshotLogBytes } = this.#deps;
+    const { newest } = this.#checkpoint;
+    if (newest?.kind !== 'links') return false;
+    const interval = Math.max(snapshotLogBytes, limits.comparisonLogFactor * newest.bytes);
+    return log.takenBytes - this.#comparedAtBytes >= interval;
+  }
+
+  expect(id: number, query: DigestQuery): void {
+    this.#expected?.digest.resolve(missed());
+    this.#comparedAtBytes = this.#deps.log.takenBytes;
+    this.#expected = { id, query, digest: new Deferred() };
+  }
+
+  /** Proposes a mark, and returns its index. Throws unless the replica leads. */
+  async mark(id: number): Promise<number> {
+    const { backend, log, node, group } = this.#deps;
+    // Wait for the end of the tick: a replica accepts no proposal within a step of consensus.
+    await new Promise<void>((resolve) => backend.endOfTurn(resolve));
+    log.flush();
+    if (log.ballot === 0) throw notLeader(null);
+    log.checkDeletes();
+    return node.propose(group, [rangeMark(id)]);
+  }
+
+  async digest(id: number): Promise<RangeDigest> {
+    const digest = this.#expected?.id === id ? await this.#expected.digest.promise : missed();
+    if (digest instanceof ThemisError) throw digest;
+    return digest;
+  }
+
+  /** Passes committed entries on, and holds the state at the expected mark. */
+  committed(blocks: readonly EntryBlock[], index: number, feed: Feed): void {
+    const expected = this.#expected;
+    const mark = expected?.query ? markIn(blocks, rangeMark(expected.id)) : 0;
+    if (mark === 0 || !expected?.query) {
+      feed(blocks, index);
+      return;
+    }
+    const [before, later] = splitAt(blocks, mark);
+    feed(before, mark);
+    // With a full ring the state cannot stop at the mark.
+    if (this.#running !== null || this.#deps.log.committedIndex !== mark) {
+      expected.digest.resolve(missed());
+    } else this.#running = this.#hash(mark, expected.query).then(expected.digest.resolve);
+    expected.query = null;
+    if (later.length > 0) feed(later, index);
+  }
+
+  /** Waits for a running task, whose handle keeps the state's folder open. */
+  async close(): Promise<void> {
+    this.#expected?.digest.resolve(missed());
+    this.#expected = null;
+    await this.#running;
+  }
+
+  /** Never rejects. */
+  async #hash(mark: number, query: DigestQuery): Promise<RangeDigest | ThemisError> {
+    const { backend, setting, state, stateFailed } = this.#deps;
+    const held = new HeldState(state, backend.timers);
+    const read = { ...query, statePath: stateDirectory(setting.directory), begun: held.begun };
+    try {
+      await state.whenApplied(mark);
+      return await backend.compute('digest-range', { ...read, ...setting });
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) stateFailed(error);
+      return new ThemisError('THEMIS_UNAVAILABLE', messageOf(error), error);
+    } finally {
+      held.release();
+      this.#running = null;
+    }
+  }
+}
+
+function missed(): ThemisError {
+  return new ThemisError('THEMIS_UNAVAILABLE', 'Its state could not stop at the compared entry.');
+}

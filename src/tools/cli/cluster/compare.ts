@@ -1,0 +1,53 @@
+/** themis shard compare: has the replicas compared, and names the keys that differ. */
+import { storeOf } from '../../../api/database/index.js';
+import { ThemisError, untilAborted } from '../../../runtime/base/index.js';
+import { differenceText, type ShardComparison } from '../../../store/contract/index.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { encodeBytes } from '../common/encoding.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { withStore } from '../common/with-store.js';
+import { renderTable } from '../text/table.js';
+import { compareAtNodes } from './read.js';
+
+export async function run(context: CommandContext): Promise<Answer> {
+  const [word] = context.words;
+  if (word !== undefined && !/^\d{1,5}$/.test(word)) {
+    throw new ThemisError('THEMIS_USAGE', `<shard> is a number from 0 on, not "${word}"`);
+  }
+  const shard = word === undefined ? null : Number(word);
+  // The folder of a node supplies its address as `endpoints`.
+  const isEmbedded = !context.settings.text('endpoints') && context.settings.text('dir') !== null;
+  const shards = isEmbedded
+    ? await withStore(context, async (db) =>
+        untilAborted(context.signal, storeOf(db).compareReplicas?.(shard) ?? Promise.resolve([])),
+      )
+    : await compareAtNodes(context, shard);
+  if (shards.length === 0) {
+    throw new ThemisError('THEMIS_USAGE', 'this store has no replicas; themis doctor checks it');
+  }
+  const has = (result: string): boolean => shards.some((one) => one.result === result);
+  const otherwise = has('incomplete') ? exitCodes.failure : exitCodes.ok;
+  return {
+    value: shards.map(forPrograms),
+    text: renderTable(['>Shard', 'Result', 'Details'], shards.flatMap(rowsOf)),
+    exitCode: has('different') ? exitCodes.unhealthy : otherwise,
+  };
+}
+
+function forPrograms(shard: ShardComparison): object {
+  const shown = (key: string) => encodeBytes(Buffer.from(key, 'hex'), 'utf8');
+  const differences = shard.differences.map((one) => {
+    return { ...one, first: shown(one.first), last: shown(one.last) };
+  });
+  return { ...shard, differences };
+}
+
+function rowsOf({ shard, result, unlistedKeys, ...found }: ShardComparison): string[][] {
+  const [first = '', ...others] = [
+    ...found.differences.map(differenceText),
+    ...(unlistedKeys > 0 ? [`and ${unlistedKeys} more keys`] : []),
+    ...found.uncompared.map(({ node, why }) => `node ${node} was not compared: ${why}`),
+    ...found.rebuilt.map((node) => `the replica on node ${node} is rebuilt`),
+  ];
+  return [[`${shard}`, result, first], ...others.map((line) => ['', '', line])];
+}
