@@ -1,6 +1,12 @@
 /** A replica's part in a comparison (comparison-pass.ts): it hashes a range at a mark of the log. */
 import { type EntryBlock, markIn, rangeMark, splitAt } from '../../../protocols/consensus/index.js';
-import { Deferred, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import {
+  Deferred,
+  isThemisError,
+  messageOf,
+  must,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { DigestQuery, RangeDigest } from '../../../storage/state/index.js';
 import { notLeader } from '../../../store/contract/index.js';
@@ -14,12 +20,10 @@ type Feed = (blocks: readonly EntryBlock[], index: number) => void;
 export class RangeDigests {
   readonly #deps: ReplicaSnapshotsDeps;
   readonly #checkpoint: Checkpoint;
-  /** `query` is null once the mark has passed. */
-  #expected: {
-    readonly id: number;
-    query: DigestQuery | null;
-    readonly digest: Deferred<RangeDigest | ThemisError>;
-  } | null = null;
+  /** Set until the expected mark has passed. Only then does `committed` need the entries. */
+  query: DigestQuery | null = null;
+  #expected: { readonly id: number; readonly digest: Deferred<RangeDigest | ThemisError> } | null =
+    null;
   #running: Promise<void> | null = null;
   /** Bytes of log at the last step of a comparison. */
   #comparedAtBytes = 0;
@@ -41,7 +45,8 @@ export class RangeDigests {
   expect(id: number, query: DigestQuery): void {
     this.#expected?.digest.resolve(missed());
     this.#comparedAtBytes = this.#deps.log.takenBytes;
-    this.#expected = { id, query, digest: new Deferred() };
+    this.query = query;
+    this.#expected = { id, digest: new Deferred() };
   }
 
   /** Proposes a mark, and returns its index. Throws unless the replica leads. */
@@ -63,9 +68,10 @@ export class RangeDigests {
 
   /** Passes committed entries on, and holds the state at the expected mark. */
   committed(blocks: readonly EntryBlock[], index: number, feed: Feed): void {
-    const expected = this.#expected;
-    const mark = expected?.query ? markIn(blocks, rangeMark(expected.id)) : 0;
-    if (mark === 0 || !expected?.query) {
+    const { query } = this;
+    const expected = must(this.#expected, 'a mark is expected');
+    const mark = markIn(blocks, rangeMark(expected.id));
+    if (mark === 0 || query === null) {
       feed(blocks, index);
       return;
     }
@@ -74,15 +80,15 @@ export class RangeDigests {
     // With a full ring the state cannot stop at the mark.
     if (this.#running !== null || this.#deps.log.committedIndex !== mark) {
       expected.digest.resolve(missed());
-    } else this.#running = this.#hash(mark, expected.query).then(expected.digest.resolve);
-    expected.query = null;
+    } else this.#running = this.#hash(mark, query).then(expected.digest.resolve);
+    this.query = null;
     if (later.length > 0) feed(later, index);
   }
 
   /** Waits for a running task, whose handle keeps the state's folder open. */
   async close(): Promise<void> {
     this.#expected?.digest.resolve(missed());
-    this.#expected = null;
+    this.query = null;
     await this.#running;
   }
 

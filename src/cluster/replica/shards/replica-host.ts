@@ -215,7 +215,8 @@ export class ReplicaHost implements GroupListener {
     this.#committedIndex = index;
     this.#sessions.committed(blocks);
     if (this.#replica === null) return;
-    this.#digests?.committed(blocks, index, (...part) => this.#snapshots?.committed(...part));
+    if (!this.#digests?.query) this.#snapshots?.committed(blocks, index);
+    else this.#digests.committed(blocks, index, (...part) => this.#snapshots?.committed(...part));
   }
 
   stateDiverged(index: number): void {
