@@ -1,6 +1,6 @@
 /**
  * Reads and applies unified diffs. A hunk is found by its lines, which must occur exactly once in
- * the file. Line numbers are ignored, so that a patch does not depend on the length of earlier ones.
+ * the file. Line numbers are ignored, so a patch does not depend on the length of earlier ones.
  */
 
 /** The text before the first file, and the hunks: `{ file, before, after }`, each a list of lines. */

@@ -1,6 +1,6 @@
 /**
- * A build of the addon for tests, with LevelDB's assertions on, and of the C++ tests of its LevelDB.
- * It needs Linux with glibc. Each kind has its folder in build/, and compiles only what has changed.
+ * A build of the addon with LevelDB's assertions on, and of the C++ tests of its LevelDB. It needs
+ * Linux with glibc. Each kind has its folder in build/, and compiles only what has changed.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// What the tests of our LevelDB share: named cases, folders with chosen tables, and faults.
+// Shared by the tests of our LevelDB: named cases, folders with chosen tables, and faults.
 // A program runs the case that its argument names, or all.
 #pragma once
 
@@ -211,7 +211,8 @@ class Fixture {
   std::vector<leveldb::FileMetaData> tables_at(int level) {
     const leveldb::MutexLock locked(&store::Internals::lock(*db));
     std::vector<leveldb::FileMetaData*> files;
-    store::Internals::versions(*db).current()->GetOverlappingInputs(level, nullptr, nullptr, &files);
+    leveldb::Version& current = *store::Internals::versions(*db).current();
+    current.GetOverlappingInputs(level, nullptr, nullptr, &files);
     std::vector<leveldb::FileMetaData> copies;
     for (const leveldb::FileMetaData* file : files) copies.push_back(*file);
     return copies;

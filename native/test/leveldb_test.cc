@@ -14,7 +14,7 @@ using namespace themis::test;
 namespace store = themis::store;
 namespace fs = std::filesystem;
 
-constexpr size_t KiB = 1024;
+constexpr size_t KiB = 1024, MiB = 1024 * KiB;
 
 std::string key_of(int number) { return std::to_string(1'000'000 + number); }
 
@@ -102,9 +102,9 @@ CASE(scans_never_give_older_entries) {
       fs::resize_file(fixture.table_path(2), bytes);
       flip_byte(fixture.table_path(2), (bytes - 1) * percent / 100);
       std::shared_ptr<store::Store> opened;
-      CHECK(store::Store::open(fixture.path, {KiB * KiB, KiB * KiB, KiB * KiB, false}, opened).ok());
+      CHECK(store::Store::open(fixture.path, {MiB, MiB, MiB, false}, opened).ok());
       for (const size_t page : {1, 3, 4, 100}) {
-        for (const bool is_reverse : {false, true}) CHECK(scan_fails(opened, kKeys, is_reverse, page));
+        CHECK(scan_fails(opened, kKeys, false, page) && scan_fails(opened, kKeys, true, page));
       }
     }
   }
@@ -128,7 +128,8 @@ CASE(short_footer_is_damage) {
 CASE(short_key_in_manifest_is_damage) {
   constexpr char kCompactPointer = 5, kLevel = 1;
   for (char length = 0; length <= 8; length += 1) {
-    const std::string record = std::string{kCompactPointer, kLevel, length} + std::string(length, 1);
+    std::string record{kCompactPointer, kLevel, length};
+    record.append(length, 1);
     CHECK(leveldb::VersionEdit().DecodeFrom(record).ok() == (length == 8));
   }
 }
@@ -207,7 +208,9 @@ CASE(tables_may_be_tiny) {
     return Status::OK();
   };
   fixture.open();
-  for (int i = 0; i < 100; i += 1) CHECK(fixture.put(key_of(i * 37 % 100), std::string(KiB, 'v')).ok());
+  for (int i = 0; i < 100; i += 1) {
+    CHECK(fixture.put(key_of(i * 37 % 100), std::string(KiB, 'v')).ok());
+  }
   fixture.db->CompactRange(nullptr, nullptr);
   CHECK(logs >= 10);
   for (int level = 0; level < leveldb::config::kNumLevels; level += 1) {
@@ -254,13 +257,14 @@ CASE(no_border_splits_a_key) {
     Fixture fixture;
     constexpr int kKeys = 12, kVersions = 7;
     std::vector<Table> tables = {{1, {{key_of(0), 2, "v"}}}};
-    for (int i = 0; i < kKeys; i += 1) tables.push_back({2, {{key_of(i), 1, std::string(24 * KiB, 'o')}}});
+    const std::string below(24 * KiB, 'o'), value(value_bytes, 'v');
+    for (int i = 0; i < kKeys; i += 1) tables.push_back({2, {{key_of(i), 1, below}}});
     fixture.lay_out(tables);
     fixture.options.max_file_size = 4 * KiB;
     fixture.open();
     std::vector<const leveldb::Snapshot*> snapshots;
     for (int version = 0; version < kVersions; version += 1) {
-      for (int i = 0; i < kKeys; i += 1) CHECK(fixture.put(key_of(i), std::string(value_bytes, 'v')).ok());
+      for (int i = 0; i < kKeys; i += 1) CHECK(fixture.put(key_of(i), value).ok());
       snapshots.push_back(fixture.db->GetSnapshot());
     }
     CHECK(fixture.db->TEST_CompactMemTable().ok());
@@ -309,7 +313,7 @@ void compact_with(Fixture& fixture, std::function<void()> during,
   fixture.lay_out({{1, {{"a", 1, "v"}, {"b", 1, "v"}, {"c", 1, "v"}}}, {1, {{"z", 1, "v"}}}});
   fixture.options.write_buffer_size = 64 * KiB;
   fixture.open();
-  fixture.env.fault = [=, has_begun = false](const std::string& call, const std::string& name) mutable {
+  fixture.env.fault = [=, has_begun = false](const auto& call, const auto& name) mutable {
     if (has_begun) return fault(call, name);
     has_begun = call == "create" && contains(name, ".ldb");
     if (has_begun) during();

@@ -1,11 +1,11 @@
 /**
- * Runs leveldb/ and binding/ under a sanitizer: the C++ tests, and tests in Node with such an addon.
+ * Runs leveldb/ and binding/ under a sanitizer: the C++ tests, and tests in Node with that addon.
  *
  *   node native/test/sanitizers.mjs address|thread [test/<path>.test.ts ...]
  */
 import { CheckedBuild, programs } from './checked-build.mjs';
 
-/** Between them they make every call of the addon, also from worker threads. */
+/** Tests of the addon's calls, also from worker threads, without deadlines on the real clock. */
 const testFiles = [
   'test/runtime/io/quota.test.ts',
   'test/runtime/kernel/addon.test.ts',
@@ -13,7 +13,6 @@ const testFiles = [
   'test/runtime/kernel/file-lock.test.ts',
   'test/runtime/kernel/file-system.test.ts',
   'test/runtime/kernel/fragment-reads.test.ts',
-  'test/storage/state/state-thread.test.ts',
   'test/storage/state/key-value-store-leveldb.test.ts',
   'test/storage/state/peek.test.ts',
   'test/storage/state/table-parity.test.ts',

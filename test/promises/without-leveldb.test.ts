@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
@@ -16,13 +17,17 @@ const hook = `
     if (file.endsWith('themis.node')) delete module.exports.level;
   };`;
 
-function runWithoutLevelDb(script: string, ...words: string[]): string {
+function runWithoutLevelDb(script: URL, ...words: string[]): string {
   const preload = join(temporaryFolder(), 'hook.cjs');
   writeFileSync(preload, hook);
-  const { stdout, stderr, status } = spawnSync(process.execPath, [join(root, script), ...words], {
-    encoding: 'utf8',
-    env: { ...process.env, NODE_OPTIONS: `--require ${JSON.stringify(preload)}` },
-  });
+  const { stdout, stderr, status } = spawnSync(
+    process.execPath,
+    [fileURLToPath(script), ...words],
+    {
+      encoding: 'utf8',
+      env: { ...process.env, NODE_OPTIONS: `--require ${JSON.stringify(preload)}` },
+    },
+  );
   assert.is(status, 0, stdout + stderr);
   return stdout;
 }
@@ -30,7 +35,7 @@ function runWithoutLevelDb(script: string, ...words: string[]): string {
 const withAddon = addonFile === null ? test.skip : test;
 
 withAddon('health has a caveat in every form, and names each node', () => {
-  const printed = runWithoutLevelDb('dist/test/promises/without-leveldb-child.js');
+  const printed = runWithoutLevelDb(new URL('./without-leveldb-child.js', import.meta.url));
   const outcomes: { value: string; caveats: string[] }[] = JSON.parse(printed);
   const said = outcomes.map(({ value, caveats }) => [
     value,
@@ -46,8 +51,9 @@ withAddon('health has a caveat in every form, and names each node', () => {
 withAddon('doctor warns, and says how to get a whole addon', async () => {
   const folder = temporaryFolder();
   await (await openBy({ kind: 'plain', folder })).close();
+  const cli = pathToFileURL(join(root, 'dist/bundle/admin/cli/main.js'));
   const words = ['doctor', '--dir', folder];
-  const printed = runWithoutLevelDb('dist/bundle/admin/cli/main.js', ...words).replace(/\s+/g, ' ');
+  const printed = runWithoutLevelDb(cli, ...words).replace(/\s+/g, ' ');
   assert.match(printed, /warn kernel addon\/\w+, of an addon that was built without LevelDB/i);
   assert.match(printed, 'with classic-level installed');
 });
