@@ -164,7 +164,8 @@ class Call {
   bool bytes(size_t index, View<const char>& view) const {
     View<const uint8_t> read;
     if (index >= count_ || !read_view(env, values_[index], napi_uint8_array, read)) return false;
-    view = {reinterpret_cast<const char*>(read.data), read.length};
+    // An empty view may have a null pointer, which memcpy must not get.
+    view = {read.length == 0 ? "" : reinterpret_cast<const char*>(read.data), read.length};
     return true;
   }
 
