@@ -16,6 +16,7 @@
 
 #include "../leveldb/environment.h"
 #include "../leveldb/internals.h"
+#include "../leveldb/order.h"
 #include "db/filename.h"
 #include "db/log_writer.h"
 #include "leveldb/table_builder.h"
@@ -176,6 +177,8 @@ class Fixture {
     edit.SetLogNumber(0);
     edit.SetNextFile(2 + tables.size());
     edit.SetLastSequence(1'000'000);
+    // Otherwise a get would read all levels, and hide a compaction that breaks their order.
+    store::add_order_mark(edit, 1, {store::kWhollyOrdered});
     std::string record;
     edit.EncodeTo(&record);
     const auto file = create(leveldb::DescriptorFileName(path, 1));

@@ -14,6 +14,7 @@ const testFiles = [
   'test/runtime/kernel/file-system.test.ts',
   'test/runtime/kernel/fragment-reads.test.ts',
   'test/storage/state/key-value-store-leveldb.test.ts',
+  'test/storage/state/level-order.test.ts',
   'test/storage/state/peek.test.ts',
   'test/storage/state/table-parity.test.ts',
 ];
