@@ -1,4 +1,5 @@
 /** The sweeps at full size, by name. */
+import { modelSweeps } from '../model/sweeps.js';
 import { sweepClusterLives } from './cluster-sweeps.js';
 import {
   sweepBitFlips,
@@ -20,6 +21,8 @@ import * as wal from './wal-sweeps.js';
 interface Size {
   readonly seed: number;
   readonly operations: number;
+  /** Of writes, in the sweeps of the model test. */
+  readonly gigabytes: number;
   readonly progress: (states: number) => void;
 }
 
@@ -67,6 +70,7 @@ export const sweeps: Readonly<Record<string, Sweep>> = {
   'repair-while-open': (size) => sweepRepairCrashes({ ...size, kind: 'replaced-while-open' }),
   'repair-spare': (size) => sweepRepairCrashes({ ...size, kind: 'spare' }),
   'cluster-lives': (size) => sweepClusterLives(size),
+  ...modelSweeps,
   'wal-torn': () => wal.sweepTornTails(12, 'text'),
   'wal-torn-zeros': () => wal.sweepTornTails(12, 'zeros'),
   'wal-cuts': ({ seed }) => wal.sweepCuts(1, seed),

@@ -22,6 +22,8 @@ export const quickFiles: readonly string[] = [
   // The files of a put, and seeds of every simulated world but the slow one of nodes.
   ...['simulation/seeds.', 'simulation/engine/', 'simulation/values/'],
   ...['simulation/nodes/put-path.', 'simulation/sagas/', 'simulation/transactions/'],
+  // A store against a map, through all levels of LevelDB.
+  'model/',
   // Kills, power cuts, failing calls and damage.
   ...['crash/kill.', 'crash/engine-', 'crash/wal-crashes.', 'crash/device-crashes.'],
 ];

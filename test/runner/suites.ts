@@ -88,7 +88,8 @@ function sweepParts(): Part[] {
   return inMemory.map((name) => {
     // At the default size of `npm run sweep`, one sweep can outlast a whole CI run.
     const command = ['sweep.js', name, '--operations', name.startsWith('power-cuts') ? '10' : '50'];
-    return script(`sweeps/${name}`, 120, command, name === 'cluster-lives' ? alone : virtual);
+    const isOnRealFiles = name === 'cluster-lives' || name.startsWith('model-');
+    return script(`sweeps/${name}`, 120, command, isOnRealFiles ? alone : virtual);
   });
 }
 

@@ -1,0 +1,39 @@
+/**
+ * One writer against a map, through the public API and with default options, beside long iterators,
+ * snapshots, backups, clears, compactions, closes and kills. Every read is compared.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { freeAddresses } from '../api/server/free-ports.js';
+import type { Counts, Plan } from './plan.js';
+import { Progress } from './progress.js';
+
+const child = fileURLToPath(new URL('./child.js', import.meta.url));
+
+/** Rejects at the first wrong read, error or crash, and then keeps the store for a diagnosis. */
+export async function runModel(plan: Plan): Promise<Counts> {
+  const folder = mkdtempSync(join(tmpdir(), 'themis-model-'));
+  let progress = new Progress(plan, plan.form === 'nodes' ? await freeAddresses(3) : []);
+  progress.save(folder);
+  while (progress.lives < plan.lives) {
+    const running = spawn(process.execPath, [child, folder], { stdio: ['ignore', 1, 'pipe'] });
+    let errors = '';
+    running.stderr?.setEncoding('utf8').on('data', (text) => {
+      errors += text;
+    });
+    const [code, signal] = await once(running, 'close');
+    const { kills } = progress.counts;
+    progress = Progress.load(folder);
+    const hasKilledItself = signal === 'SIGKILL' && progress.counts.kills > kills;
+    // A failed assertion of the engine may be only a warning.
+    if ((code === 0 || hasKilledItself) && errors === '') continue;
+    const run = `${plan.form}, seed ${plan.seed}`;
+    throw new Error(`${run}: ended with ${signal ?? code}; the files are in ${folder}\n${errors}`);
+  }
+  rmSync(folder, { recursive: true });
+  return progress.counts;
+}
