@@ -36,6 +36,7 @@
         "native/kernel/fragment.cc",
         "native/kernel/tiers.cc",
         "native/leveldb/environment.cc",
+        "native/leveldb/index_tree.cc",
         "native/leveldb/levels.cc",
         "native/leveldb/order.cc",
         "native/leveldb/peek.cc",

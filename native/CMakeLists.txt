@@ -70,6 +70,7 @@ if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
     binding/state.cc
     binding/tiers.cc
     leveldb/environment.cc
+    leveldb/index_tree.cc
     leveldb/levels.cc
     leveldb/order.cc
     leveldb/peek.cc
@@ -89,7 +90,8 @@ if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
     # Parsing napi.h takes most of the time of each file of the glue.
     target_precompile_headers(themis PRIVATE <napi.h>)
     set_source_files_properties(${KERNEL_SOURCES} leveldb/database.cc leveldb/environment.cc
-      leveldb/levels.cc leveldb/order.cc leveldb/peek.cc leveldb/scheduler.cc leveldb/store.cc
+      leveldb/index_tree.cc leveldb/levels.cc leveldb/order.cc leveldb/peek.cc
+      leveldb/scheduler.cc leveldb/store.cc
       leveldb/table_file.cc leveldb/table_parity.cc prebuild/runtime.cc
       PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
   endif()

@@ -259,20 +259,24 @@ class Call {
     return is_ready ? promise : nullptr;
   }
 
-  size_t count_ = 6;
-  napi_value values_[6];
+  size_t count_ = 7;
+  napi_value values_[7];
 };
 
 napi_value open(napi_env env, napi_callback_info info) {
   Call call(env, info);
   std::string path;
-  uint64_t cache = 0, write_buffer = 0, file = 0;
+  uint64_t cache = 0, write_buffer = 0, file = 0, index_cache = 0, open_files = 0;
   bool compresses = false;
   if (!call.text(0, path) || !call.integer(1, cache) || !call.integer(2, write_buffer) ||
-      !call.integer(3, file) || !call.flag(4, compresses)) {
-    return refuse(env, "open takes (path, cacheBytes, writeBufferBytes, fileBytes, compresses)");
+      !call.integer(3, file) || !call.flag(4, compresses) || !call.integer(5, index_cache) ||
+      !call.integer(6, open_files) || open_files > INT32_MAX) {
+    return refuse(env,
+                  "open takes (path, cacheBytes, writeBufferBytes, fileBytes, compresses, "
+                  "indexCacheBytes, openFiles)");
   }
-  const store::Settings settings{cache, write_buffer, file, compresses};
+  const store::Settings settings{cache,      write_buffer, file,
+                                 compresses, index_cache,  static_cast<int>(open_files)};
   return call.start([path, settings](Job& job) {
     return store::Store::open(path, settings, job.opened);
   });

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "index_tree.h"
 #include "scheduler.h"
 #include "table_file.h"
 #include "table_parity.h"
@@ -83,7 +84,8 @@ leveldb::Env& flushing_thread() {
 
 class Environment : public FolderEnvironment {
  public:
-  Environment() : FolderEnvironment(leveldb::Env::Default()) {}
+  explicit Environment(std::shared_ptr<leveldb::Cache> nodes)
+      : FolderEnvironment(leveldb::Env::Default()), nodes_(std::move(nodes)) {}
 
   void Schedule(void (*run)(void*), void* db) override { scheduler_.schedule(run, db); }
   void hurry() override { scheduler_.hurry(); }
@@ -93,6 +95,7 @@ class Environment : public FolderEnvironment {
   // not be written is reused by the next attempt.
   leveldb::Status DeleteFile(const std::string& name) override {
     if (!has_ending(name, ".ldb") && !has_ending(name, ".log")) return EnvWrapper::DeleteFile(name);
+    if (has_ending(name, ".ldb")) nodes_.erase(name);
     deletions().add(name);
     return leveldb::Status::OK();
   }
@@ -101,7 +104,7 @@ class Environment : public FolderEnvironment {
                                       leveldb::RandomAccessFile** file) override {
     // A fifth of the process's descriptors.
     static const intptr_t descriptors_max = leveldb::MaxOpenFiles();
-    return open_table_file(name, repairs, descriptors_max, file);
+    return open_table_file(name, repairs, nodes_, descriptors_max, file);
   }
 
   leveldb::Status NewWritableFile(const std::string& name, leveldb::WritableFile** file) override {
@@ -139,6 +142,7 @@ class Environment : public FolderEnvironment {
 #endif
 
  private:
+  const NodeCache nodes_;
   Scheduler scheduler_{flushing_thread()};
 };
 
@@ -146,8 +150,8 @@ class Environment : public FolderEnvironment {
 
 void end_deletions() { deletions().end(); }
 
-std::unique_ptr<FolderEnvironment> new_environment() {
-  return std::unique_ptr<FolderEnvironment>(new Environment);
+std::unique_ptr<FolderEnvironment> new_environment(std::shared_ptr<leveldb::Cache> nodes) {
+  return std::unique_ptr<FolderEnvironment>(new Environment(std::move(nodes)));
 }
 
 }  // namespace themis::store

@@ -21,7 +21,8 @@ class FolderEnvironment : public leveldb::EnvWrapper {
   std::atomic<uint32_t> repairs{0};
 };
 
-std::unique_ptr<FolderEnvironment> new_environment();
+// `nodes` caches the index trees of the folder's tables (index_tree.h).
+std::unique_ptr<FolderEnvironment> new_environment(std::shared_ptr<leveldb::Cache> nodes);
 // Completes pending deletions. Call it when a folder closes, because another LevelDB may reuse the
 // names there.
 void end_deletions();

@@ -161,7 +161,10 @@ std::shared_ptr<Folder> folder_at(const std::string& path) {
   return folder;
 }
 
-// One cache of blocks for all open folders: a process may have many.
+enum class Cached { kBlocks, kIndexNodes };
+
+// One cache of each kind for all open folders: a process may have many.
+template <Cached>
 std::shared_ptr<leveldb::Cache> shared_cache(size_t bytes) {
   static auto& mutex = *new std::mutex;
   static auto& known = *new std::weak_ptr<leveldb::Cache>;
@@ -176,8 +179,8 @@ std::shared_ptr<leveldb::Cache> shared_cache(size_t bytes) {
 
 leveldb::Status open_folder(const std::string& path, const Settings& settings, Folder& folder) {
   folder.path = path;
-  folder.environment = new_environment();
-  folder.cache = shared_cache(settings.cache);
+  folder.environment = new_environment(shared_cache<Cached::kIndexNodes>(settings.index_cache));
+  folder.cache = shared_cache<Cached::kBlocks>(settings.cache);
   folder.filter.reset(leveldb::NewBloomFilterPolicy(kBloomBitsPerKey));
   leveldb::Options options;
   options.create_if_missing = true;
@@ -189,6 +192,7 @@ leveldb::Status open_folder(const std::string& path, const Settings& settings, F
   options.compression = settings.compresses ? leveldb::kSnappyCompression : leveldb::kNoCompression;
   options.write_buffer_size = folder.write_buffer = settings.write_buffer;
   options.max_file_size = settings.file;
+  options.max_open_files = settings.open_files;
   leveldb::DB* db = nullptr;
   const leveldb::Status status = leveldb::DB::Open(options, path, &db);
   folder.db.reset(db);

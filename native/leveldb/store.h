@@ -24,6 +24,8 @@ struct Settings {
   size_t write_buffer;
   size_t file;
   bool compresses;
+  size_t index_cache;  // for index trees; shared like `cache`
+  int open_files;      // LevelDB's max_open_files
 };
 
 struct Folder;

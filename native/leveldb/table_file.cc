@@ -31,6 +31,11 @@ constexpr size_t kWriteBytes = 256 * 1024;
 
 Status failure(const std::string& name) { return Status::IOError(name, strerror(errno)); }
 
+// LevelDB opens only the tables that its MANIFEST lists, so a missing one is damage.
+Status failure_to_open(const std::string& name) {
+  return errno == ENOENT ? Status::Corruption(name, "it is missing") : failure(name);
+}
+
 thread_local bool may_wait = true;
 thread_local bool has_failed = false;
 
@@ -96,8 +101,9 @@ int open_for_reading(const std::string& name) { return open(name.c_str(), O_RDON
 class TableFile : public leveldb::RandomAccessFile {
  public:
   // `descriptor` is -1 for a file that is opened for each read.
-  TableFile(const std::string& name, int descriptor, std::atomic<uint32_t>& repairs)
-      : name_(name), descriptor_(descriptor), repairs_(repairs) {}
+  TableFile(const std::string& name, int descriptor, std::atomic<uint32_t>& repairs,
+            const NodeCache& cache)
+      : nodes(cache), name_(name), descriptor_(descriptor), repairs_(repairs) {}
   ~TableFile() override {
     if (descriptor_ < 0) return;
     close(descriptor_);
@@ -112,7 +118,7 @@ class TableFile : public leveldb::RandomAccessFile {
       return Status::OK();
     }
     const Descriptor file(*this);
-    if (file.number < 0) return failure(name_);
+    if (file.number < 0) return failure_to_open(name_);
     const ssize_t read = has_patches_ ? read_patched(file.number, scratch, length, offset)
                                       : read_at(file.number, scratch, length, offset);
     if (read < 0) return failure(name_);
@@ -144,8 +150,11 @@ class TableFile : public leveldb::RandomAccessFile {
     return status.IsCorruption() ? Status::Corruption(name_, status.ToString()) : status;
   }
 
+  const std::string& name() const { return name_; }
+
   // Of the table, without its parity.
   uint64_t bytes = 0;
+  const NodeCache& nodes;
 
  private:
   struct Descriptor {
@@ -202,17 +211,26 @@ Status create_table_file(const std::string& name, leveldb::WritableFile** file) 
 }
 
 Status open_table_file(const std::string& name, std::atomic<uint32_t>& repairs,
-                       intptr_t descriptors_max, leveldb::RandomAccessFile** file) {
+                       const NodeCache& nodes, intptr_t descriptors_max,
+                       leveldb::RandomAccessFile** file) {
   if (!may_wait) return would_wait();
   int descriptor = open_for_reading(name);
-  if (descriptor < 0) return failure(name);
+  if (descriptor < 0) return failure_to_open(name);
   if (++kept_descriptors > descriptors_max) {
     kept_descriptors -= 1;
     close(descriptor);
     descriptor = -1;
   }
-  *file = new TableFile(name, descriptor, repairs);
+  *file = new TableFile(name, descriptor, repairs, nodes);
   return Status::OK();
+}
+
+const std::string& name_of(leveldb::RandomAccessFile* file) {
+  return static_cast<TableFile*>(file)->name();
+}
+
+const NodeCache& node_cache_of(leveldb::RandomAccessFile* file) {
+  return static_cast<TableFile*>(file)->nodes;
 }
 
 Status read_block(leveldb::RandomAccessFile* file, const leveldb::ReadOptions& options,

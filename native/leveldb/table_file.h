@@ -16,6 +16,8 @@ class Table;
 
 namespace themis::store {
 
+class NodeCache;
+
 // Longer blocks and values are not read on the event loop.
 inline constexpr size_t kPeekedBytesMax = 96 * 1024;
 
@@ -30,10 +32,15 @@ struct WithoutWaiting {
 
 leveldb::Status create_table_file(const std::string& name, leveldb::WritableFile** file);
 
-// `repairs` counts the repairs of the file, and outlives it. At most `descriptors_max` tables of
-// the process keep a descriptor; the others are opened for each read.
+// `repairs` counts the repairs of the file; it and `nodes` outlive the file. At most
+// `descriptors_max` tables of the process keep a descriptor; the others are opened for each read.
 leveldb::Status open_table_file(const std::string& name, std::atomic<uint32_t>& repairs,
-                                intptr_t descriptors_max, leveldb::RandomAccessFile** file);
+                                const NodeCache& nodes, intptr_t descriptors_max,
+                                leveldb::RandomAccessFile** file);
+
+// The arguments with which `open_table_file` made this file.
+const std::string& name_of(leveldb::RandomAccessFile* file);
+const NodeCache& node_cache_of(leveldb::RandomAccessFile* file);
 
 // LevelDB's ReadBlock and Table::Open, which repair the file and try again after a failure.
 leveldb::Status read_block(leveldb::RandomAccessFile* file, const leveldb::ReadOptions& options,

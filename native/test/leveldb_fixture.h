@@ -223,7 +223,8 @@ class Fixture {
   std::string table_path(uint64_t number) const { return leveldb::TableFileName(path, number); }
 
   std::string path = std::filesystem::temp_directory_path() / "themis-leveldb-XXXXXX";
-  const std::unique_ptr<store::FolderEnvironment> own = store::new_environment();
+  const std::shared_ptr<leveldb::Cache> nodes{leveldb::NewLRUCache(64 * 1024)};
+  const std::unique_ptr<store::FolderEnvironment> own = store::new_environment(nodes);
   FaultyEnv env{own.get()};
   leveldb::Options options;
   std::unique_ptr<leveldb::DBImpl> db;

@@ -43,8 +43,8 @@ void check_repair(uint64_t (*offset_in)(uint64_t)) {
 
 CASE(repairs_a_block) {
   check_repair([](uint64_t bytes) { return bytes / 2; });
-  // The index, which ends where the footer begins.
-  check_repair([](uint64_t bytes) { return bytes - leveldb::Footer::kEncodedLength - 10; });
+  // The metaindex, which ends some 280 bytes of index before the footer.
+  check_repair([](uint64_t bytes) { return bytes - leveldb::Footer::kEncodedLength - 300; });
 }
 
 CASE(repairs_a_footer) {
@@ -102,7 +102,7 @@ CASE(scans_never_give_older_entries) {
       fs::resize_file(fixture.table_path(2), bytes);
       flip_byte(fixture.table_path(2), (bytes - 1) * percent / 100);
       std::shared_ptr<store::Store> opened;
-      CHECK(store::Store::open(fixture.path, {MiB, MiB, MiB, false}, opened).ok());
+      CHECK(store::Store::open(fixture.path, {MiB, MiB, MiB, false, MiB, 100}, opened).ok());
       for (const size_t page : {1, 3, 4, 100}) {
         CHECK(scan_fails(opened, kKeys, false, page) && scan_fails(opened, kKeys, true, page));
       }
@@ -516,7 +516,8 @@ CASE(threads_share_a_folder) {
   };
   const auto open = [&] {
     std::shared_ptr<store::Store> opened;
-    CHECK(store::Store::open(fixture.path, {64 * KiB, 16 * KiB, 4 * KiB, true}, opened).ok());
+    const store::Settings settings = {64 * KiB, 16 * KiB, 4 * KiB, true, 4 * KiB, 100};
+    CHECK(store::Store::open(fixture.path, settings, opened).ok());
     return opened;
   };
   const std::shared_ptr<store::Store> writer = open();

@@ -15,6 +15,9 @@ export function faultsFile(): string {
 export interface TableSizes {
   readonly writeBufferBytes: number;
   readonly fileBytes: number;
+  /** In place of the limits `indexCacheBytes` and `stateOpenFiles`; only with the addon. */
+  readonly indexCacheBytes?: number;
+  readonly openFiles?: number;
 }
 
 export const tableSizesKey = 'themis.tableSizes';

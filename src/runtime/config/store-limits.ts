@@ -114,6 +114,11 @@ export const smallStateBytesMax = 2 * MiB;
 export const snapshotIntervalsPerState = 16;
 export const snapshotIntervalBytesMin = 64 * MiB;
 export const snapshotIntervalBytesMax = 256 * MiB;
+/**
+ * Linked snapshots while as much is logged as the state has; this overrides the bound above and
+ * `snapshotLogBytes`. Each links every table, so a log's MiB then pays for the same number of links.
+ */
+export const linkedSnapshotsPerStateMax = 64;
 /** Tables of a linked snapshot that share one file of parity. */
 export const groupTablesMax = 16;
 /** Delay of the first step of the audit after an open. A short-lived process takes none. */
@@ -145,6 +150,13 @@ export const plainCacheBytes = shareOfMemory(1 / 64, { least: stateCacheBytes, m
  * which stays almost empty: classic-level's LevelDB maps the first 1,000 tables into memory.
  */
 export const blockCacheBytes = shareOfMemory(1 / 64, { least: 8 * MiB, most: 64 * MiB });
+/**
+ * The cached parts of the tables' indexes and filters, for all states of a process. They are about
+ * a hundredth of the data; a get reads the part that is not cached (native/leveldb/index_tree.h).
+ */
+export const indexCacheBytes = shareOfMemory(1 / 32, { least: 8 * MiB, most: 256 * MiB });
+/** Files that one LevelDB keeps open. All but ten are tables. */
+export const stateOpenFiles = 1_000;
 /** Size of a page of scanned records: a retained value pins up to this much memory. */
 export const rangePageBytes = 8 * KiB;
 /** Scanned values that are decoded at once: a retained string pins up to this much memory. */

@@ -62,6 +62,8 @@ export interface LevelCalls {
     writeBufferBytes: number,
     fileBytes: number,
     compresses: boolean,
+    indexCacheBytes: number,
+    openFiles: number,
   ): Promise<number>;
   /** Waits for running calls, and closes the handle's open snapshots and scans. */
   close(level: number): Promise<unknown>;

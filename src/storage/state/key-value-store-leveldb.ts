@@ -89,7 +89,10 @@ export async function openLevelStore(
 
 function open(calls: LevelCalls, path: string, settings: LevelSettings): Promise<number> {
   const { cacheBytes, writeBufferBytes, fileBytes, compression } = settings;
-  return calls.open(path, cacheBytes, writeBufferBytes, fileBytes, compression);
+  const { indexCacheBytes = limits.indexCacheBytes, openFiles = limits.stateOpenFiles } =
+    injectedTableSizes() ?? {};
+  const sizes = [cacheBytes, writeBufferBytes, fileBytes] as const;
+  return calls.open(path, ...sizes, compression, indexCacheBytes, openFiles);
 }
 
 /** Sizes of memtables and tables: reduced on a small disk, so that compactions have room. */

@@ -1,0 +1,53 @@
+/** Runs the operations of table-costs.ts, each after a file call that marks it in the trace. */
+import { existsSync, readFileSync } from 'node:fs';
+import { open } from '../../src/index.js';
+import { must } from '../../src/runtime/base/index.js';
+import { nodeFileSystem } from '../../src/runtime/io/index.js';
+import { levelStores, linkedPaths, tableDeps } from '../../src/storage/state/index.js';
+import { toStoredKey } from '../../src/storage/state/state-key.js';
+import { type AuditPosition, auditStep } from '../../src/store/core/backend/audit-step.js';
+import { pruneAll, takeSnapshot } from '../../src/store/core/backend/snapshot-tasks.js';
+import { keyAt } from './large-state.js';
+import type { Operation } from './table-costs.js';
+
+const [directory = '', records] = process.argv.slice(2);
+const statePath = `${directory}/state`;
+const fileSystem = nodeFileSystem();
+const deps = { ...tableDeps(fileSystem, undefined), stores: levelStores(fileSystem) };
+const [snapshot] = linkedPaths(fileSystem, directory);
+const description = readFileSync(`${snapshot}/description`);
+const identity = { clusterId: description.subarray(16, 32), nodeId: description.subarray(32, 48) };
+const target = { directory, statePath, identity };
+
+async function measure(operation: Operation, times: number, run: (turn: number) => unknown) {
+  existsSync(`/mark/${operation}/${times}`);
+  for (let turn = 0; turn < times; turn++) await run(turn);
+  existsSync('/mark/other/1');
+}
+
+const opened: { close(): Promise<void> }[] = [];
+await measure('open', 1, async () => opened.push(await open(directory)));
+await opened[0]?.close();
+
+// The rest runs below the public API, where no audit reads in the background.
+const store = await deps.stores.open(statePath);
+await measure('get', 100, async (turn) => {
+  const key = keyAt(Math.floor((Number(records) * ((turn * 37) % 100)) / 100));
+  must(await store.get(toStoredKey(Buffer.from(key))), key);
+});
+
+let position: AuditPosition | null = null;
+const step = (): void => {
+  position = must(auditStep({ ...target, position }, deps).position, 'the pass goes on');
+};
+fileSystem.removeTree(`${statePath}/AUDIT`);
+await measure('audit plan', 1, step);
+await measure('audit step', 3, step);
+
+const replaceSnapshot = async (): Promise<void> => {
+  await takeSnapshot({ ...target, wallMs: 0, kind: 'links' }, deps);
+  pruneAll({ ...target, kind: 'links', kept: 1 }, deps);
+};
+await replaceSnapshot();
+await measure('snapshot', 1, replaceSnapshot);
+await store.close();
