@@ -121,7 +121,10 @@ export interface ThemisOptions {
   readonly segmentBytes?: number | undefined;
   /** Memory for writes that are not applied yet, in bytes; a power of two. Default 64 MiB. */
   readonly ringBytes?: number | undefined;
-  /** Bytes of log that are kept for watches, and the most between two snapshots. Default 1 GiB. */
+  /**
+   * Bytes of log that are kept for watches, and the most between two snapshots unless a 64th of the
+   * state is more. Default 1 GiB.
+   */
   readonly snapshotLogBytes?: number | undefined;
   /**
    * Seconds after which an open snapshot, iterator or stream ends with THEMIS_SNAPSHOT_EXPIRED, so

@@ -4,9 +4,11 @@
  *
  *   kind    interval                                        kept
  *   copy    the snapshot's size, and 64 MiB at least        two; one on a full disk
- *   links   a sixteenth of the state, from 64 to 256 MiB    one; none while space is being freed
+ *   links   a sixteenth of the state, from 64 to 256 MiB,   one; none while space is being freed
+ *           and a 64th of it at least
  *
- * Intervals are shorter with a small `snapshotLogBytes`, and when little space is free.
+ * Intervals are shorter when little space is free, and with a small `snapshotLogBytes` down to their
+ * least. That least grows with the state, because the cost of either kind does.
  *
  * Order matters: the snapshot is verified and renamed, then the state is synced, then the log is
  * truncated. A crash at any point leaves more data than needed, never less. `shed` is the last
@@ -218,8 +220,10 @@ export class Checkpoint {
     const bySize = kind === 'copy' ? 0 : bytes / limits.snapshotIntervalsPerState;
     const usual = Math.min(Math.max(least, bySize), most);
     const bySpace = Math.max(spaceParts[kind] * this.#spaceLeft, spaceIntervalMin);
-    const interval = Math.min(usual, this.#options.snapshotLogBytes, bySpace);
-    return kind === 'copy' ? Math.max(interval, bytes) : interval;
+    const interval = Math.min(usual, this.#options.snapshotLogBytes);
+    return kind === 'copy'
+      ? Math.max(Math.min(interval, bySpace), bytes)
+      : Math.min(Math.max(interval, bytes / limits.linkedSnapshotsPerStateMax), bySpace);
   }
 
   get #isUnprotected(): boolean {

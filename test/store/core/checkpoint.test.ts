@@ -1,7 +1,7 @@
 /** Checkpoints: the order of their steps, what is truncated, and what becomes of failures. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, ThemisError } from '../../../src/runtime/base/index.js';
+import { GiB, isThemisError, MiB, ThemisError } from '../../../src/runtime/base/index.js';
 import { Checkpoint, type CheckpointOptions } from '../../../src/store/core/checkpoint.js';
 
 interface World {
@@ -189,6 +189,25 @@ test('close waits for the one under way; none is taken after', async () => {
   const refused = await it.checkpoint.take().catch((error: unknown) => error);
   assert.ok(isThemisError(refused, 'THEMIS_CLOSED'));
   assert.is(it.steps.filter((name) => name === 'write').length, 1);
+});
+
+test('linked snapshots get rarer as the state grows, unless space is short', () => {
+  const cases = [
+    { bytes: 2 * GiB, spaceLeft: 4096 * GiB, interval: 128 * MiB },
+    { bytes: 16 * GiB, spaceLeft: 4096 * GiB, interval: 256 * MiB },
+    { bytes: 128 * GiB, spaceLeft: 4096 * GiB, interval: 2 * GiB },
+    { bytes: 1024 * GiB, spaceLeft: 4096 * GiB, interval: 16 * GiB },
+    { bytes: 1024 * GiB, spaceLeft: 32 * GiB, interval: GiB },
+  ];
+  for (const { bytes, spaceLeft, interval } of cases) {
+    const snapshots = [{ kind: 'links', index: 1, bytes }] as const;
+    const it = world({ snapshots, snapshotLogBytes: GiB, spaceLeft: () => spaceLeft });
+    const isDue = [interval - 1, interval].map((logBytes) => {
+      it.logBytes = logBytes;
+      return it.checkpoint.isDue();
+    });
+    assert.equal(isDue, [false, true], `${bytes} bytes, ${spaceLeft} left`);
+  }
 });
 
 test.run();
