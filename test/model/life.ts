@@ -58,7 +58,7 @@ export class Life {
     const bytes = this.#plan.bytes / this.#plan.lives;
     const steps = this.#steps().flatMap(([weight, run]) => Array<Step[1]>(weight).fill(run));
     const waiting = new Set(this.#appointments());
-    for (let part = 0; part < 1; part = counts.bytes / bytes - lives) {
+    for (let part = 0; part < 1 || waiting.size > 0; part = counts.bytes / bytes - lives) {
       for (const appointment of waiting) {
         if (appointment.from > part) continue;
         waiting.delete(appointment);
