@@ -212,13 +212,17 @@ testAddon('a snapshot protects the tables that stay when others of their group g
   await again.close();
 });
 
-testAddon('two destroyed tables of one group are refused, and no file is deleted', async () => {
+testAddon('two destroyed tables of one group cost their keys, and no file is moved', async () => {
   const folder = copyOf(sound);
   const tables = tablesOf(join(folder, 'state')).filter((path) => statSync(path).nlink > 1);
   for (const table of tables.slice(0, 2)) truncateSync(table, 1_000);
-  for (const _again of [1, 2])
-    assert.is(await open(folder).catch(codeOf), 'THEMIS_SNAPSHOT_CORRUPT');
-  assert.ok(tablesOf(join(folder, 'state.broken')).length >= tables.length);
+  const names = () => [...filesIn(folder), ...filesIn(snapshotIn(folder))];
+  const before = names();
+  const db = await open(folder);
+  assert.is(await db.get(keyAt(0)).catch(codeOf), 'THEMIS_RANGE_DAMAGED');
+  assert.is(await db.get(keyAt(records - 1)), valueAt(records - 1));
+  await db.close();
+  assert.equal(names(), before);
 });
 
 test.run();

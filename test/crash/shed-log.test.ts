@@ -5,7 +5,6 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
 import { codeOf, KiB, MiB, ThemisError } from '../../src/runtime/base/index.js';
 import { holdProcess, SystemError } from '../../src/runtime/io/index.js';
-import { asidePath } from '../../src/storage/state/state-folder.js';
 import { toStoredKey } from '../../src/storage/state/state-key.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../api/database/cluster-world.js';
 import { transferLeader } from '../cluster/member/embedded/transfer-leader.js';
@@ -95,9 +94,9 @@ test('a power cut at any step loses nothing, and a lost state is reported', asyn
   for (const _ of [1, 2]) {
     assert.is(await codeOfFailure(() => openOn(machine)), 'THEMIS_SNAPSHOT_CORRUPT');
   }
-  machine.stores.refuse(asidePath(statePath), null);
-  const aside = await machine.stores.open(asidePath(statePath));
-  assert.ok(await aside.get(toStoredKey(bytes('k1399'))), 'the damaged state is kept');
+  machine.stores.refuse(statePath, null);
+  const state = await machine.stores.open(statePath);
+  assert.ok(await state.get(toStoredKey(bytes('k1399'))), 'the damaged state stays in place');
 });
 
 /** Deletes all but the last keys, and returns the disk as a power cut then leaves it. */

@@ -25,8 +25,8 @@ export const repairBugs: readonly PlantedBug[] = [
   {
     name: 'a read that meets damage does not wait for the repair',
     file: 'src/storage/state/switched-store.js',
-    find: 'await this.repair(error);',
-    replace: ';',
+    find: 'await this.repair(error)',
+    replace: 'false',
     test: damage,
     filter: 'a destroyed table, with {}',
     expects: 'a lost state, and a destroyed table',

@@ -2,7 +2,7 @@
  * Opens what the options ask for, or what the folder holds: one log, or a cluster in this process.
  */
 import { openClusterOn, openScratchCluster, readCluster } from '../../cluster/member/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import {
   planMemory,
   refuseInlineCommit,
@@ -59,6 +59,7 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
     const flags = restored === null ? {} : { errorIfExists: false };
     const opened = await openEmbedded({ ...options, ...flags }, use);
     store = opened;
+    if (opened.archive === undefined) await archiver?.abort();
     if (archiver === null || opened.archive === undefined) return opened;
     opened.archive.running = archiver;
     const { events } = opened.archive;
@@ -95,7 +96,12 @@ async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<E
   };
   if (checkLocation(options) === 'plain') {
     refuseClusterOptions(options);
-    const store = await openStore(options, use);
+    const store = await openStore(options, use).catch((error: unknown) => {
+      if (readOnly || shared || !isThemisError(error, 'THEMIS_RANGE_DAMAGED')) throw error;
+      return null;
+    });
+    // The sound keys stay readable, and no write or repair can make the damage worse.
+    if (store === null) return openEmbedded({ ...options, readOnly: true }, use);
     // A read-only store is not served, because its socket would change the folder.
     return readOnly ? unchangingStore(store) : served(store);
   }

@@ -87,6 +87,7 @@ const registry = {
   THEMIS_PLAN_OUTDATED: { retryable: false, status: 'FAILED_PRECONDITION' }, // The console's plan of an action was used, or no longer holds; nothing was done.
   THEMIS_PORT_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // A port is in use, or listening on it is not permitted.
   THEMIS_POSITION_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The position of a watch is of another store or cluster; start over from a snapshot.
+  THEMIS_RANGE_DAMAGED: { retryable: false, status: 'DATA_LOSS' }, // The keys of a range are damaged, and no snapshot or log can rebuild them; the message names the range.
   THEMIS_READ_ONLY: { retryable: false, status: 'FAILED_PRECONDITION' }, // A write to a store that was opened read-only.
   THEMIS_REQUEST_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // The body of a call to the admin API is too long.
   THEMIS_RESOURCES_EXHAUSTED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // The system is temporarily out of file descriptors or memory; nothing was lost.

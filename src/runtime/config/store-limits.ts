@@ -125,6 +125,9 @@ export const groupTablesMax = 16;
 export const auditDelayMs = 2_000;
 /** Files that one step of the audit looks at, however short they are. Snapshots wait for a step. */
 export const auditStepFilesMax = 64;
+/** Delay before a failed rebuild of a state is tried again; it doubles up to the maximum. */
+export const repairRetryMsMin = 1_000;
+export const repairRetryMsMax = 3_600_000;
 
 /**
  * Applying may wait for a larger batch while fewer records than this are committed and unapplied.

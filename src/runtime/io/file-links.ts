@@ -33,7 +33,7 @@ export const hardLinks: FileLinks = {
 export const symbolicLinks: FileLinks = {
   ...hardLinks,
   link: (from, to) => {
-    fs.symlinkSync(from, to);
+    fs.symlinkSync(fs.realpathSync(from), to);
     return true;
   },
 };

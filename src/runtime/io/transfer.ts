@@ -6,7 +6,7 @@ import { SystemError } from './system-error.js';
 
 /** Reads until `length` bytes have come or the file ends; returns how many came. */
 export function readWhole(
-  file: FileHandle,
+  file: Pick<FileHandle, 'read'>,
   target: Uint8Array,
   length: number,
   position: number,

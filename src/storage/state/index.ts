@@ -38,6 +38,14 @@ export {
   writeOperation,
 } from './command.js';
 export {
+  type DamagedRange,
+  guardedStore,
+  holdsKey,
+  losesKeys,
+  rangeDamaged,
+  rangesText,
+} from './damaged-ranges.js';
+export {
   earliestExpiries,
   haveExpiries,
   indexLapsed,
@@ -56,6 +64,7 @@ export { classicLevel } from './key-value-store-classic.js';
 export { levelStores, openLevelStore } from './key-value-store-leveldb.js';
 export { volatileStores } from './key-value-store-volatile.js';
 export { type AuditResult, auditLevelDb, repairLevelDb } from './leveldb-audit.js';
+export { isDeviceError, isStateBroken } from './leveldb-errors.js';
 export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
 export { removeUnusedTables, tablesIn } from './leveldb-unused.js';
 export {
@@ -75,6 +84,14 @@ export { PendingIndex } from './pending-index.js';
 export { type DigestQuery, digestRange, type RangeDigest } from './range-digest.js';
 export { ReadCache, type ReadCacheMeter } from './read-cache.js';
 export { type ReopenSpace, reopenSpace } from './reopen-space.js';
+export {
+  allSound,
+  decideRepair,
+  type FileCondition,
+  type RepairInputs,
+  type RepairPlan,
+  type StorePart,
+} from './repair-table.js';
 export {
   asInternal,
   belongsToData,
@@ -110,21 +127,25 @@ export { type CheckedState, checkState } from './state-check.js';
 export { StateControl } from './state-control.js';
 export {
   asidePath,
+  buildState,
+  examineState,
   type OpenedState,
-  openState,
   type RebuildSource,
   readStateMeta,
   type StateFolderDeps,
+  type UnusableState,
+  writeStateMeta,
 } from './state-folder.js';
 export {
   type Expiry,
-  historyBound,
+  historyBound, metaKey,
   toStoredKey,
   toUserKey,
   userKeysEnd,
   versionsKey,
 } from './state-key.js';
-export type { BlobEntry, StateMeta } from './state-record.js';
+export { type BlobEntry, expiringStateFormat, type StateMeta } from './state-record.js';
+export { certainRecords } from './state-salvage.js';
 export { StateLoop } from './state-thread.js';
 export {
   bytesOfEntry,
@@ -152,7 +173,7 @@ export {
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';
 export { tableFiles } from './table-files.js';
-export { hasSoundParity, parityBytesOf, parityName, type TableGroup } from './table-groups.js';
+export { hasSoundParity, parityBytesOf, parityName, retireParity, type TableGroup } from './table-groups.js';
 export {
   bytesOfTables,
   type NamedTable,
@@ -160,7 +181,9 @@ export {
   type TableDeps,
   tableDeps,
   tableName,
+  tablesNamedIn,
 } from './table-repair.js';
+export { salvageTables, type TableLosses, verifyTables } from './table-salvage.js';
 export { eraOf, floorAbove, floorOf, logIndexesMax } from './version-floor.js';
 export { far, type ValueOrPromise, VersionedReader } from './versioned-reader.js';
 export { writePace } from './write-pace.js';

@@ -30,6 +30,7 @@ import { closedError, openError, storeError } from './leveldb-errors.js';
 import { restoreLinked } from './linked-snapshot-restore.js';
 import { nextPacked } from './packed-entries.js';
 import { tableDeps } from './table-repair.js';
+import { salvageTables, verifyTables } from './table-salvage.js';
 import type { WritePace } from './write-pace.js';
 
 /** `kernel` is the kernel that the user forced, if any; some kernels do not use the addon. */
@@ -38,13 +39,17 @@ export function levelStores(
   kernel?: string,
   use?: LevelUse,
 ): KeyValueStores {
+  const deps = () => ({ ...tableDeps(fileSystem, kernel), links: hardLinks });
   return {
     open: (path) => openLevelStore(path, fileSystem, kernel, use),
     exists: (path) => fileSystem.stat(path) !== null && fileSystem.list(path).length > 0,
     rename: (from, to) => fileSystem.rename(from, to),
     remove: (path) => fileSystem.removeTree(path),
-    restore: (snapshot, path, damage) =>
-      restoreLinked(snapshot, path, damage, { ...tableDeps(fileSystem, kernel), links: hardLinks }),
+    tables: {
+      restore: (...what) => restoreLinked(...what, deps()),
+      salvage: (...what) => salvageTables(...what, deps()),
+      verify: (...what) => verifyTables(...what, deps()),
+    },
   };
 }
 

@@ -14,6 +14,8 @@
  * Several handles may be open on one folder, one in each thread that uses it.
  */
 import type { LinkedSnapshot } from './linked-snapshot.js';
+import type { SuspectTables } from './linked-snapshot-restore.js';
+import type { TableLosses } from './table-salvage.js';
 
 export interface KeyValueStore {
   /** A batch that belongs to this store; may be cleared and used again after its write. */
@@ -125,6 +127,16 @@ export interface KeyValueStores {
   rename(from: string, to: string): void;
   /** Removes a folder whose handles are all closed; nothing happens when it is absent. */
   remove(path: string): void;
-  /** Restores a folder from a linked snapshot; see `restoreLinked`. On real file systems only. */
-  restore?(snapshot: LinkedSnapshot, path: string, damage: string): void;
+  /** Present on real file systems. */
+  readonly tables?: FolderTableTasks;
+}
+
+/** Work on the files of a store; it blocks the thread. */
+export interface FolderTableTasks {
+  /** See `restoreLinked`. */
+  restore(snapshot: LinkedSnapshot, path: string, suspects: SuspectTables): void;
+  /** See `salvageTables`. */
+  salvage(from: string, to: string, snapshots: readonly LinkedSnapshot[]): TableLosses;
+  /** See `verifyTables`. */
+  verify(path: string, snapshots: readonly LinkedSnapshot[], check: () => void): TableLosses;
 }

@@ -37,6 +37,8 @@ export type AuditResult =
       readonly file: string;
       readonly offset: number;
       readonly why: string;
+      /** The disk has failed to read the file, which may pass. */
+      readonly isUnreadable?: boolean;
     };
 
 export interface AuditOptions {
@@ -69,7 +71,7 @@ type FileVerdict =
 
 /**
  * The folder may be in use. Blocks its thread: meant for a compute thread. Throws the system's
- * errors other than EIO, which is damage.
+ * errors other than EIO, which it reports like damage.
  */
 export function auditLevelDb(
   fs: FileSystem,
@@ -103,7 +105,8 @@ export function repairLevelDb(
   options?: AuditOptions,
 ): AuditResult {
   const found = auditLevelDb(fs, directory, kernel, options);
-  if (found.kind !== 'damaged' || !cutLogs(fs, directory, found)) return found;
+  if (found.kind !== 'damaged' || found.isUnreadable || !cutLogs(fs, directory, found))
+    return found;
   return auditLevelDb(fs, directory, kernel, options);
 }
 
@@ -254,8 +257,7 @@ class Audit {
         length = readWhole(file, bytes, bytes.length, 0);
       });
     } catch (error) {
-      const why = lostWhy(error);
-      return { kind: 'damaged', file: 'CURRENT', offset: 0, why };
+      return { kind: 'damaged', file: 'CURRENT', offset: 0, ...lossOf(error) };
     }
     const text = Buffer.from(bytes.subarray(0, length)).toString('latin1');
     const manifest = /^(MANIFEST-\d{6,})\n$/.exec(text)?.[1];
@@ -295,7 +297,7 @@ class Audit {
         return check(file);
       });
     } catch (error) {
-      return { kind: 'damaged', offset: 0, why: lostWhy(error) };
+      return { kind: 'damaged', offset: 0, ...lossOf(error) };
     }
   }
 
@@ -306,8 +308,8 @@ class Audit {
 }
 
 /** Why a required file cannot be read; rethrows errors that do not concern the file. */
-function lostWhy(error: unknown): string {
-  if (codeOf(error) === 'ENOENT') return 'it is missing';
-  if (codeOf(error) === 'EIO') return `the disk cannot read it: ${messageOf(error)}`;
-  throw error;
+function lossOf(error: unknown): Pick<AuditDamage, 'why' | 'isUnreadable'> {
+  if (codeOf(error) === 'ENOENT') return { why: 'it is missing' };
+  if (codeOf(error) !== 'EIO') throw error;
+  return { why: `the disk cannot read it: ${messageOf(error)}`, isUnreadable: true };
 }

@@ -1,5 +1,5 @@
 /** Converts LevelDB's errors into those of the store, with advice. */
-import { codeOf, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { codeOf, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 
 /** Codes of calls on a closed database, iterator or snapshot. */
 const notOpenCodes: ReadonlySet<unknown> = new Set([
@@ -10,6 +10,18 @@ const notOpenCodes: ReadonlySet<unknown> = new Set([
 
 export function closedError(): ThemisError {
   return new ThemisError('THEMIS_CLOSED', 'The state is closed; open the engine again to read it.');
+}
+
+/** Whether LevelDB's files are damaged, or cannot be read or written: the state has to be rebuilt. */
+export function isStateBroken(error: unknown): error is ThemisError {
+  return isThemisError(error, 'THEMIS_STATE_CORRUPT') || isThemisError(error, 'THEMIS_IO');
+}
+
+/** Whether an error, or one of its causes, is a failed read of the device. */
+export function isDeviceError(error: unknown): boolean {
+  if (codeOf(error) === 'EIO' || /input\/output error|i\/o error/i.test(messageOf(error)))
+    return true;
+  return error instanceof Error && error.cause !== undefined && isDeviceError(error.cause);
 }
 
 export function storeError(error: unknown): ThemisError {

@@ -16,7 +16,7 @@ import { type ByteReader, tryRead, viewOf } from '../../runtime/base/index.js';
 import { type FileHandle, readDamaged, readWhole } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { entriesOfBlock, type KeyVersion, parseInternalKey } from './leveldb-block.js';
-import { unmaskCrc } from './leveldb-log.js';
+import { maskCrc, unmaskCrc } from './leveldb-log.js';
 import { snappyDecompress } from './snappy.js';
 
 const footerBytes = 48;
@@ -30,6 +30,8 @@ const blockBytesMax = 1 << 28;
 export type TableVerdict =
   | { readonly kind: 'sound' }
   | { readonly kind: 'damaged'; readonly offset: number; readonly why: string };
+
+type TableFile = Pick<FileHandle, 'read'>;
 
 interface BlockHandle {
   readonly offset: number;
@@ -84,7 +86,7 @@ export function checkTable(
 }
 
 /** The data blocks of a table, in the order of their keys; null if its index is damaged. */
-export function dataBlocks(file: FileHandle, kernel: Kernel, bytes: number): DataBlock[] | null {
+export function dataBlocks(file: TableFile, kernel: Kernel, bytes: number): DataBlock[] | null {
   const roots = readFooter(file, bytes);
   const blocks = roots instanceof TableDamage ? roots : readIndex(file, kernel, roots.index);
   return blocks instanceof TableDamage ? null : blocks;
@@ -92,7 +94,7 @@ export function dataBlocks(file: FileHandle, kernel: Kernel, bytes: number): Dat
 
 /** Ascending by key, and the newest version of a key first; null if the block is damaged. */
 export function blockEntries(
-  file: FileHandle,
+  file: TableFile,
   kernel: Kernel,
   block: DataBlock,
 ): TableEntry[] | null {
@@ -103,6 +105,24 @@ export function blockEntries(
     const { key, sequence, isDeletion } = parseInternalKey(internal);
     return { key, sequence, isDeletion, value };
   });
+}
+
+/** A block of this size, with its trailer. LevelDB reads zeros as a block without entries. */
+export function emptyBlock(size: number, kernel: Kernel): Uint8Array {
+  const block = new Uint8Array(size + trailerBytes);
+  viewOf(block).setUint32(size + 1, maskCrc(kernel.crc32c(block, 0, size + 1, 0)), true);
+  return block;
+}
+
+/** A table of this length without entries: one empty block is its index and its metaindex. */
+export function emptyTable(bytes: number, kernel: Kernel): Uint8Array {
+  const table = new Uint8Array(bytes);
+  const [offset, size] = [0, 4];
+  table.set(emptyBlock(size, kernel), offset);
+  table.set([offset, size, offset, size], bytes - footerBytes);
+  viewOf(table).setUint32(bytes - 8, magicLow, true);
+  viewOf(table).setUint32(bytes - 4, magicHigh, true);
+  return table;
 }
 
 /** Whether a table of this length ends with a valid footer. Reads 48 bytes. */
@@ -139,7 +159,7 @@ function findBlocks(
 }
 
 function readFooter(
-  file: FileHandle,
+  file: TableFile,
   fileBytes: number,
 ): { readonly metaindex: BlockHandle; readonly index: BlockHandle } | TableDamage {
   const footerAt = fileBytes - footerBytes;
@@ -161,7 +181,7 @@ function readFooter(
 }
 
 /** The blocks that the index or the metaindex names. */
-function readIndex(file: FileHandle, kernel: Kernel, root: BlockHandle): DataBlock[] | TableDamage {
+function readIndex(file: TableFile, kernel: Kernel, root: BlockHandle): DataBlock[] | TableDamage {
   const contents = readBlock(file, kernel, root);
   if (contents instanceof TableDamage) return contents;
   const malformed = new TableDamage(root.offset, 'the entries of an index block');
@@ -177,11 +197,7 @@ function readIndex(file: FileHandle, kernel: Kernel, root: BlockHandle): DataBlo
 }
 
 /** Contents of one block, verified and decompressed. */
-function readBlock(
-  file: FileHandle,
-  kernel: Kernel,
-  handle: BlockHandle,
-): Uint8Array | TableDamage {
+function readBlock(file: TableFile, kernel: Kernel, handle: BlockHandle): Uint8Array | TableDamage {
   const bytes = new Uint8Array(handle.size + trailerBytes);
   readWhole(file, bytes, bytes.length, handle.offset);
   const bad = checkRun(kernel, bytes, [handle]);

@@ -2,18 +2,15 @@
  * Restores a LevelDB folder from a linked snapshot. Hard-links the tables back and reads only the
  * suspect ones, so the cost grows with the damage. Other damage is repaired when a read finds it.
  */
-import { MiB } from '../../runtime/base/index.js';
 import {
   type FileLinks,
   type FileSystem,
-  readWhole,
-  withFile,
+  unlessRefused,
   writeSmallFile,
-  writeWhole,
 } from '../../runtime/io/index.js';
 import { rewriteStaleKeys } from './classic-order.js';
 import { type LinkedSnapshot, linkedCorrupt, linkedManifest } from './linked-snapshot.js';
-import { rebuildTable } from './table-groups.js';
+import { copyFile, rebuildTable, type TableGroup } from './table-groups.js';
 import {
   looksWhole,
   type NamedTable,
@@ -22,32 +19,59 @@ import {
   tableName,
 } from './table-repair.js';
 
-/**
- * `damage` is the report that caused the rebuild; the tables that it names are suspect. Throws
- * THEMIS_SNAPSHOT_CORRUPT for a table that cannot be rebuilt.
- */
+export interface LinkingDeps extends TableDeps {
+  readonly links: FileLinks;
+}
+
+/** The tables that a restore reads whole. */
+export interface SuspectTables {
+  /** The numbers of the tables in which damage was found. */
+  readonly numbers: readonly number[];
+  /** A state that the result replaces, or null. Tables that it lacks are verified before it goes. */
+  readonly replaced: string | null;
+}
+
+/** Links or copies the tables that `from` has and `to` lacks. */
+export function linkTables(
+  tables: readonly NamedTable[],
+  from: string,
+  to: string,
+  { fileSystem, links }: LinkingDeps,
+): void {
+  for (const name of tables.map(tableName)) {
+    const [source, target] = [`${from}/${name}`, `${to}/${name}`];
+    if (fileSystem.stat(source) === null || fileSystem.stat(target) !== null) continue;
+    if (!links.link(source, target)) copyReadable(fileSystem, source, target);
+  }
+}
+
+/** A table that cannot be read is left incomplete, and so is found damaged. */
+function copyReadable(fileSystem: FileSystem, from: string, to: string): void {
+  unlessRefused(() => copyFile(fileSystem, from, to), 'EIO');
+}
+
+/** Throws THEMIS_SNAPSHOT_CORRUPT for a table that cannot be rebuilt. */
 export function restoreLinked(
   snapshot: LinkedSnapshot,
   folder: string,
-  damage: string,
-  deps: TableDeps & { readonly links: FileLinks },
+  { numbers, replaced }: SuspectTables,
+  deps: LinkingDeps,
 ): void {
   const { fileSystem, links } = deps;
   fileSystem.removeTree(folder);
   fileSystem.makeDirectory(folder);
+  linkTables(snapshot.tables, snapshot.path, folder, deps);
   for (const table of snapshot.tables) {
     const name = tableName(table);
-    const [from, to] = [`${snapshot.path}/${name}`, `${folder}/${name}`];
-    if (fileSystem.stat(from) !== null && !links.link(from, to)) copyFile(fileSystem, from, to);
-  }
-  for (const table of snapshot.tables) {
     // Without the addon no read verifies a table.
     const isSuspect =
       deps.tableFiles === null ||
-      damage.includes(tableName(table)) ||
+      numbers.includes(table.number) ||
+      (replaced !== null && !links.isSame(`${snapshot.path}/${name}`, `${replaced}/${name}`)) ||
       !looksWhole(folder, table, deps);
-    if (isSuspect && repairTable(folder, table, deps) === 'damaged') {
-      rebuild(snapshot, table, folder, deps);
+    const isDamaged = isSuspect && repairTable(folder, table, deps) === 'damaged';
+    if (isDamaged && !rebuildIn(folder, table, snapshot, deps)) {
+      throw linkedCorrupt(snapshot.path, `the table ${name} is beyond repair`);
     }
   }
   copyFile(fileSystem, `${snapshot.path}/${linkedManifest}`, `${folder}/${linkedManifest}`);
@@ -58,27 +82,21 @@ export function restoreLinked(
   if (deps.tableFiles === null) rewriteStaleKeys(folder, deps);
 }
 
-/** Rewrites the table in place, which also repairs its hard links in the snapshot and old state. */
-function rebuild(
-  { path, groups }: LinkedSnapshot,
-  table: NamedTable,
-  folder: string,
-  deps: TableDeps,
-): void {
-  const group = groups.find(({ tables }) => tables.some(({ number }) => number === table.number));
-  if (group !== undefined && rebuildTable(table, group, { tables: folder, parity: path }, deps))
-    return;
-  throw linkedCorrupt(path, `the table ${tableName(table)} is beyond repair`);
+export function groupOf(table: NamedTable, { groups }: LinkedSnapshot): TableGroup | undefined {
+  return groups.find(({ tables }) => tables.some(({ number }) => number === table.number));
 }
 
-function copyFile(fileSystem: FileSystem, from: string, to: string): void {
-  const chunk = new Uint8Array(MiB);
-  withFile(fileSystem, from, { access: 'read' }, (source) => {
-    withFile(fileSystem, to, { access: 'read-write', create: true }, (target) => {
-      for (let at = 0, size = source.size(); at < size; at += chunk.length) {
-        writeWhole(target, chunk, readWhole(source, chunk, chunk.length, at), at);
-      }
-      target.sync();
-    });
-  });
+/**
+ * Rebuilds a table of the snapshot in a folder that has the rest of its group. That also repairs
+ * the table's hard links in the snapshot and the old state. False if the parity does not suffice.
+ */
+export function rebuildIn(
+  folder: string,
+  table: NamedTable,
+  snapshot: LinkedSnapshot,
+  deps: TableDeps,
+): boolean {
+  const group = groupOf(table, snapshot);
+  if (group === undefined) return false;
+  return rebuildTable(table, group, { tables: folder, parity: snapshot.path }, deps);
 }

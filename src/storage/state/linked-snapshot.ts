@@ -22,7 +22,7 @@
  * `.partial` until all of it is synced, and again before it is removed.
  */
 import { codeOf, ThemisError } from '../../runtime/base/index.js';
-import { type FileSystem, readSmallFile, writeSmallFile } from '../../runtime/io/index.js';
+import { type FileSystem, readWhole, withFile, writeSmallFile } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 import { checkIdentity, type Identity, identityBytes } from '../wal/index.js';
 import { readVersion } from './leveldb-unused.js';
@@ -105,14 +105,13 @@ export function writeDescription(
  * THEMIS_FOLDER_FOREIGN and THEMIS_FORMAT_NEWER.
  */
 export function readLinked(path: string, owner: Identity, files: SnapshotFiles): LinkedSnapshot {
-  const block = readSmallFile(files.fileSystem, `${path}/description`);
-  const seal =
-    block !== null && block.length > jsonAt ? checkSeal(files.kernel, block, format) : null;
+  const block = readDescription(path, files.fileSystem);
+  const seal = block.length > jsonAt ? checkSeal(files.kernel, block, format) : null;
   if (seal?.kind === 'newer') {
     const message = `${path} has format ${seal.version}; open it with the newer Themis.`;
     throw new ThemisError('THEMIS_FORMAT_NEWER', message);
   }
-  if (block === null || seal?.kind !== 'sound') throw linkedCorrupt(path, 'its description');
+  if (seal?.kind !== 'sound') throw linkedCorrupt(path, 'its description');
   const description: LinkedDescription = {
     ...JSON.parse(block.toString('utf8', jsonAt, block.length - crcBytes)),
     clusterId: block.subarray(16, 16 + identityBytes),
@@ -122,6 +121,18 @@ export function readLinked(path: string, owner: Identity, files: SnapshotFiles):
   return { ...description, path, tables: linkedTables(path, files) };
 }
 
+function readDescription(path: string, fileSystem: FileSystem): Buffer {
+  try {
+    return withFile(fileSystem, `${path}/description`, { access: 'read' }, (file) => {
+      const block = Buffer.alloc(file.size());
+      return block.subarray(0, readWhole(file, block, block.length, 0));
+    });
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT' && codeOf(error) !== 'EIO') throw error;
+    throw linkedCorrupt(path, 'its description', error);
+  }
+}
+
 /** Throws THEMIS_SNAPSHOT_CORRUPT. */
 export function linkedTables(path: string, { fileSystem, kernel }: SnapshotFiles): LiveTable[] {
   try {
@@ -129,12 +140,14 @@ export function linkedTables(path: string, { fileSystem, kernel }: SnapshotFiles
     if (version !== null) return version.liveTables;
   } catch (error) {
     if (codeOf(error) !== 'ENOENT' && codeOf(error) !== 'EIO') throw error;
+    throw linkedCorrupt(path, 'its MANIFEST', error);
   }
   throw linkedCorrupt(path, 'its MANIFEST');
 }
 
-export function linkedCorrupt(path: string, what: string): ThemisError {
-  return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', `The snapshot ${path} is damaged: ${what}.`);
+export function linkedCorrupt(path: string, what: string, cause?: unknown): ThemisError {
+  const message = `The snapshot ${path} is damaged: ${what}.`;
+  return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message, cause);
 }
 
 function serialOf(path: string): number {

@@ -1,24 +1,23 @@
 /**
- * Opens the folder of the applied state, or rebuilds it when it cannot be trusted: nothing in it is
- * the only copy of anything. A snapshot of the state and the log after it have it all.
+ * Examines the folder of the applied state, and builds one from a source.
  *
- * | found                                      | action                            |
+ * | found                                      | verdict                           |
  * |--------------------------------------------|-----------------------------------|
- * | no folder                                  | built                             |
- * | damage that an audit found                 | set aside, built                  |
- * | LevelDB cannot open it                     | set aside, built                  |
- * | no meta record (a build was interrupted)   | set aside, built                  |
- * | meta record damaged                        | set aside, built                  |
- * | older format                               | set aside, built                  |
+ * | no folder                                  | absent                            |
+ * | no meta record (a build was interrupted)   | unusable: empty                   |
+ * | damage that an audit or a read found       | unusable: damaged                 |
+ * | LevelDB cannot open it                     | unusable: damaged                 |
+ * | meta record damaged                        | unusable: damaged                 |
+ * | an error of the device                     | unusable: unreadable              |
+ * | older format                               | unusable: unfit                   |
+ * | another cluster's, or another group's      | unusable: unfit                   |
+ * | state older than the log reaches back      | unusable: unfit                   |
  * | newer format                               | refused (THEMIS_FORMAT_NEWER)     |
- * | another cluster's, or another group's      | set aside, built                  |
- * | state older than the log reaches back      | set aside, built                  |
- * | state newer than the log                   | set aside, built                  |
  * | open in another process                    | refused (LEVEL_LOCKED)            |
- * | anything else                              | opened; its history is removed    |
+ * | anything else                              | usable; its history is removed    |
  *
  * A build writes the meta record last, in a synced batch: until then the folder counts as
- * unfinished. One earlier folder is kept aside for inspection.
+ * unfinished.
  */
 import {
   bufferOf,
@@ -32,6 +31,7 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import type { SnapshotEntry } from '../wal/index.js';
 import { clearHistory } from './applier-history.js';
 import type { KeyValueStore, KeyValueStores } from './key-value-store.js';
+import { isDeviceError } from './leveldb-errors.js';
 import { blobKey, expiryKey, groupKey, metaKey, toStoredKey } from './state-key.js';
 import {
   currentHeaderBytes,
@@ -47,6 +47,7 @@ import {
   valueKinds,
 } from './state-record.js';
 import { BlobReference } from './stored-value.js';
+import { tablesNamedIn } from './table-repair.js';
 
 /** The source from which a state is built: a snapshot, or no entries (index 0). */
 export type RebuildSource = CopiedSource | LinkedSource;
@@ -61,8 +62,8 @@ interface CopiedSource {
 
 interface LinkedSource {
   readonly index: number;
-  /** Puts the snapshot's tables into the state's folder, and rebuilds those that `damage` names. */
-  restore(damage: string): void;
+  /** Puts the snapshot's tables into the folder, and verifies and rebuilds those of `numbers`. */
+  restore(path: string, numbers: readonly number[]): void;
 }
 
 export interface StateFolderDeps {
@@ -72,84 +73,62 @@ export interface StateFolderDeps {
   readonly clusterId: Uint8Array;
   /** The replica's group, if the state belongs to a replica. */
   readonly group?: number | undefined;
-  /** Another handle has created the folder; nothing was written to it. */
-  readonly isNew?: boolean;
-  /** Damage that an audit of the folder's files found, or null. */
-  readonly damage: string | null;
-  /** The log still has the records (logStart, logEnd]. A state outside that range is unusable. */
+  /** The log still has the records after this index. An older state is unusable. */
   readonly logStart: number;
-  readonly logEnd: number;
-  readonly source: RebuildSource;
   /** Entries written so far; called after each batch of a build. */
   readonly onProgress?: (entries: number) => void;
-  /** Called with the reason before a state that cannot be used is set aside. */
-  readonly onUnusable?: (why: string) => void;
 }
 
 export interface OpenedState {
   readonly store: KeyValueStore;
   readonly meta: StateMeta;
-  /** Why the state was rebuilt, or null. */
-  readonly rebuilt: string | null;
-  /** It was rebuilt because it was damaged, not because it was missing, unfinished or old. */
-  readonly wasDamaged: boolean;
 }
 
-type FolderVerdict =
-  | { readonly kind: 'usable'; readonly store: KeyValueStore; readonly meta: StateMeta }
+export interface UnusableState {
+  readonly kind: 'unusable';
+  readonly cause: 'empty' | 'unfit' | 'damaged' | 'unreadable';
+  readonly why: string;
+}
+
+export type FolderVerdict =
+  | ({ readonly kind: 'usable' } & OpenedState)
   | { readonly kind: 'absent' }
-  | { readonly kind: 'unusable'; readonly why: string; readonly isDamaged: boolean };
+  | UnusableState;
 
 const unfinished = 'it was left unfinished';
-
-/**
- * Opens or builds the state. The log's records after `meta.appliedIndex` are then to be applied.
- * Throws LEVEL_LOCKED, THEMIS_FORMAT_NEWER, and the source's errors.
- */
-export async function openState(deps: StateFolderDeps): Promise<OpenedState> {
-  const found = await examine(deps);
-  switch (found.kind) {
-    case 'usable':
-      return { store: found.store, meta: found.meta, rebuilt: null, wasDamaged: false };
-    case 'absent':
-      return build(deps, deps.source.index === 0 ? null : 'its folder was missing');
-    case 'unusable':
-      deps.onUnusable?.(found.why);
-      setAside(deps);
-      return { ...(await build(deps, found.why)), wasDamaged: found.isDamaged };
-  }
-}
 
 /** The name under which a state that was replaced is kept. */
 export function asidePath(path: string): string {
   return `${path}.broken`;
 }
 
-async function examine(deps: StateFolderDeps): Promise<FolderVerdict> {
-  if (deps.isNew === true || !deps.stores.exists(deps.path)) return { kind: 'absent' };
-  if (deps.damage !== null) return { kind: 'unusable', why: deps.damage, isDamaged: true };
-  let store: KeyValueStore;
+/**
+ * Opens the state if it is usable. The log's records after `meta.appliedIndex` are then to be
+ * applied. Throws LEVEL_LOCKED and THEMIS_FORMAT_NEWER.
+ */
+export async function examineState(deps: StateFolderDeps): Promise<FolderVerdict> {
+  if (!deps.stores.exists(deps.path)) return { kind: 'absent' };
+  let store: KeyValueStore | undefined;
   try {
     store = await deps.stores.open(deps.path);
-  } catch (error) {
-    if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
-    return { kind: 'unusable', why: messageOf(error), isDamaged: true };
-  }
-  try {
     const meta = await readStateMeta(store, deps.kernel);
-    const why =
-      typeof meta === 'string' ? meta : (objectionTo(meta, deps) ?? (await claim(store, deps)));
-    if (why === null && typeof meta !== 'string') {
-      await clearHistory(store, deps.kernel);
-      return { kind: 'usable', store, meta };
+    if (typeof meta === 'string') {
+      await store.close();
+      return { kind: 'unusable', cause: meta === unfinished ? 'empty' : 'damaged', why: meta };
     }
-    await store.close();
-    const isDamaged = typeof meta === 'string' && meta !== unfinished;
-    return { kind: 'unusable', why: why ?? 'its meta record is missing', isDamaged };
+    const why = objectionTo(meta, deps) ?? (await claim(store, deps));
+    if (why !== null) {
+      await store.close();
+      return { kind: 'unusable', cause: 'unfit', why };
+    }
+    await clearHistory(store, deps.kernel);
+    return { kind: 'usable', store, meta };
   } catch (error) {
-    await store.close();
+    await store?.close();
+    const why = messageOf(error);
+    if (isDeviceError(error)) return { kind: 'unusable', cause: 'unreadable', why };
     if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
-    return { kind: 'unusable', why: messageOf(error), isDamaged: true };
+    return { kind: 'unusable', cause: 'damaged', why };
   }
 }
 
@@ -180,9 +159,6 @@ function objectionTo(meta: StateMeta, deps: StateFolderDeps): string | null {
   if (meta.appliedIndex < deps.logStart) {
     return `it ends at ${meta.appliedIndex}, and the log starts after ${deps.logStart}`;
   }
-  if (meta.appliedIndex > deps.logEnd) {
-    return `it ends at ${meta.appliedIndex}, after the log's end at ${deps.logEnd}`;
-  }
   return null;
 }
 
@@ -198,48 +174,51 @@ async function claim(store: KeyValueStore, { group }: StateFolderDeps): Promise<
   return null;
 }
 
-function setAside({ stores, path }: StateFolderDeps): void {
-  stores.remove(asidePath(path));
-  stores.rename(path, asidePath(path));
-}
-
-async function build(deps: StateFolderDeps, rebuilt: string | null): Promise<OpenedState> {
-  const { source, clusterId } = deps;
-  if ('restore' in source) return { ...(await restore(source, deps)), rebuilt, wasDamaged: false };
+/**
+ * Builds a state in a folder that is absent or empty. `suspects` are the numbers of tables that may
+ * be damaged. Throws the source's errors.
+ */
+export async function buildState(
+  source: RebuildSource,
+  deps: StateFolderDeps,
+  suspects: readonly number[] = [],
+): Promise<OpenedState> {
+  if ('restore' in source) return restore(source, deps, suspects);
   const store = await deps.stores.open(deps.path);
   try {
     await claim(store, deps);
     const format = await fill(store, source, deps);
     const { index: appliedIndex, ballot: appliedBallot } = source;
-    const meta = { format, clusterId, appliedIndex, appliedBallot };
-    const batch = store.batch();
-    batch.put(metaKey, encodeMeta(deps.kernel, meta));
-    await store.write(batch, { sync: true });
-    return { store, meta, rebuilt, wasDamaged: false };
+    const meta = { format, clusterId: deps.clusterId, appliedIndex, appliedBallot };
+    await writeStateMeta(store, deps.kernel, meta);
+    return { store, meta };
   } catch (error) {
     await store.close();
     throw error;
   }
 }
 
+export function writeStateMeta(store: KeyValueStore, kernel: Kernel, meta: StateMeta) {
+  const batch = store.batch();
+  batch.put(metaKey, encodeMeta(kernel, meta));
+  return store.write(batch, { sync: true });
+}
+
 /** Throws THEMIS_SNAPSHOT_CORRUPT if the snapshot's tables are no usable state. */
 async function restore(
   source: LinkedSource,
   deps: StateFolderDeps,
-): Promise<Pick<OpenedState, 'store' | 'meta'>> {
-  let damage = deps.damage ?? '';
-  for (;;) {
-    source.restore(damage);
-    const found = await examine({ ...deps, isNew: false, damage: null });
-    if (found.kind === 'usable') return found;
-    const why = found.kind === 'unusable' ? found.why : 'it has no tables';
-    if (damage.includes(why)) {
-      const message = `The snapshot of ${source.index} cannot be used: ${why}`;
-      throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
-    }
-    // The open found damage in another table, which the next attempt rebuilds.
-    damage += why;
-  }
+  suspects: readonly number[],
+): Promise<OpenedState> {
+  source.restore(deps.path, suspects);
+  const found = await examineState(deps);
+  if (found.kind === 'usable') return found;
+  const why = found.kind === 'unusable' ? found.why : 'it has no tables';
+  // The open may have found damage in another table, which the next attempt rebuilds.
+  const more = tablesNamedIn(why).filter((number) => !suspects.includes(number));
+  if (more.length > 0) return restore(source, deps, [...suspects, ...more]);
+  const message = `The snapshot of ${source.index} cannot be used: ${why}`;
+  throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
 }
 
 /**

@@ -20,6 +20,7 @@ import type {
   KeyValueStore,
   StoreTables,
 } from './key-value-store.js';
+import { isStateBroken } from './leveldb-errors.js';
 import { movedIterator } from './moved-iterator.js';
 import { nextPacked } from './packed-entries.js';
 
@@ -49,8 +50,12 @@ function closing(at: CountedStore, inner: { close(): Promise<void> }): () => Pro
 const repairsMax = 16;
 
 export class SwitchedStore implements KeyValueStore {
-  /** Called when a read meets damage; resolves when the store was exchanged, or cannot be. */
-  repair: (damage: ThemisError) => Promise<void> = async () => undefined;
+  /**
+   * Called when a read meets damage or an error of the device. Resolves when the store was
+   * exchanged, or cannot be; with true if its files are sound again. If it rejects, the read fails
+   * with that error.
+   */
+  repair: (damage: ThemisError) => Promise<boolean> = async () => false;
   #current: CountedStore;
   readonly #closing = new Set<CountedStore>();
 
@@ -152,16 +157,16 @@ export class SwitchedStore implements KeyValueStore {
       try {
         return await question(at.store);
       } catch (error) {
-        if (repairs === repairsMax || !(await this.#isReplaced(at, error))) throw error;
+        if (repairs === repairsMax || !(await this.#isRepaired(at, error))) throw error;
       }
     }
   }
 
-  /** Waits for the repair, if the error is damage of the current store. */
-  async #isReplaced(at: CountedStore, error: unknown): Promise<boolean> {
-    if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) return false;
-    if (at === this.#current) await this.repair(error);
-    return at !== this.#current;
+  /** Waits for the repair, if the error is damage of the current store. True to repeat the read. */
+  async #isRepaired(at: CountedStore, error: unknown): Promise<boolean> {
+    if (!isStateBroken(error)) return false;
+    const isSound = at === this.#current && (await this.repair(error));
+    return isSound || at !== this.#current;
   }
 
   /** `snapshot` is the one that the iterator reads, if any. */
@@ -174,7 +179,7 @@ export class SwitchedStore implements KeyValueStore {
     let iterator = first;
     const read = <T>(next: () => Promise<T>): Promise<T> =>
       next().catch(async (error: unknown) => {
-        if (iterator !== first || !(await this.#isReplaced(at, error))) throw error;
+        if (iterator !== first || !(await this.#isRepaired(at, error))) throw error;
         iterator = (snapshot && (await movedIterator(first, snapshot, this))) ?? first;
         return iterator === first ? next().catch(expire) : next();
       });

@@ -10,7 +10,15 @@
  */
 import { compareBytes, MiB, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, readDamaged, withFile, writeWhole } from '../../runtime/io/index.js';
+import {
+  type FileHandle,
+  type FileSystem,
+  readDamaged,
+  readWhole,
+  unlessRefused,
+  withFile,
+  writeWhole,
+} from '../../runtime/io/index.js';
 import type { LiveTable } from './leveldb-version.js';
 import { type NamedTable, repairTable, type TableDeps, tableName } from './table-repair.js';
 
@@ -28,6 +36,7 @@ interface XorSource {
 }
 
 const chunkBytes = MiB;
+const retiredSuffix = '.suspect';
 
 export function parityName({ tables }: Pick<TableGroup, 'tables'>): string {
   return `${must(tables[0], 'a group has a table').number}.parity`;
@@ -80,14 +89,23 @@ export function hasSoundParity(
   group: TableGroup,
   deps: Omit<TableDeps, 'tableFiles'>,
 ): boolean {
-  const source = paritySourceOf(folder, group);
+  const source = paritySourceOf(folder, group, deps.fileSystem);
   if (deps.fileSystem.stat(source.path) === null) return false;
   return xor([source], source.bytes, deps, () => undefined) === group.crc;
 }
 
 /**
- * Recomputes a table from the rest of its group and overwrites the damaged file, or replaces a
- * symbolic link to it. Returns false, with nothing written, if the rest is damaged too.
+ * Keeps the next snapshot from reusing a parity file that has failed its check. The file is renamed
+ * and not deleted: a read error may pass, and a rebuild checks it again.
+ */
+export function retireParity(folder: string, group: TableGroup, fileSystem: FileSystem): void {
+  const path = `${folder}/${parityName(group)}`;
+  if (fileSystem.stat(path) !== null) fileSystem.rename(path, path + retiredSuffix);
+}
+
+/**
+ * Recomputes a table from the rest of its group, verifies it, and only then overwrites the damaged
+ * file. Returns false, with that file unchanged, if the rest is damaged too.
  */
 export function rebuildTable(
   table: NamedTable,
@@ -99,24 +117,57 @@ export function rebuildTable(
   const others = group.tables.filter(({ number }) => number !== table.number);
   if (others.some((other) => repairTable(folders.tables, other, deps) === 'damaged')) return false;
   if (!hasSoundParity(folders.parity, group, deps)) return false;
-  const sources = [paritySourceOf(folders.parity, group), ...sourcesOf(folders.tables, others)];
+  const sources = [
+    paritySourceOf(folders.parity, group, fileSystem),
+    ...sourcesOf(folders.tables, others),
+  ];
   const path = `${folders.tables}/${tableName(table)}`;
-  if (fileSystem.stat(path)?.isLink === true) fileSystem.unlink(path);
-  const create = fileSystem.stat(path) === null;
-  withFile(fileSystem, path, { access: 'read-write', create }, (file) => {
-    // The rest of the file may be stale parity.
-    file.truncate(table.bytes);
-    writeXor(file, table.bytes, sources, deps);
+  const trial = `${folders.tables}/rebuilt`;
+  const rebuilt = `${trial}/${tableName(table)}`;
+  fileSystem.removeTree(trial);
+  fileSystem.makeDirectory(trial);
+  try {
+    withFile(fileSystem, rebuilt, { access: 'read-write', create: true }, (file) =>
+      writeXor(file, table.bytes, sources, deps),
+    );
+    if (repairTable(trial, table, deps) === 'damaged') return false;
+    const old = fileSystem.stat(path);
+    if (old !== null && old.isLink !== true) {
+      unlessRefused(() => copyFile(fileSystem, rebuilt, path), 'EIO');
+      if (repairTable(folders.tables, table, deps) !== 'damaged') return true;
+    }
+    // The file is missing or a symbolic link, or the disk still cannot read it.
+    fileSystem.rename(rebuilt, path);
+    return true;
+  } finally {
+    fileSystem.removeTree(trial);
+  }
+}
+
+/** Writes over the target, if there is one, so that all its hard links get the bytes. */
+export function copyFile(fileSystem: FileSystem, from: string, to: string): void {
+  const chunk = new Uint8Array(chunkBytes);
+  const create = fileSystem.stat(to) === null;
+  withFile(fileSystem, from, { access: 'read' }, (source) => {
+    withFile(fileSystem, to, { access: 'read-write', create }, (target) => {
+      const size = source.size();
+      for (let at = 0; at < size; at += chunk.length) {
+        writeWhole(target, chunk, readWhole(source, chunk, chunk.length, at), at);
+      }
+      target.truncate(size);
+      target.sync();
+    });
   });
-  return repairTable(folders.tables, table, deps) !== 'damaged';
 }
 
 function sourcesOf(folder: string, tables: readonly NamedTable[]): XorSource[] {
   return tables.map((table) => ({ path: `${folder}/${tableName(table)}`, bytes: table.bytes }));
 }
 
-function paritySourceOf(folder: string, group: TableGroup): XorSource {
-  return { path: `${folder}/${parityName(group)}`, bytes: parityBytesOf(group) };
+function paritySourceOf(folder: string, group: TableGroup, fileSystem: FileSystem): XorSource {
+  const path = `${folder}/${parityName(group)}`;
+  const isRetired = fileSystem.stat(path) === null;
+  return { path: isRetired ? path + retiredSuffix : path, bytes: parityBytesOf(group) };
 }
 
 function writeXor(

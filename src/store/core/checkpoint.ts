@@ -17,6 +17,7 @@
 import { isThemisError, MiB, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { SnapshotKind } from './backend/snapshot-tasks.js';
+import { FileConditions } from './file-conditions.js';
 
 export interface CheckpointResult {
   readonly kind: SnapshotKind;
@@ -51,6 +52,12 @@ export interface CheckpointOptions {
   readonly spaceLeft?: () => number;
   /** Decides when to call `begin` once a snapshot is due; by default that is at once. */
   readonly due?: () => void;
+  /** Default: all files are sound. */
+  readonly conditions?: FileConditions;
+  /** Reads every table of the state; resolves with the names of those that stay damaged. */
+  readonly verifyTables?: (stop: Int32Array) => Promise<readonly string[]>;
+  /** Starts the repair of the state. */
+  readonly stateDamaged?: (error: ThemisError) => void;
 }
 
 /** Low space does not trigger a snapshot before the log has grown by this many bytes. */
@@ -60,10 +67,12 @@ const spaceParts: Record<SnapshotKind, number> = { copy: 1 / 4, links: 1 / 32 };
 
 /**
  * Invariants: one snapshot or `alone` task runs at a time; `#snapshots` is newest first; the log is
- * never truncated past the synced state.
+ * never truncated past the synced state; while the state is damaged, no snapshot is replaced or
+ * removed, and the log is not truncated.
  */
 export class Checkpoint {
   readonly #options: CheckpointOptions;
+  readonly conditions: FileConditions;
   #snapshots: readonly CheckpointResult[];
   #running: Promise<unknown> | null = null;
   /** Shared with the compute thread: `close` sets it to 1, which aborts a long snapshot. */
@@ -86,6 +95,8 @@ export class Checkpoint {
     this.#snapshots = options.snapshots;
     this.#takenAtBytes = -options.loggedBytes;
     this.#shedIndex = options.logStart ?? 0;
+    this.conditions = options.conditions ?? new FileConditions();
+    this.#noteProtection();
   }
 
   /** Takes a snapshot at the next commit. */
@@ -141,6 +152,11 @@ export class Checkpoint {
     this.take(kind).catch((error: unknown) => this.#failed(error));
   }
 
+  /** Starts a snapshot to restore lost redundancy, unless one is running or the disk is full. */
+  protect(): void {
+    if (this.#running === null && !this.#closed && this.#spaceLeft > 0) this.begin();
+  }
+
   /** Takes a snapshot, after the running one if there is any. */
   async take(kind?: SnapshotKind): Promise<void> {
     return this.alone(() =>
@@ -169,8 +185,10 @@ export class Checkpoint {
 
   async #shed(index: number, truncate: () => boolean | Promise<boolean>): Promise<void> {
     await this.#options.whenApplied();
-    if ((await this.#options.syncState()) < index || this.#closed || !(await truncate())) return;
+    if ((await this.#options.syncState()) < index || this.#closed) return;
+    if (!this.conditions.plan.mayTrim || !(await truncate())) return;
     this.#shedIndex = index;
+    this.#noteProtection();
     if (this.#closed || !this.#isUnprotected) return;
     this.#failure = unprotected();
     if (this.#isReplacementQueued) return;
@@ -181,13 +199,15 @@ export class Checkpoint {
   /**
    * Within `alone`, before a compaction on a full disk: removes a linked snapshot, which would keep
    * every table that the compaction replaces. Until the next snapshot only the tables' own parity
-   * protects the state.
+   * protects the state. Throws THEMIS_STATE_CORRUPT, and keeps the snapshot, if a table needs it.
    */
   async dropLinks(): Promise<void> {
     if (this.newest?.kind !== 'links') return;
+    await this.#requireSoundTables();
     this.#shedIndex = Math.max(this.#shedIndex, this.index);
     this.#snapshots = [];
     this.#failure = unprotected();
+    this.#noteProtection();
     this.want();
     await this.#options.prune(0, 'links');
   }
@@ -238,11 +258,14 @@ export class Checkpoint {
     const options = this.#options;
     this.#isReplacementQueued = false;
     if (this.#isUnprotected && this.failure !== null && this.#snapshots.length > 0) {
+      await this.#requireSoundTables();
       this.#snapshots = [];
       await options.prune(0, 'copy');
     }
     await options.whenApplied();
+    this.#requireSoundState();
     const written = await options.write({ kind, stop: this.stop });
+    this.#requireSoundState();
     const older = this.#snapshots.filter(
       (one) => one.kind === written.kind && one.index < written.index,
     );
@@ -254,11 +277,38 @@ export class Checkpoint {
     const needless = Math.min(oldest, applied);
     if (needless > 0) await options.truncateLog(needless);
     this.#failure = this.#isUnprotected ? unprotected() : null;
+    if (!this.#isUnprotected) this.conditions.snapshotTaken();
     options.taken(written);
+  }
+
+  #noteProtection(): void {
+    if (this.#isUnprotected) this.conditions.sourceIs('snapshot', 'missing');
+  }
+
+  #requireSoundState(): void {
+    if (this.conditions.plan.mayTrim) return;
+    const message = 'The state is damaged, so its snapshot and log are kept; see health().';
+    throw new ThemisError('THEMIS_STATE_CORRUPT', message);
+  }
+
+  /** Before snapshots go without a successor. A linked one may repair damage that no read has met. */
+  async #requireSoundTables(): Promise<void> {
+    const { verifyTables, stateDamaged } = this.#options;
+    this.#requireSoundState();
+    const damaged = this.newest?.kind === 'links' ? await verifyTables?.(this.stop) : undefined;
+    if (damaged !== undefined && damaged.length > 0) {
+      const message = `${damaged.join(', ')}: damaged beyond their parity; the state is rebuilt.`;
+      const error = new ThemisError('THEMIS_STATE_CORRUPT', message);
+      stateDamaged?.(error);
+      throw error;
+    }
+    this.#requireSoundState();
   }
 
   #failed(error: unknown): void {
     if (this.#closed && isThemisError(error, 'THEMIS_CLOSED')) return;
+    // `conditions` reports a damaged state, and for only as long as it is damaged.
+    if (!this.conditions.plan.mayTrim) return;
     const failure = isThemisError(error)
       ? error
       : new ThemisError('THEMIS_TASK_FAILED', `A snapshot failed: ${messageOf(error)}`, error);

@@ -12,7 +12,6 @@ export {
   warmNodeThreads,
 } from './backend/backend-node.js';
 export type { ComputeTarget } from './backend/compute-tasks.js';
-export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
 export {
   hasOlderVersion,
@@ -63,8 +62,9 @@ export { findSnapshots, type SnapshotKind, type SnapshotSurvey } from './backend
 export { StateClient } from './backend/state-client.js';
 export { findState } from './backend/state-copy.js';
 export { StateOpener } from './backend/state-opener.js';
+export type { PreparedState } from './backend/state-prepare.js';
 export { StateReader } from './backend/state-reader.js';
-export { type PreparedState, stateDirectory } from './backend/state-service.js';
+export { stateDirectory } from './backend/state-service.js';
 export { volatileBackends } from './backend/volatile-backend.js';
 export { BlobCatalog } from './blob-catalog.js';
 export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './checkpoint.js';

@@ -22,9 +22,11 @@ import { MetricsArena } from '../../runtime/telemetry/index.js';
 import { tableName } from '../../storage/device/index.js';
 import {
   BlobReference,
+  guardedStore,
   LiveSnapshots,
   PendingIndex,
   ReadCache,
+  rangeDamaged,
   StateControl,
   SwitchedStore,
   VersionedReader,
@@ -47,7 +49,6 @@ import { AuditPace } from './audit-loop.js';
 import type { Backend, SharedDeps, StartedLogClient } from './backend/backend.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
 import type { ComputeTarget } from './backend/compute-tasks.js';
-import { CorruptionMarker } from './backend/corruption-marker.js';
 import { openFolder, prepareFolder } from './backend/folder.js';
 import { LogSearch } from './backend/log-search.js';
 import { commandStream, type LogStart, stagingBytes } from './backend/log-service.js';
@@ -56,9 +57,10 @@ import { createReadOnlyBackend, readOnlyError } from './backend/read-only-backen
 import type { SnapshotSurvey } from './backend/snapshot-tasks.js';
 import type { StateClient } from './backend/state-client.js';
 import { StateOpener } from './backend/state-opener.js';
+import type { LoneStore, PreparedState } from './backend/state-prepare.js';
 import { findInLog, StateReader } from './backend/state-reader.js';
 import { StateRenewal } from './backend/state-renewal.js';
-import { type PreparedState, stateDirectory } from './backend/state-service.js';
+import { stateDirectory } from './backend/state-service.js';
 import { BlobCatalog } from './blob-catalog.js';
 import { BlobLayer } from './blob-layer.js';
 import { Checkpoint } from './checkpoint.js';
@@ -66,10 +68,12 @@ import type { Committer } from './committer.js';
 import { judgeLog, type LogVerdict } from './damage-verdict.js';
 import { DiskWatch } from './disk-watch.js';
 import { createExpiringCommitter } from './expiring-committer.js';
+import { FileConditions } from './file-conditions.js';
 import { Observation, type ObservedDeps } from './observation.js';
 import { ShardSpace } from './shard-space.js';
 import { freeSpace } from './space-relief.js';
 import { StateAudit } from './state-audit.js';
+import { StateRepair } from './state-repair.js';
 import { Store } from './store.js';
 import type { ReadChanges } from './store-changes.js';
 
@@ -92,7 +96,8 @@ interface Recovered extends StartedLogClient {
   readonly prepared: PreparedState;
   readonly verdict: LogVerdict;
   readonly readHandle: SwitchedStore;
-  readonly marker: CorruptionMarker;
+  readonly conditions: FileConditions;
+  readonly repair: StateRepair;
   readonly renewal: StateRenewal;
   readonly replicated: ReplicatedLog;
   /** The newest record that log or state had at the open. */
@@ -157,22 +162,45 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const { kernel, compression } = options;
   const setting: ComputeTarget = { directory, kernel, compression, identity };
   const survey = await backend.compute('survey-snapshots', setting);
-  const opener = new StateOpener(backend, setting, survey);
+  const opener = new StateOpener(
+    backend,
+    setting,
+    survey,
+    isNew ? undefined : aloneOf(opening, setting),
+  );
   undo.add(() => opener.close());
   const { first, log, report } = await startBoth(opening, setting, opener, isNew ? null : survey);
   const prepared = await opener.closeGap(report, first);
   const { appliedIndex } = prepared.meta;
   const verdict = judgeLog(report, appliedIndex, recoveryOf(options));
   if (verdict.restartLog) await log.restart(commandStream);
-  const readHandle = new SwitchedStore(await opener.handle());
-  const marker = new CorruptionMarker(async (error) => {
-    await backend.compute('mark-corrupt', { ...setting, why: error.message });
-    state.replace(error);
+  const { damagedRanges } = prepared;
+  const handle = await opener.handle();
+  const readHandle = new SwitchedStore(
+    damagedRanges ? guardedStore(handle, damagedRanges) : handle,
+  );
+  const conditions = conditionsAtOpen(survey, prepared, verdict);
+  const repair = new StateRepair({
+    clock: backend.clock,
+    timers: backend.timers,
+    conditions,
+    mark: (why) => backend.compute('mark-corrupt', { ...setting, why }),
+    // A salvaged state has no source, and a rebuilt one would lack its guard.
+    rebuild: (why) => (damagedRanges ? undefined : state.replace(why)),
+    whenRebuilt: () => state.whenRestarted(),
+    verify: (stop) =>
+      backend.compute('verify-tables', { ...setting, statePath: renewal.path, stop }),
   });
-  const renewal = createRenewal(opening, { setting, log, report, readHandle, marker });
+  const renewal: StateRenewal = createRenewal(opening, {
+    setting,
+    log,
+    report,
+    readHandle,
+    repair,
+  });
   undo.add(() => renewal.close());
   undo.add(() => readHandle.close());
-  undo.add(() => marker.settled());
+  undo.add(() => repair.close());
   const lastIndex = Math.max(report.lastIndex, appliedIndex);
   shared.stateControl.reset(0, appliedIndex);
   const { segmentBytes, tail, replayFrom } = report;
@@ -188,11 +216,7 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
       return canStay ? renewal.replace(why, index, isWanted) : renewal.renew(why, index, isWanted);
     },
   );
-  readHandle.repair = async (damage) => {
-    marker.readFailed(damage);
-    await marker.settled();
-    await state.whenRestarted();
-  };
+  readHandle.repair = (damage) => repair.afterRepair(damage);
   renewal.onStalled = () => state.restartStalled();
   log.isStateFull = () => state.isStalled || state.interruption?.code === 'THEMIS_DISK_FULL';
   undo.add(() => state.close());
@@ -204,7 +228,28 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   });
   const current = withoutNewer(backend, directory, survey, lastIndex);
   const found = { setting, survey: current, prepared, verdict, lastIndex };
-  return { ...found, log, report, state, readHandle, marker, renewal, replicated };
+  return { ...found, log, report, state, readHandle, conditions, repair, renewal, replicated };
+}
+
+function aloneOf(opening: StoreOpening, setting: ComputeTarget): LoneStore {
+  const { recovery, readOnly } = opening.options;
+  const log = logStartOf(opening, setting, { appliedIndex: 0 });
+  if (recovery === 'accept-loss') return { log, onLoss: 'accept' };
+  return { log, onLoss: readOnly ? 'report' : 'refuse' };
+}
+
+function conditionsAtOpen(
+  survey: SnapshotSurvey,
+  { setAside, damagedRanges }: PreparedState,
+  { snapshotWanted }: LogVerdict,
+): FileConditions {
+  const conditions = new FileConditions();
+  if (survey.setAside.length + setAside.length > 0) conditions.sourceIs('snapshot', 'damaged');
+  if (snapshotWanted) conditions.sourceIs('log', 'damaged');
+  if (damagedRanges === undefined) return conditions;
+  conditions.sourceIs('snapshot', 'missing');
+  conditions.stateIs('damaged', `${rangeDamaged(damagedRanges).message} Writes are refused.`);
+  return conditions;
 }
 
 function adviseSharing(error: unknown, { readOnly, shared }: ValidatedOptions): never {
@@ -215,9 +260,9 @@ function adviseSharing(error: unknown, { readOnly, shared }: ValidatedOptions): 
 
 function createRenewal(
   { backend, shared, metrics }: StoreOpening,
-  found: Pick<Recovered, 'setting' | 'log' | 'report' | 'readHandle' | 'marker'>,
+  found: Pick<Recovered, 'setting' | 'log' | 'report' | 'readHandle' | 'repair'>,
 ): StateRenewal {
-  const { setting, log, report, readHandle: handle, marker } = found;
+  const { setting, log, report, readHandle: handle, repair } = found;
   const { directory } = setting;
   const { segmentBytes } = report;
   return new StateRenewal({
@@ -231,9 +276,10 @@ function createRenewal(
       return { directory, segmentBytes, limit };
     },
     rebuilt: () => {
-      marker.stateRebuilt();
+      repair.stateSound();
       metrics.stateRebuilds.inc();
     },
+    rebuildFailed: (why, error) => repair.rebuildFailed(why, error),
   });
 }
 
@@ -248,8 +294,10 @@ function withoutNewer(
   lastIndex: number,
 ): SnapshotSurvey {
   const why = `It is newer than record ${lastIndex}, the last one of log and state.`;
-  const snapshots = survey.snapshots.filter(({ index }) => index <= lastIndex);
-  const newer = survey.snapshots.filter(({ index }) => index > lastIndex);
+  // A rebuild may have set some aside.
+  const present = survey.snapshots.filter(({ path }) => fileSystem.stat(path) !== null);
+  const snapshots = present.filter(({ index }) => index <= lastIndex);
+  const newer = present.filter(({ index }) => index > lastIndex);
   const setAside = newer.map(({ path }) => {
     return { path: setSnapshotAside(fileSystem, directory, path), why };
   });
@@ -284,28 +332,39 @@ async function startBoth(
   return { first, ...started };
 }
 
+type LogIndexes = Pick<
+  LogStart,
+  'appliedIndex' | 'appliedBallot' | 'snapshotIndex' | 'checkpointIndex'
+>;
+
+function logStartOf(
+  { backend, options }: StoreOpening,
+  setting: ComputeTarget,
+  indexes: LogIndexes,
+): LogStart {
+  const has = (name: string) => backend.fileSystem.stat(`${setting.directory}/${name}`) !== null;
+  return {
+    hasRun: indexes.appliedIndex > 0 || [historyName, tableName].some(has),
+    directory: setting.directory,
+    identity: setting.identity,
+    syncMode: syncModeOf(options),
+    inlineCommit: options.inlineCommit,
+    segmentBytes: options.segmentBytes,
+    historyBytes: options.snapshotLogBytes,
+    acceptLoss: options.recovery === 'accept-loss',
+    ...indexes,
+  };
+}
+
 async function startLog(
   opening: StoreOpening,
   setting: ComputeTarget,
-  indexes: Pick<LogStart, 'appliedIndex' | 'appliedBallot' | 'snapshotIndex' | 'checkpointIndex'>,
+  indexes: LogIndexes,
 ): Promise<StartedLogClient> {
   const { backend, options, shared, undo } = opening;
-  const has = (name: string) => backend.fileSystem.stat(`${setting.directory}/${name}`) !== null;
-  const started = await backend.startLog(
-    {
-      hasRun: indexes.appliedIndex > 0 || [historyName, tableName].some(has),
-      directory: setting.directory,
-      identity: setting.identity,
-      syncMode: syncModeOf(options),
-      inlineCommit: options.inlineCommit,
-      segmentBytes: options.segmentBytes,
-      historyBytes: options.snapshotLogBytes,
-      acceptLoss: options.recovery === 'accept-loss',
-      ballotStep: 1 + backend.random.stream('ballot').below(limits.ballotStepMax),
-      ...indexes,
-    },
-    shared,
-  );
+  const ballotStep = 1 + backend.random.stream('ballot').below(limits.ballotStepMax);
+  const start = { ...logStartOf(opening, setting, indexes), ballotStep };
+  const started = await backend.startLog(start, shared);
   undo.add(() => started.log.close());
   const windowBytes = Math.min(limits.ringWindowBytes, options.ringBytes / limits.plainRingWindows);
   started.log.limitMemory(windowBytes, backend.discard);
@@ -386,7 +445,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
 
 async function settleDamage(
   { options, backend }: StoreOpening,
-  { verdict, state, report }: Recovered,
+  { verdict, state, report, prepared }: Recovered,
   store: Store,
   checkpoint: Checkpoint,
 ): Promise<void> {
@@ -396,7 +455,7 @@ async function settleDamage(
     checkpoint.want();
   }
   const isCut = options.recovery === 'accept-loss' && verdict.notes.length > 0;
-  if (!isCut && !verdict.isLossAccepted) return;
+  if (!isCut && !verdict.isLossAccepted && prepared.acceptedLoss === undefined) return;
   // This also writes a record after the gap, without which the next open would refuse the log.
   await skipLostVersions(store, backend.clock.wallMs());
 }
@@ -465,7 +524,7 @@ function recoveryReport(opening: StoreOpening, recovered: Recovered): RecoveryRe
     logBytes: report.bytes,
     replayedRecords: replicated.committedIndex - prepared.meta.appliedIndex,
     tornTail: torn === null ? null : { ...torn, aside: torn.aside.join(', ') },
-    damages: verdict.notes,
+    damages: [...verdict.notes, ...(prepared.acceptedLoss ? [prepared.acceptedLoss] : [])],
     rebuilt: prepared.rebuilt,
     setAside: [...survey.setAside.map(({ path }) => path), ...prepared.setAside],
   };
@@ -479,7 +538,7 @@ function recoveryOf({ recovery }: ValidatedOptions): 'refuse' | 'accept-loss' {
 /** Reads pending writes, the backlog and the state; marks the state corrupt on a damaged record. */
 function createReader(opening: StoreOpening, recovered: Recovered, pending: PendingIndex) {
   const { backend, shared, metrics } = opening;
-  const { readHandle: store, marker } = recovered;
+  const { readHandle: store, repair } = recovered;
   const versioned = new VersionedReader({
     store,
     kernel: backend.kernel.kernel,
@@ -489,7 +548,7 @@ function createReader(opening: StoreOpening, recovered: Recovered, pending: Pend
     cache: new ReadCache(backend.cacheBytes, metrics.cachedReads),
     failed: (error) => {
       metrics.countFailure(error);
-      marker.readFailed(error);
+      repair.readFailed(error);
     },
     wallMs: () => backend.expiryClock.wallMs(),
     endOfTurn: (task) => backend.endOfTurn(task),
@@ -553,7 +612,7 @@ function createChangeReader(
 
 function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoint {
   const { backend, options, metrics } = opening;
-  const { state, log, replicated, survey, report, setting, renewal, marker } = recovered;
+  const { state, log, replicated, survey, report, setting, renewal, repair } = recovered;
   const checkpoint: Checkpoint = new Checkpoint({
     snapshotLogBytes: options.snapshotLogBytes,
     snapshots: survey.snapshots,
@@ -565,7 +624,9 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
       const wallMs = backend.clock.wallMs();
       const snapshot = { ...setting, ...order, statePath: renewal.path, wallMs };
       return backend.compute('write-snapshot', snapshot).catch((error: unknown) => {
-        if (snapshot.statePath === renewal.path) marker.readFailed(error);
+        // Other errors may be those of the snapshot's own files.
+        const isOfState = isThemisError(error, 'THEMIS_STATE_CORRUPT');
+        if (isOfState && snapshot.statePath === renewal.path) repair.readFailed(error);
         throw error;
       });
     },
@@ -586,6 +647,12 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
     logBytes: () => log.appendedBytes,
     taken: () => metrics.snapshotsTaken.inc(),
     spaceLeft: () => log.spaceLeft,
+    conditions: recovered.conditions,
+    verifyTables: async (stop) => {
+      const read = { ...setting, statePath: renewal.path, stop };
+      return (await backend.compute('verify-tables', read))?.tables ?? [];
+    },
+    stateDamaged: (error) => repair.readFailed(error),
   });
   return checkpoint;
 }
@@ -607,7 +674,7 @@ async function cutLog({ log }: Recovered, { newest }: Checkpoint): Promise<void>
 
 function createAudit(
   { backend, options, undo }: StoreOpening,
-  { setting, renewal, report, prepared, readHandle, marker }: Recovered,
+  { setting, renewal, report, prepared, readHandle, repair }: Recovered,
   checkpoint: Checkpoint,
 ): StateAudit {
   const { segmentBytes } = report;
@@ -627,7 +694,8 @@ function createAudit(
     opened: { repairs, unreadBytes: unreadBytes + report.unreadBytes },
     events: backend.events,
     tables: () => readHandle.tables,
-    stateDamaged: (error) => marker.readFailed(error),
+    stateDamaged: (error) => repair.readFailed(error),
+    isReadOnly: options.readOnly,
   });
   undo.add(async () => audit.close());
   return audit;
@@ -635,7 +703,7 @@ function createAudit(
 
 function watchDisk(
   { backend, metrics, undo }: StoreOpening,
-  { log, replicated, state, readHandle, renewal, setting, marker }: Recovered,
+  { log, replicated, state, readHandle, renewal, setting }: Recovered,
   checkpoint: Checkpoint,
   committer: Committer,
 ): void {
@@ -663,7 +731,6 @@ function watchDisk(
       // Keep one record: from an empty log, the next open could not tell that records are missing.
       const index = replicated.committedIndex - 1;
       checkpoint.shed(index, async () => {
-        if (marker.isMarked) return false;
         await log.truncate(commandStream, index);
         await log.dropHistory();
         return true;

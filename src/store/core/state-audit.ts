@@ -1,18 +1,25 @@
 /**
  * Verifies in the background the files that an open does not read, so that bit rot is repaired
  * before it exceeds the parity. A pass begins or resumes after each open, and again a day after its
- * end. backend/audit-step.ts does the reading.
+ * end. backend/audit-step.ts does the reading. Whenever the state is found to lack a sound source,
+ * by the audit or otherwise, snapshots are tried until one succeeds.
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import type { TimerHandle } from '../../runtime/io/index.js';
 import type { AuditProgress } from '../contract/index.js';
 import { AuditLoop } from './audit-loop.js';
 import type { AuditedStep, AuditFinding, AuditPosition } from './backend/audit-step.js';
 import type { Checkpoint } from './checkpoint.js';
 import { OrderAudit, type OrderAuditDeps } from './order-audit.js';
 
+/** Longest delay between two attempts of a snapshot that restores lost redundancy. */
+const protectMsMax = 60_000;
+
 export interface StateAuditDeps extends OrderAuditDeps {
-  readonly checkpoint: Pick<Checkpoint, 'alone' | 'begin'>;
+  readonly checkpoint: Pick<Checkpoint, 'alone' | 'begin' | 'conditions' | 'protect'>;
+  /** True for a store that takes no snapshots. */
+  readonly isReadOnly?: boolean;
   readonly step: (position: AuditPosition | null) => Promise<AuditedStep>;
   /** From the check at the open; see CheckedState. */
   readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
@@ -24,6 +31,8 @@ export class StateAudit {
   readonly #loop: AuditLoop;
   readonly #order: OrderAudit;
   #position: AuditPosition | null = null;
+  #protectTimer: TimerHandle | null = null;
+  #isClosed = false;
   #repairs: number;
   #progress: Omit<AuditProgress, 'repairedTables'>;
   /** The newest damage in a snapshot or in the log. */
@@ -38,6 +47,8 @@ export class StateAudit {
     const delayMs = isRunning ? limits.auditDelayMs : limits.scrubPauseMs;
     this.#loop = new AuditLoop(deps, delayMs, () => this.#step());
     this.#order = new OrderAudit(deps);
+    deps.checkpoint.conditions.onChange = () => this.#protectLater(limits.repairRetryMsMin);
+    this.#protectLater(limits.repairRetryMsMin);
   }
 
   get progress(): AuditProgress {
@@ -51,6 +62,7 @@ export class StateAudit {
     const { failure } = this.#loop;
     const tables = count === 1 ? 'A damaged table was' : `${count} damaged tables were`;
     return [
+      ...this.#deps.checkpoint.conditions.findings,
       ...(count === 0 ? [] : [`${tables} repaired by parity; check the disk.`]),
       ...(this.#damage === null ? [] : [`${this.#damage} A new snapshot replaces it.`]),
       ...(failure === null ? [] : [`The audit of the files has failed: ${failure}`]),
@@ -62,6 +74,19 @@ export class StateAudit {
   close(): void {
     this.#loop.close();
     this.#order.close();
+    this.#isClosed = true;
+    this.#protectTimer?.cancel();
+  }
+
+  #protectLater(delayMs: number): void {
+    const { checkpoint, timers, isReadOnly } = this.#deps;
+    const isNeeded = () => checkpoint.conditions.plan.action === 'protect';
+    if (isReadOnly === true || this.#isClosed || this.#protectTimer !== null || !isNeeded()) return;
+    this.#protectTimer = timers.after(delayMs, () => {
+      this.#protectTimer = null;
+      if (isNeeded()) checkpoint.protect();
+      this.#protectLater(Math.min(2 * delayMs, protectMsMax));
+    });
   }
 
   async #step(): Promise<{ readonly bytes: number; readonly endsPass: boolean }> {
@@ -83,6 +108,10 @@ export class StateAudit {
       findings.flatMap((finding) => (finding.kind === kind ? finding.why : [])).join(' ');
     this.#repairs += findings.filter(({ kind }) => kind === 'repaired').length;
     this.#damage = whys('source') || this.#damage;
+    for (const finding of findings) {
+      if (finding.kind === 'source')
+        this.#deps.checkpoint.conditions.sourceIs(finding.part, 'damaged');
+    }
     const state = whys('state');
     // A snapshot of a damaged state would replace the one that can rebuild it.
     if (state !== '') this.#deps.stateDamaged(new ThemisError('THEMIS_STATE_CORRUPT', state));

@@ -593,7 +593,8 @@ function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
     ? [inMemoryOnly]
     : caveatsOf(kernel.name, 'This store', lacksLevelDb(kernel.name));
   if (deps.blobs.isReadOnly === true && values.length > 0) caveats.push(neverSurveyed);
-  const isFailed = failure !== null || isFull;
+  const isFailed =
+    failure !== null || isFull || deps.checkpoint.conditions.plan.verdict === 'failed';
   return judge({
     kind: 'single',
     isFailed,

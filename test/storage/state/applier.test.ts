@@ -159,8 +159,7 @@ async function perform(state: StateUnderTest, memory: MemoryStores | null, step:
 
 /** Before anything is applied again, the state is that of its applied index and no other. */
 async function reopen(state: StateUnderTest): Promise<void> {
-  const { rebuilt, meta } = await state.open();
-  assert.is(rebuilt, null);
+  const { meta } = await state.open();
   assert.ok(meta.appliedIndex >= state.synced, 'what was synced is there');
   const expected = state.expectedEntries({}, meta.appliedIndex);
   assert.equal(await state.entries({}, state.committed, 9), expected);

@@ -1,17 +1,18 @@
-/** Opening the state: what is usable is used, everything else is built anew or refused. */
+/** Opening the state: what is usable is used, everything else is judged unusable or refused. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
 import {
-  asidePath,
+  buildState,
+  examineState,
   type KeyValueStore,
   type OpenedState,
-  openState,
+  type RebuildSource,
   type StateFolderDeps,
 } from '../../../src/storage/state/index.js';
-import { historyKey, metaKey } from '../../../src/storage/state/state-key.js';
+import { metaKey, versionsKey } from '../../../src/storage/state/state-key.js';
 import {
   encodeCurrent,
   encodeMeta,
@@ -32,17 +33,21 @@ function* entriesUpTo(count: number): Generator<SnapshotEntry> {
 }
 
 function optionsOf(stores: MemoryStores, changes: Partial<StateFolderDeps> = {}): StateFolderDeps {
-  return {
-    stores,
-    path,
-    kernel,
-    clusterId,
-    damage: null,
-    logStart: 3,
-    logEnd: 20,
-    source: { index: 5, ballot: 2, entries: () => entriesUpTo(5) },
-    ...changes,
-  };
+  return { stores, path, kernel, clusterId, logStart: 3, ...changes };
+}
+
+const five: RebuildSource = { index: 5, ballot: 2, entries: () => entriesUpTo(5) };
+
+async function builtStores(): Promise<MemoryStores> {
+  const stores = new MemoryStores();
+  await (await buildState(five, optionsOf(stores))).store.close();
+  return stores;
+}
+
+async function usable(stores: MemoryStores): Promise<OpenedState> {
+  const found = await examineState(optionsOf(stores));
+  if (found.kind !== 'usable') throw new RangeError(JSON.stringify(found));
+  return found;
 }
 
 async function put(store: KeyValueStore, at: Uint8Array, record: Uint8Array): Promise<void> {
@@ -61,8 +66,8 @@ async function count(opened: OpenedState): Promise<number> {
 
 test('a missing folder is built from the source, and is used as it is the next time', async () => {
   const stores = new MemoryStores();
-  const built = await openState(optionsOf(stores));
-  assert.match(built.rebuilt ?? '', 'missing');
+  assert.equal(await examineState(optionsOf(stores)), { kind: 'absent' });
+  const built = await buildState(five, optionsOf(stores));
   assert.is(await count(built), 5);
   assert.is(built.meta.appliedIndex, 5);
   assert.is(built.meta.appliedBallot, 2);
@@ -70,61 +75,35 @@ test('a missing folder is built from the source, and is used as it is the next t
   assert.equal(built.store.getSync(key(4)), Buffer.from(record));
   await built.store.close();
   stores.crash(path, 0);
-  const again = await openState(optionsOf(stores));
-  assert.is(again.rebuilt, null, 'a build is durable when it is done');
-  assert.equal(again.meta, built.meta);
-});
-
-test('the first open of an empty engine is no rebuild', async () => {
-  const source = { index: 0, ballot: 0, entries: () => [] };
-  const opened = await openState(optionsOf(new MemoryStores(), { source, logStart: 0, logEnd: 0 }));
-  assert.is(opened.rebuilt, null);
-  assert.is(opened.meta.appliedIndex, 0);
+  assert.equal((await usable(stores)).meta, built.meta, 'a build is durable when it is done');
 });
 
 const meta = { format: stateFormat, clusterId, appliedIndex: 7, appliedBallot: 2 };
 
-test('whatever is unusable is built anew, which says why and keeps the old one', async () => {
-  const cases: [string, RegExp, (stores: MemoryStores) => Promise<Partial<StateFolderDeps>>][] = [
-    ['damage', /block 7/, async () => ({ damage: 'block 7 is damaged' })],
-    [
-      'open error',
-      /CURRENT/,
-      async (stores) => {
-        stores.refuse(path, new ThemisError('THEMIS_STATE_CORRUPT', 'CURRENT is broken'));
-        return {};
-      },
-    ],
-    ['no meta record', /unfinished/, (stores) => withMeta(stores, null)],
-    ['damaged meta', /meta record/, (stores) => withMeta(stores, new Uint8Array(40))],
-    ['short meta', /meta record/, (stores) => withMeta(stores, new Uint8Array(3))],
-    ['older', /format 0/, (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, format: 0 }))],
-    [
-      'foreign',
-      /another cluster/,
-      (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, clusterId: new Uint8Array(16) })),
-    ],
-    [
-      'behind the log',
-      /ends at 2/,
-      (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, appliedIndex: 2 })),
-    ],
-    [
-      'ahead of the log',
-      /ends at 21/,
-      (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, appliedIndex: 21 })),
-    ],
+test('the verdict on an unusable state has its cause, and says why', async () => {
+  type Harm = (stores: MemoryStores) => unknown;
+  const refused = (code: 'THEMIS_STATE_CORRUPT' | 'THEMIS_IO', message: string): Harm => {
+    return (stores) => stores.refuse(path, new ThemisError(code, message));
+  };
+  const changed = (fields: Partial<typeof meta>): Harm => {
+    return (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, ...fields }));
+  };
+  const cases: [string, RegExp, Harm][] = [
+    ['damaged', /CURRENT/, refused('THEMIS_STATE_CORRUPT', 'CURRENT is broken')],
+    ['unreadable', /CURRENT/, refused('THEMIS_IO', 'CURRENT: Input/output error')],
+    ['empty', /unfinished/, (stores) => withMeta(stores, null)],
+    ['damaged', /meta record/, (stores) => withMeta(stores, new Uint8Array(40))],
+    ['damaged', /meta record/, (stores) => withMeta(stores, new Uint8Array(3))],
+    ['unfit', /format 0/, changed({ format: 0 })],
+    ['unfit', /another cluster/, changed({ clusterId: new Uint8Array(16) })],
+    ['unfit', /ends at 2/, changed({ appliedIndex: 2 })],
   ];
-  for (const [name, why, prepare] of cases) {
-    const stores = new MemoryStores();
-    const first = await openState(optionsOf(stores));
-    await put(first.store, key(99), value);
-    await first.store.close();
-    const opened = await openState(optionsOf(stores, await prepare(stores)));
-    assert.match(opened.rebuilt ?? '', why, name);
-    assert.is(await count(opened), 5, `${name}: nothing of the old state is left`);
-    assert.ok(stores.exists(asidePath(path)), `${name}: the old state is kept aside`);
-    assert.is((await openState(optionsOf(stores))).rebuilt, null, `${name}: once is enough`);
+  for (const [cause, why, harm] of cases) {
+    const stores = await builtStores();
+    await harm(stores);
+    const found = await examineState(optionsOf(stores));
+    assert.is(found.kind === 'unusable' && found.cause, cause, String(why));
+    assert.match(JSON.stringify(found), why);
   }
 });
 
@@ -136,36 +115,31 @@ async function withMeta(stores: MemoryStores, record: Uint8Array | null): Promis
   return {};
 }
 
-test('the edges of the log are usable', async () => {
-  for (const appliedIndex of [3, 20]) {
-    const stores = new MemoryStores();
-    await (await openState(optionsOf(stores))).store.close();
-    await withMeta(stores, encodeMeta(kernel, { ...meta, appliedIndex }));
-    assert.is((await openState(optionsOf(stores))).rebuilt, null, String(appliedIndex));
-  }
+test('a state that ends where the log begins is usable', async () => {
+  const stores = await builtStores();
+  await withMeta(stores, encodeMeta(kernel, { ...meta, appliedIndex: 3 }));
+  assert.is((await usable(stores)).meta.appliedIndex, 3);
 });
 
-test('a newer format and a lock are refused, and nothing is touched', async () => {
-  const stores = new MemoryStores();
-  await (await openState(optionsOf(stores))).store.close();
+test('a newer format and a lock are refused', async () => {
+  const stores = await builtStores();
   await withMeta(stores, encodeMeta(kernel, { ...meta, format: expiringStateFormat + 1 }));
   await rejects(stores, 'THEMIS_FORMAT_NEWER');
   stores.refuse(path, new ThemisError('LEVEL_LOCKED', 'open elsewhere'));
   await rejects(stores, 'LEVEL_LOCKED');
-  assert.not(stores.exists(asidePath(path)));
 });
 
 test('history of an earlier process is removed', async () => {
-  const stores = new MemoryStores();
-  const first = await openState(optionsOf(stores));
-  await put(first.store, historyKey(key(1), 1), value);
+  const stores = await builtStores();
+  const first = await usable(stores);
+  await put(first.store, versionsKey(key(1)), value);
   await first.store.close();
-  const again = await openState(optionsOf(stores));
-  assert.is(again.store.getSync(historyKey(key(1), 1)), undefined);
+  const again = await usable(stores);
+  assert.is(again.store.getSync(versionsKey(key(1))), undefined);
   assert.is(await count(again), 5);
 });
 
-test('a build that is interrupted is begun again', async () => {
+test('a build that is interrupted leaves an unfinished state', async () => {
   const entries = limits.applyOperationsMax * 2 + 10;
   const stores = new MemoryStores();
   const interrupted = {
@@ -177,21 +151,22 @@ test('a build that is interrupted is begun again', async () => {
     },
   };
   assert.is(
-    await codeOfFailure(openState(optionsOf(stores, { source: interrupted }))),
+    await codeOfFailure(buildState(interrupted, optionsOf(stores))),
     'THEMIS_SNAPSHOT_CORRUPT',
   );
   const progress: number[] = [];
   const source = { index: 5, ballot: 2, entries: () => entriesUpTo(entries) };
   const onProgress = (done: number): void => void progress.push(done);
-  const opened = await openState(optionsOf(stores, { source, onProgress }));
-  assert.match(opened.rebuilt ?? '', 'unfinished');
+  assert.match(JSON.stringify(await examineState(optionsOf(stores))), 'unfinished');
+  stores.remove(path);
+  const opened = await buildState(source, optionsOf(stores, { onProgress }));
   assert.is(await count(opened), entries);
   const batch = limits.applyOperationsMax;
   assert.equal(progress, [batch, batch * 2, entries, entries]);
 });
 
 async function rejects(stores: MemoryStores, code: 'THEMIS_FORMAT_NEWER' | 'LEVEL_LOCKED') {
-  assert.is(await codeOfFailure(openState(optionsOf(stores))), code);
+  assert.is(await codeOfFailure(examineState(optionsOf(stores))), code);
 }
 
 test.run();

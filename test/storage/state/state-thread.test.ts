@@ -1,4 +1,5 @@
 /** The state's loop: inline turn by turn, and in a thread over shared memory. */
+
 import { once } from 'node:events';
 import * as path from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -10,7 +11,6 @@ import {
   Applier,
   LiveSnapshots,
   levelStores,
-  openState,
   PendingIndex,
   StateControl,
   StateLoop,
@@ -22,13 +22,13 @@ import { codeOfFailure } from '../../fixtures/failures.js';
 import type { StateWorkerData } from '../../fixtures/state-worker.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { type Change, commandLength, writeCommandRecord } from './commands.js';
+import { openState } from './open-state.js';
 import { clusterId } from './state-under-test.js';
 
 const root = temporaryFolder();
 const place = path.join(root, 'state');
 const stream = 1;
 const ringBytes = 1 << 16;
-const source = { index: 0, ballot: 0, entries: () => [] };
 
 /** The main loop's side: a ring, its pending index, and how far the state is. */
 class Producer {
@@ -78,8 +78,8 @@ class Producer {
 test('inline: a turn applies what is committed, frees the ring, syncs and stops', async () => {
   const producer = new Producer();
   const stores = new MemoryStores();
-  const options = { stores, path: '/state', kernel, clusterId, damage: null };
-  const { store, meta } = await openState({ ...options, logStart: 0, logEnd: 0, source });
+  const options = { stores, path: '/state', kernel, clusterId };
+  const { store, meta } = await openState(options);
   const shared = { store, kernel, liveSnapshots: producer.live };
   const applier = new Applier({ ...shared, meta, stream });
   const { control } = producer;
@@ -123,8 +123,8 @@ test('inline: a turn applies what is committed, frees the ring, syncs and stops'
 test('inline: a failure is published, and is why the loop ends', async () => {
   const producer = new Producer();
   const stores = new MemoryStores();
-  const options = { stores, path: '/state', kernel, clusterId, damage: null };
-  const { store, meta } = await openState({ ...options, logStart: 0, logEnd: 0, source });
+  const options = { stores, path: '/state', kernel, clusterId };
+  const { store, meta } = await openState(options);
   const liveSnapshots = producer.live;
   const loop = new StateLoop({
     control: producer.control,
@@ -141,8 +141,8 @@ test('inline: a failure is published, and is why the loop ends', async () => {
 
 test('in a thread: every read is right while the state catches up', async () => {
   const stores = levelStores(nodeFileSystem());
-  const options = { stores, path: place, kernel, clusterId, damage: null };
-  const { store } = await openState({ ...options, logStart: 0, logEnd: 0, source });
+  const options = { stores, path: place, kernel, clusterId };
+  const { store } = await openState(options);
   const producer = new Producer();
   const { control, live, memory, pending } = producer;
   const workerData: StateWorkerData = {

@@ -17,12 +17,12 @@ import {
   type KeyValueStores,
   LiveSnapshots,
   type OpenedState,
-  openState,
   PendingIndex,
   ReadCache,
   VersionedReader,
 } from '../../../src/storage/state/index.js';
 import { type Change, recordLength, writeCommandRecord } from './commands.js';
+import { openState } from './open-state.js';
 
 export const clusterId: Uint8Array = Uint8Array.from({ length: 16 }, (_, i) => i);
 const stream = 3;
@@ -95,10 +95,6 @@ export class StateUnderTest {
       path: this.path,
       kernel: portableKernel,
       clusterId,
-      damage: null,
-      logStart: 0,
-      logEnd: this.committed,
-      source: { index: 0, ballot: 0, entries: () => [] },
     });
     const { store, meta } = opened;
     this.live = new LiveSnapshots();

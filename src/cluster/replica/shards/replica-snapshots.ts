@@ -101,6 +101,11 @@ export class ReplicaSnapshots implements SnapshotTaker {
       },
       spaceLeft: () => deps.node.room?.disk.spaceLeft ?? Number.POSITIVE_INFINITY,
       due: () => this.#due(),
+      verifyTables: async (stop) => {
+        const read = { ...setting, statePath: stateDirectory(setting.directory), stop };
+        return (await backend.compute('verify-tables', read))?.tables ?? [];
+      },
+      stateDamaged: (error) => deps.stateFailed(error),
     });
   }
 

@@ -32,6 +32,7 @@ import {
   type NamedTable,
   parityName,
   repairTable,
+  retireParity,
   type TableDeps,
   type TableGroup,
   tableName,
@@ -65,7 +66,7 @@ export type AuditFinding =
   /** The state must be rebuilt. */
   | { readonly kind: 'state'; readonly why: string }
   /** The snapshot or the log could not rebuild the state, so a new snapshot must replace them. */
-  | { readonly kind: 'source'; readonly why: string };
+  | { readonly kind: 'source'; readonly part: 'snapshot' | 'parity' | 'log'; readonly why: string };
 
 export interface AuditedStep {
   /** Null at the end of the pass. */
@@ -127,7 +128,7 @@ function checkFile(
     case 'copy':
       return { finding: checkCopy(file.path, deps), bytes };
     case 'unreadable snapshot':
-      return { finding: { kind: 'source', why: file.why }, bytes };
+      return { finding: { kind: 'source', part: 'snapshot', why: file.why }, bytes };
     case 'segment':
       return { finding: checkLog(file.rank, file.segmentBytes, step, deps), bytes };
     case 'listing':
@@ -167,16 +168,14 @@ function checkSnapshotTable(path: string, table: NamedTable, deps: TableDeps): A
 }
 
 function checkParity(path: string, group: TableGroup, deps: TableDeps): AuditFinding | null {
-  const { fileSystem } = deps;
-  const name = parityName(group);
   if (hasSoundParity(path, group, deps)) return null;
-  // Delete the damaged parity, or the next snapshot would reuse it.
-  if (fileSystem.stat(`${path}/${name}`) !== null) fileSystem.unlink(`${path}/${name}`);
-  return damagedSource(path, name);
+  retireParity(path, group, deps.fileSystem);
+  return damagedSource(path, parityName(group));
 }
 
 function damagedSource(path: string, name: string): AuditFinding {
-  return { kind: 'source', why: `${path}/${name} is damaged.` };
+  const part = name.endsWith('.parity') ? 'parity' : 'snapshot';
+  return { kind: 'source', part, why: `${path}/${name} is damaged.` };
 }
 
 function checkCopy(path: string, deps: TableDeps): AuditFinding | null {
@@ -185,7 +184,7 @@ function checkCopy(path: string, deps: TableDeps): AuditFinding | null {
     return null;
   } catch (error) {
     if (codeOf(error) !== 'THEMIS_SNAPSHOT_CORRUPT') throw error;
-    return { kind: 'source', why: messageOf(error) };
+    return { kind: 'source', part: 'snapshot', why: messageOf(error) };
   }
 }
 
@@ -199,7 +198,7 @@ function checkLog(
   const found = checkSegment({ ...deps, directory, segmentBytes, staging }, sequence);
   if (found.kind !== 'damaged') return null;
   const { file, offset, what } = found.damage;
-  return { kind: 'source', why: `${file} is damaged at offset ${offset}: ${what}.` };
+  return { kind: 'source', part: 'log', why: `${file} is damaged at offset ${offset}: ${what}.` };
 }
 
 function readNote({ statePath }: AuditStep, { fileSystem, kernel }: TableDeps): number {

@@ -23,6 +23,7 @@ import {
   reopenSpace,
   type StepQuery,
   type TableDeps,
+  type TableLosses,
   tableDeps,
 } from '../../../storage/state/index.js';
 import { adoptSnapshot, type Identity } from '../../../storage/wal/index.js';
@@ -38,6 +39,8 @@ import type { JournalFound } from './journal-recovery.js';
 import { type ChangeQuery, readChanges } from './log-changes.js';
 import { examineLog, type LogStart, stagingBytes } from './log-service.js';
 import {
+  checkStop,
+  linkedSnapshots,
   pruneAll,
   type SnapshotOrder,
   type SnapshotPruning,
@@ -49,14 +52,11 @@ import {
   takeSnapshot,
 } from './snapshot-tasks.js';
 import { adoptMovedState, copyState, type StateCopy } from './state-copy.js';
+import { type PreparedState, prepareState, type StatePrepare } from './state-prepare.js';
 import { findInLog, type LogQuery } from './state-reader.js';
 import { type RebuiltState, rebuildState, type StateRebuild } from './state-rebuild.js';
-import {
-  type PreparedState,
-  prepareState,
-  type StatePrepare,
-  stateDirectory,
-} from './state-service.js';
+import { stateDirectory } from './state-service.js';
+import { asideSnapshotPaths } from './state-sources.js';
 
 export interface ComputeTarget {
   /** The data folder. */
@@ -68,7 +68,8 @@ export interface ComputeTarget {
 }
 
 interface MarkCorruptArgument extends ComputeTarget {
-  readonly why: string;
+  /** Null removes the marker. */
+  readonly why: string | null;
   /** Also removes all snapshots, because they were taken of a wrong state. */
   readonly areSnapshotsWrong?: boolean;
 }
@@ -91,6 +92,8 @@ export interface ComputeTasks {
   'remove-state': { argument: ComputeTarget & { readonly statePath: string }; result: null };
   'prepare-state': { argument: ComputeTarget & StatePrepare; result: PreparedState };
   'mark-corrupt': { argument: MarkCorruptArgument; result: null };
+  /** Null for a state without files. */
+  'verify-tables': { argument: ComputeTarget & StateRead; result: TableLosses | null };
   'find-in-log': { argument: ComputeTarget & LogQuery; result: KeyOperation[] };
   'read-changes': { argument: ComputeTarget & ChangeQuery; result: PackedPage };
   'read-journal-changes': { argument: ComputeTarget & JournalQuery; result: PackedPage };
@@ -122,9 +125,19 @@ const tasks: ComputeTaskTable = {
   'audit-state': auditState,
   'audit-step': auditStep,
   'mark-corrupt': (argument, deps) => {
-    writeCorruptionMarker(deps.fileSystem, argument.directory, argument.why);
-    if (argument.areSnapshotsWrong === true) pruneAll({ ...argument, kind: 'copy', kept: 0 }, deps);
-    return null;
+    const { directory, why } = argument;
+    if (why === null) removeCorruptionMarker(deps.fileSystem, directory);
+    else writeCorruptionMarker(deps.fileSystem, directory, why);
+    if (argument.areSnapshotsWrong !== true) return null;
+    // Also those that were set aside, because a rebuild tries them again.
+    for (const path of asideSnapshotPaths(deps, directory)) deps.fileSystem.removeTree(path);
+    return pruneAll({ ...argument, kind: 'copy', kept: 0 }, deps);
+  },
+  'verify-tables': (read, deps) => {
+    const snapshots = linkedSnapshots(read, deps);
+    return (
+      deps.stores.tables?.verify(read.statePath, snapshots, () => checkStop(read.stop)) ?? null
+    );
   },
   'survey-snapshots': surveySnapshots,
   'write-snapshot': takeSnapshot,

@@ -4,7 +4,6 @@
  * with a valid block checksum. The rebuild removes the marker, while the store is open or at the
  * next open.
  */
-import { isThemisError, type ThemisError } from '../../../runtime/base/index.js';
 import { type FileSystem, readWhole, withFile, writeSmallFile } from '../../../runtime/io/index.js';
 
 const markerBytesMax = 4096;
@@ -41,47 +40,4 @@ export function removeCorruptionMarker(fileSystem: FileSystem, directory: string
   if (fileSystem.stat(path) === null) return;
   fileSystem.unlink(path);
   fileSystem.syncDirectory(directory);
-}
-
-/** Whether LevelDB's files are damaged, or cannot be read or written: the state has to be rebuilt. */
-export function isStateBroken(error: unknown): error is ThemisError {
-  return isThemisError(error, 'THEMIS_STATE_CORRUPT') || isThemisError(error, 'THEMIS_IO');
-}
-
-/**
- * Writes the marker in the background, after the first read that finds damage.
- *
- * Invariant: the marker is written at most once between two rebuilds, unless the write fails.
- */
-export class CorruptionMarker {
-  readonly #write: (error: ThemisError) => Promise<unknown>;
-  #writing: Promise<unknown> | null = null;
-
-  constructor(write: (error: ThemisError) => Promise<unknown>) {
-    this.#write = write;
-  }
-
-  /** True from a failed read until the state is rebuilt. */
-  get isMarked(): boolean {
-    return this.#writing !== null;
-  }
-
-  /** Called with the error of every failed read. */
-  readFailed(error: unknown): void {
-    if (this.#writing !== null || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) return;
-    // The read fails either way; the next failed read retries the marker.
-    this.#writing = this.#write(error).catch(() => {
-      this.#writing = null;
-    });
-  }
-
-  /** Called when reads have switched to a rebuilt state. */
-  stateRebuilt(): void {
-    this.#writing = null;
-  }
-
-  /** Resolves when no marker is being written. */
-  async settled(): Promise<void> {
-    await this.#writing;
-  }
 }

@@ -116,6 +116,8 @@ class ReadOnlyLog extends Log {
 }
 
 export function readOnlyError(): ThemisError {
-  const message = 'This store is only read: readOnly was given, or its folder cannot be written.';
+  const message =
+    'This store is only read: readOnly was given, its folder cannot be written, ' +
+    'or health() names damaged keys.';
   return new ThemisError('THEMIS_READ_ONLY', message);
 }

@@ -7,7 +7,7 @@
  */
 import { codeOf, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { hardLinks } from '../../../runtime/io/index.js';
+import { hardLinks, unlessRefused } from '../../../runtime/io/index.js';
 import {
   bytesOfTables,
   type DigestQuery,
@@ -15,6 +15,7 @@ import {
   hasSoundParity,
   type KeyValueStore,
   type KeyValueStores,
+  type LinkedSnapshot,
   linkedCorrupt,
   linkedPaths,
   parityName,
@@ -82,7 +83,7 @@ export interface SnapshotPruning extends SnapshotOwner {
   readonly kept: number;
 }
 
-type SnapshotFolderDeps = Pick<TableDeps, 'fileSystem' | 'kernel'>;
+export type SnapshotFolderDeps = Pick<TableDeps, 'fileSystem' | 'kernel'>;
 type StateReadDeps = TableDeps & { readonly stores: KeyValueStores };
 
 /** Like `findSnapshots`, but first removes the partial snapshots that a crash has left. */
@@ -121,6 +122,14 @@ export function findSnapshots(
     }
   }
   return { snapshots: snapshots.sort((a, b) => b.index - a.index), setAside };
+}
+
+/** The linked snapshots whose lists can be read, newest first. */
+export function linkedSnapshots(owner: SnapshotOwner, deps: SnapshotFolderDeps): LinkedSnapshot[] {
+  return linkedPaths(deps.fileSystem, owner.directory).flatMap((path) => {
+    const read = () => readLinked(path, owner.identity, deps);
+    return unlessRefused(read, 'THEMIS_SNAPSHOT_CORRUPT') ?? [];
+  });
 }
 
 export function pruneAll(pruning: SnapshotPruning, deps: SnapshotFolderDeps): null {

@@ -6,9 +6,13 @@
 import { assert, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { holdProcess, isTransient, queueMicrotask } from '../../../runtime/io/index.js';
-import type { BlobReference, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
+import {
+  type BlobReference,
+  isStateBroken,
+  type LiveSnapshots,
+  type StateControl,
+} from '../../../storage/state/index.js';
 import { unitBytes, unitsBetween } from '../../../storage/wal/index.js';
-import { isStateBroken } from './corruption-marker.js';
 
 export interface StateListener {
   /** Everything up to `index` is applied and readable; the ring may be freed up to `position`. */

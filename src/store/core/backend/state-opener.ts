@@ -3,7 +3,7 @@
  *
  * The main loop's handle opens the LevelDB folder first and owns the cache that all handles share.
  * The task that examines the state joins it, so that LevelDB recovers its files once. Only a state
- * that is set aside is examined and rebuilt without that handle.
+ * that is replaced is examined and rebuilt without that handle.
  */
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import type { CheckedState, KeyValueStore } from '../../../storage/state/index.js';
@@ -12,17 +12,26 @@ import type { Backend } from './backend.js';
 import type { ComputeTarget } from './compute-tasks.js';
 import type { LogReport } from './log-service.js';
 import type { SnapshotSurvey } from './snapshot-tasks.js';
-import { type PreparedState, stateDirectory } from './state-service.js';
+import type { LoneStore, PreparedState } from './state-prepare.js';
+import { stateDirectory } from './state-service.js';
 
-/** Invariant: the handle is closed whenever the state may be set aside. */
+/** Invariant: the handle is closed whenever the state may be replaced. */
 export class StateOpener {
   readonly #backend: Backend;
   readonly #setting: ComputeTarget;
   readonly #snapshots: SnapshotSurvey['snapshots'];
   readonly #path: string;
+  readonly #alone: LoneStore | undefined;
   #handle: KeyValueStore | null = null;
 
-  constructor(backend: Backend, setting: ComputeTarget, { snapshots }: SnapshotSurvey) {
+  /** `alone` is given for a plain store that is not new. */
+  constructor(
+    backend: Backend,
+    setting: ComputeTarget,
+    { snapshots }: SnapshotSurvey,
+    alone?: LoneStore,
+  ) {
+    this.#alone = alone;
     this.#backend = backend;
     this.#setting = setting;
     this.#snapshots = snapshots;
@@ -51,7 +60,8 @@ export class StateOpener {
     if (audit.kind === 'damaged') {
       return this.#run(logStart, `${audit.file} at ${audit.offset}: ${audit.why}`, 'closed');
     }
-    if (handle === 'later') return this.#run(logStart, null, 'closed');
+    if (handle === 'later' || this.#alone?.onLoss === 'accept')
+      return this.#run(logStart, null, 'closed');
     const isNew = audit.kind === 'absent';
     if (isNew && (logStart > 0 || this.#snapshots.length > 0)) {
       return this.#run(logStart, null, 'closed');
@@ -105,6 +115,6 @@ export class StateOpener {
   #run(logStart: number, damage: string | null, folder: 'closed' | 'open' | 'new') {
     const snapshots = this.#snapshots;
     const argument = { ...this.#setting, statePath: this.#path, damage, logStart, snapshots };
-    return this.#backend.compute('prepare-state', { ...argument, folder });
+    return this.#backend.compute('prepare-state', { ...argument, folder, alone: this.#alone });
   }
 }

@@ -3,7 +3,7 @@
  * up to the damaged state's last record, and keeps the replaced values that open snapshots read.
  */
 import { ThemisError } from '../../../runtime/base/index.js';
-import { alignedBytes } from '../../../runtime/io/index.js';
+import { alignedBytes, unchangedFiles } from '../../../runtime/io/index.js';
 import { Applier, LiveSnapshots, LogReplay } from '../../../storage/state/index.js';
 import { type Identity, LogReader } from '../../../storage/wal/index.js';
 import { removeCorruptionMarker } from './corruption-marker.js';
@@ -11,15 +11,17 @@ import { firstIndexIn, sequencesOf } from './log-changes.js';
 import { commandStream, stagingBytes } from './log-service.js';
 import { checkStop, findSnapshots, type StoredSnapshot } from './snapshot-tasks.js';
 import { copyingPath } from './state-copy.js';
+import { prepareState } from './state-prepare.js';
 import type { LogLocation } from './state-reader.js';
-import { prepareState, type StateDeps } from './state-service.js';
+import type { StateDeps } from './state-service.js';
 
 /** Plain data, sent between threads. */
 export interface StateRebuild {
   /** The data folder. */
   readonly directory: string;
   readonly identity: Identity;
-  /** Folder of the new state. */
+  /** Folders of the damaged state, and of the new one. */
+  readonly from: string;
   readonly to: string;
   readonly log: LogLocation;
   /** The message of the error that found the damage. */
@@ -81,7 +83,15 @@ async function buildIn(
   const starts = logStarts(rebuild.log, deps);
   const logStart = (starts.at(-1)?.firstIndex ?? appliedIndex + 1) - 1;
   const snapshots = snapshotsFor(rebuild, deps);
-  const prepare = { directory, identity, statePath, damage, logStart, snapshots };
+  const prepare = {
+    directory,
+    identity,
+    statePath,
+    damage,
+    logStart,
+    snapshots,
+    serving: rebuild.from,
+  };
   const { meta } = await prepareState(prepare, deps);
   const live = new LiveSnapshots();
   for (const version of versions) live.acquire(version);
@@ -154,7 +164,11 @@ function logStarts(log: LogLocation, { fileSystem, kernel }: StateDeps): ReplayS
 function snapshotsFor(rebuild: StateRebuild, deps: StateDeps): StoredSnapshot[] {
   const { appliedIndex, versions } = rebuild;
   const [oldest = appliedIndex] = versions;
-  const found = findSnapshots(rebuild, deps).snapshots.filter(({ index }) => index <= appliedIndex);
+  // A snapshot that cannot be read now stays where it is.
+  const files = { ...deps, fileSystem: unchangedFiles(deps.fileSystem) };
+  const found = findSnapshots(rebuild, files).snapshots.filter(
+    ({ index }) => index <= appliedIndex,
+  );
   return [
     ...found.filter(({ index }) => index <= oldest),
     ...found.filter(({ index }) => index > oldest),

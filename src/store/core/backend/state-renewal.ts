@@ -38,6 +38,8 @@ export interface StateRenewalDeps {
   readonly findLog: () => Promise<LogLocation>;
   /** Called after each rebuild. */
   readonly rebuilt: () => void;
+  /** Called after each attempt that has failed. */
+  readonly rebuildFailed: (why: ThemisError, error: unknown) => void;
 }
 
 /**
@@ -87,7 +89,7 @@ export class StateRenewal {
     appliedIndex: number,
     isWanted: () => boolean,
   ): Promise<RenewedState> {
-    // The next open finds the corruption marker, and reports why it cannot rebuild.
+    // `rebuildFailed` has received the error.
     const renewed = await this.#rebuild(why, appliedIndex, isWanted).catch(() => null);
     if (renewed !== null) return renewed;
     const { backend, handle } = this.#deps;
@@ -154,8 +156,8 @@ export class StateRenewal {
     try {
       // Snapshots opened later read `appliedIndex` or above, which the rebuilt state has.
       const versions = liveSnapshots.versions().filter((version) => version < appliedIndex);
-      const state = { ...setting, to: this.#nextPath, appliedIndex, versions, stop };
-      const rebuild = { ...state, damage: why.message, log: await findLog() };
+      const state = { ...setting, from: this.path, to: this.#nextPath, appliedIndex, versions };
+      const rebuild = { ...state, stop, damage: why.message, log: await findLog() };
       const built = await backend.compute('rebuild-state', rebuild);
       if (built === null) return null;
       const { from, firstVersion, historyRecords } = built;
@@ -171,6 +173,7 @@ export class StateRenewal {
       this.#deps.rebuilt();
       return renewed;
     } catch (error) {
+      this.#deps.rebuildFailed(why, error);
       throw isTransient(error) ? error : cannotRebuild(why, error);
     } finally {
       stopChecks.cancel();

@@ -1,14 +1,13 @@
 /**
- * Opens or rebuilds the state, and builds its loop. Runs in the state thread in production
+ * Builds the loop of a state. Runs in the state thread in production
  * (workers/state.ts), and inline over in-memory files in tests.
  *
  * Two phases, because the handle that the main loop reads through must be the first to open the
  * LevelDB folder (it owns the cache that all handles share):
- *   prepare   open or rebuild by the audit's verdict, report the applied index, close. The
- *             main loop's handle is open meanwhile, unless the state is set aside (StateOpener).
+ *   prepare   open or rebuild (state-prepare.ts), report the applied index, close. The
+ *             main loop's handle is open meanwhile, unless the state is replaced (StateOpener).
  *   serve     open as a second handle; the loop applies the rest of the log, then the ring
  */
-import { defect, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { type ArenaLayout, attachLane } from '../../../runtime/telemetry/index.js';
@@ -20,58 +19,16 @@ import {
   type KeyValueStores,
   type LiveSnapshots,
   LogReplay,
-  type OpenedState,
-  openState,
-  type RebuildSource,
-  readLinked,
   type StateControl,
   StateLoop,
   type StateMeta,
 } from '../../../storage/state/index.js';
-import {
-  type Identity,
-  LogReader,
-  type LogTail,
-  openSnapshot,
-  positionOf,
-  RingReader,
-  setSnapshotAside,
-} from '../../../storage/wal/index.js';
+import { LogReader, type LogTail, positionOf, RingReader } from '../../../storage/wal/index.js';
 import type { BatchLocation } from './log-service.js';
-import type { StoredSnapshot } from './snapshot-tasks.js';
 
 /** The folder of the applied state in a data folder. */
 export function stateDirectory(directory: string): string {
   return `${directory}/state`;
-}
-
-export interface StatePrepare {
-  /** The data folder, and the state's folder in it. */
-  readonly directory: string;
-  readonly statePath: string;
-  readonly identity: Identity;
-  /** The damage that the audit found, or null. */
-  readonly damage: string | null;
-  /** The log has the records after this index; 0 if it was not read yet. */
-  readonly logStart: number;
-  /** Newest first. */
-  readonly snapshots: readonly StoredSnapshot[];
-  /**
-   * `open`: another handle has the state open, so it cannot be set aside; THEMIS_STATE_CORRUPT says
-   * that it must be. `new`: the same, and nothing was written to it. Default: `closed`.
-   */
-  readonly folder?: 'closed' | 'open' | 'new';
-}
-
-export interface PreparedState {
-  readonly meta: StateMeta;
-  readonly rebuilt: { readonly why: string; readonly from: string } | null;
-  /** See OpenedState. */
-  readonly wasDamaged?: boolean;
-  /** Snapshots that were moved aside because they failed their checks. */
-  readonly setAside: readonly string[];
-  /** See CheckedState. */
-  readonly checked?: { readonly repairs: number; readonly unreadBytes: number };
 }
 
 export interface StateDeps {
@@ -80,100 +37,6 @@ export interface StateDeps {
   readonly kernel: Kernel;
   /** Called after each batch of a rebuild; throwing aborts it. */
   readonly checkStop?: () => void;
-}
-
-/** Opens or rebuilds the state and closes it again. */
-export async function prepareState(start: StatePrepare, deps: StateDeps): Promise<PreparedState> {
-  const setAside: string[] = [];
-  let unusable: string | null = null;
-  // The log cannot continue a snapshot that ends before the log begins.
-  // An earlier attempt may have set one aside.
-  const usable = start.snapshots.filter(
-    ({ index, path }) => index >= start.logStart && deps.fileSystem.stat(path) !== null,
-  );
-  for (const snapshot of [...usable, null]) {
-    try {
-      const opened = await openFrom(start, deps, snapshot, (reason) => {
-        if (start.folder === 'open') throw new ThemisError('THEMIS_STATE_CORRUPT', reason);
-        // Without a snapshot, this state may be the only copy of the data, and must stay in place.
-        if (snapshot === null) noEntries(start);
-        unusable ??= reason;
-      });
-      await opened.store.close();
-      const from = snapshot === null ? 'the log' : `${snapshot.path} and the log`;
-      return {
-        meta: opened.meta,
-        rebuilt: opened.rebuilt === null ? null : { why: unusable ?? opened.rebuilt, from },
-        wasDamaged: opened.wasDamaged,
-        setAside,
-      };
-    } catch (error) {
-      if (snapshot === null || !isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
-      setAside.push(setSnapshotAside(deps.fileSystem, start.directory, snapshot.path));
-      deps.stores.remove(start.statePath);
-    }
-  }
-  throw defect('the list of sources ends with none');
-}
-
-async function openFrom(
-  start: StatePrepare,
-  deps: StateDeps,
-  snapshot: StoredSnapshot | null,
-  onUnusable: (why: string) => void,
-): Promise<OpenedState> {
-  return openState({
-    stores: deps.stores,
-    path: start.statePath,
-    kernel: deps.kernel,
-    clusterId: start.identity.clusterId,
-    group: start.identity.group,
-    isNew: start.folder === 'new',
-    damage: start.damage,
-    logStart: start.logStart,
-    // A state may be ahead of a log that lost records; damage-verdict.ts decides that case.
-    logEnd: Number.MAX_SAFE_INTEGER,
-    source: lazySource(start, deps, snapshot),
-    onProgress: () => deps.checkStop?.(),
-    onUnusable,
-  });
-}
-
-/** Opens the snapshot only when the state must be rebuilt from it. */
-function lazySource(
-  start: StatePrepare,
-  deps: StateDeps,
-  snapshot: StoredSnapshot | null,
-): RebuildSource {
-  if (snapshot === null) return { index: 0, ballot: 0, entries: () => noEntries(start) };
-  if (snapshot.kind === 'links') {
-    const restore = (damage: string): void => {
-      const linked = readLinked(snapshot.path, start.identity, deps);
-      deps.stores.restore?.(linked, start.statePath, damage);
-    };
-    return { index: snapshot.index, restore };
-  }
-  let reader: ReturnType<typeof openSnapshot> | null = null;
-  const open = () => {
-    reader ??= openSnapshot(deps.fileSystem, snapshot.path, deps.kernel, start.identity);
-    return reader;
-  };
-  return {
-    index: snapshot.index,
-    get ballot() {
-      return open().manifest.ballot;
-    },
-    entries: () => open().entries(),
-  };
-}
-
-function noEntries(start: StatePrepare): readonly never[] {
-  if (start.logStart === 0) return [];
-  throw new ThemisError(
-    'THEMIS_SNAPSHOT_CORRUPT',
-    `The state must be rebuilt, but the log begins after ${start.logStart} and no sound snapshot ` +
-      'reaches up to there. Restore the folder from a backup.',
-  );
 }
 
 /** Plain data, sent between threads. */

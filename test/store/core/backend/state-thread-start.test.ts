@@ -15,7 +15,8 @@ import {
 } from '../../../../src/storage/state/index.js';
 import { defineMetrics } from '../../../../src/store/core/backend/metric-catalog.js';
 import { StateClient } from '../../../../src/store/core/backend/state-client.js';
-import { prepareState, stateDirectory } from '../../../../src/store/core/backend/state-service.js';
+import { prepareState } from '../../../../src/store/core/backend/state-prepare.js';
+import { stateDirectory } from '../../../../src/store/core/backend/state-service.js';
 import { StateThreadDriver } from '../../../../src/store/core/backend/state-thread-driver.js';
 import type { StateThreadArgument } from '../../../../src/store/core/backend/state-thread-start.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';

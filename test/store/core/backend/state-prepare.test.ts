@@ -8,8 +8,8 @@ import { snapshotPath } from '../../../../src/storage/wal/index.js';
 import {
   prepareState,
   type StatePrepare,
-  stateDirectory,
-} from '../../../../src/store/core/backend/state-service.js';
+} from '../../../../src/store/core/backend/state-prepare.js';
+import { stateDirectory } from '../../../../src/store/core/backend/state-service.js';
 import { FaultyFileSystem, type MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import {
   dir,

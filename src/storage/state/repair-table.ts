@@ -1,0 +1,97 @@
+/**
+ * Decides what a store does about the condition of its files. It is a table so that it can be
+ * proved complete: every combination of inputs matches exactly one row. The open, the rebuild while
+ * open, the relief of a full disk and health() all ask it.
+ *
+ *   state     LevelDB's folder; `missing` if it holds nothing of this store's current data
+ *   snapshot  the one to rebuild from. A log that has its first record needs none: that is `sound`
+ *   parity    across the snapshot's tables; `damaged` also if it cannot make up for their damage
+ *   log       from that snapshot to its end; `missing` if it begins later
+ *
+ * `unreadable` is an error of the device. It may pass, so no file is discarded because of it.
+ *
+ *   serve    nothing to do
+ *   protect  the state is sound and could not be rebuilt: take a snapshot, without a write
+ *   rebuild  build a state beside the old one, and replace that only by a verified result
+ *   salvage  no source has everything: keep all files, and read the blocks that are sound
+ */
+import { assert } from '../../runtime/base/index.js';
+
+export const fileConditions = ['sound', 'damaged', 'missing', 'unreadable'] as const;
+export type FileCondition = (typeof fileConditions)[number];
+
+export type StorePart = 'state' | 'snapshot' | 'parity' | 'log';
+export type RepairInputs = Readonly<Record<StorePart, FileCondition>>;
+
+export interface RepairPlan {
+  readonly action: 'serve' | 'protect' | 'rebuild' | 'salvage';
+  readonly verdict: 'healthy' | 'degraded' | 'failed';
+  /** Whether a snapshot or its parity may be replaced or dropped, and the log truncated. */
+  readonly mayTrim: boolean;
+  /** Whether the store may start over from older data when a salvage finds nothing. */
+  readonly mayDiscard: boolean;
+}
+
+type Cell = readonly FileCondition[];
+export type RepairRow = readonly [
+  state: Cell,
+  snapshot: Cell,
+  parity: Cell,
+  log: Cell,
+  action: RepairPlan['action'],
+];
+
+export const allSound: RepairInputs = {
+  state: 'sound',
+  snapshot: 'sound',
+  parity: 'sound',
+  log: 'sound',
+};
+
+const any = fileConditions;
+const sound = ['sound'] as const;
+const missing = ['missing'] as const;
+const harmed = ['damaged', 'unreadable'] as const;
+const unsound = ['damaged', 'missing', 'unreadable'] as const;
+
+// biome-ignore format: a table
+export const repairRows: readonly RepairRow[] = [
+  // state   snapshot parity   log      action
+  [sound,    sound,   sound,   sound,   'serve'],
+  [sound,    sound,   unsound, sound,   'protect'],
+  [sound,    unsound, any,     sound,   'protect'],
+  [sound,    any,     any,     unsound, 'protect'],
+  [unsound,  sound,   any,     sound,   'rebuild'],
+  [unsound,  harmed,  sound,   sound,   'rebuild'],
+  [unsound,  harmed,  unsound, sound,   'salvage'],
+  [unsound,  missing, any,     sound,   'salvage'],
+  [unsound,  any,     any,     unsound, 'salvage'],
+];
+
+const verdicts = {
+  serve: 'healthy',
+  protect: 'degraded',
+  rebuild: 'degraded',
+  salvage: 'failed',
+} as const;
+
+export function matchesRepairRow([state, snapshot, parity, log]: RepairRow, inputs: RepairInputs) {
+  return (
+    state.includes(inputs.state) &&
+    snapshot.includes(inputs.snapshot) &&
+    parity.includes(inputs.parity) &&
+    log.includes(inputs.log)
+  );
+}
+
+export function decideRepair(inputs: RepairInputs): RepairPlan {
+  const row = repairRows.find((candidate) => matchesRepairRow(candidate, inputs));
+  assert(row !== undefined, 'the repair table has a row for every input');
+  const [, , , , action] = row;
+  return {
+    action,
+    verdict: verdicts[action],
+    mayTrim: inputs.state === 'sound',
+    mayDiscard: action === 'salvage' && !Object.values(inputs).includes('unreadable'),
+  };
+}

@@ -1,0 +1,63 @@
+/** Reads a folder of salvaged tables (table-salvage.ts) as a state, or as the source of a new one. */
+import { isThemisError } from '../../runtime/base/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import type { SnapshotEntry } from '../wal/index.js';
+import { type DamagedRange, doubtAbout } from './damaged-ranges.js';
+import type { KeyValueStore } from './key-value-store.js';
+import type { OpenedState, RebuildSource } from './state-folder.js';
+import { toUserKey, userKeysEnd } from './state-key.js';
+import { checkCurrent, kindOfRecord, recordVersion, valueBytes } from './state-record.js';
+
+/** Records that are read in one call. */
+const readAhead = 256;
+
+/**
+ * The records that are certainly current. A state that is built of them gets new lists of blobs and
+ * expiries, which the damage may have hit. A record that fails its checksum is added to `ranges`.
+ */
+export function certainRecords(
+  { store, meta }: OpenedState,
+  ranges: DamagedRange[],
+  kernel: Kernel,
+): RebuildSource {
+  const { appliedIndex: index, appliedBallot: ballot } = meta;
+  return { index, ballot, entries: () => entriesOf(store, index, ranges, kernel) };
+}
+
+async function* entriesOf(
+  store: KeyValueStore,
+  index: number,
+  ranges: DamagedRange[],
+  kernel: Kernel,
+): AsyncGenerator<SnapshotEntry> {
+  const iterator = store.iterate({ lt: userKeysEnd });
+  try {
+    for (let page = await iterator.nextv(readAhead); page.length > 0; ) {
+      for (const [stored, record] of page) {
+        const key = toUserKey(stored);
+        if (!isSound(kernel, key, record)) {
+          const only = Uint8Array.from(stored);
+          ranges.push({ first: only, last: only, hidesOlder: false, newestVersion: index });
+          continue;
+        }
+        const version = recordVersion(record);
+        // If the applied index was lost, a lower one stands in, and the log has the later records.
+        if (version > index || doubtAbout(ranges, stored, record) !== undefined) continue;
+        yield { key, value: valueBytes(record), version, kind: kindOfRecord(record) };
+      }
+      page = await iterator.nextv(readAhead);
+    }
+  } finally {
+    await iterator.close();
+  }
+}
+
+function isSound(kernel: Kernel, key: Uint8Array, record: Buffer): boolean {
+  try {
+    checkCurrent(kernel, key, record);
+    return true;
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) return false;
+    throw error;
+  }
+}
