@@ -13,6 +13,7 @@ import { sweepDeviceCrashes, sweepDeviceFaults, sweepDeviceFlips } from './devic
 import { sweepDrives } from './drive-cuts.js';
 import { sweepEmptiedDisks } from './emptied-disk.js';
 import { type SweepResult, sweepFaults, sweepPowerCuts } from './engine-sweeps.js';
+import { sweepFaultPairs } from './fault-pairs.js';
 import { sweepFullDisks } from './full-disk.js';
 import { onDevices } from './memory-machine.js';
 import { sweepRepairCrashes } from './repair-sweeps.js';
@@ -60,6 +61,7 @@ export const sweeps: Readonly<Record<string, Sweep>> = {
   snapshots: (size) => sweepDamagedSnapshots(size),
   state: (size) => sweepStateDamage(size),
   'state-lost': (size) => sweepLostState(size),
+  'fault-pairs': () => sweepFaultPairs(),
   'device-power-cuts': (size) => sweepDeviceCrashes({ ...size, operations: size.operations / 5 }),
   'device-eio': (size) => sweepDeviceFaults({ ...deviceFaults(size), error: 'EIO' }),
   'device-enospc': (size) => sweepDeviceFaults({ ...deviceFaults(size), error: 'ENOSPC' }),

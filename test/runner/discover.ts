@@ -25,7 +25,13 @@ export const quickFiles: readonly string[] = [
   // A store against a map, through all levels of LevelDB.
   'model/',
   // Kills, power cuts, failing calls and damage.
-  ...['crash/kill.', 'crash/engine-', 'crash/wal-crashes.', 'crash/device-crashes.'],
+  ...[
+    'crash/kill.',
+    'crash/fault-pairs.',
+    'crash/engine-',
+    'crash/wal-crashes.',
+    'crash/device-crashes.',
+  ],
 ];
 
 /** Files that only compute, on clocks of their own, so that no deadline passes while they wait. */

@@ -88,7 +88,8 @@ function sweepParts(): Part[] {
   return inMemory.map((name) => {
     // At the default size of `npm run sweep`, one sweep can outlast a whole CI run.
     const command = ['sweep.js', name, '--operations', name.startsWith('power-cuts') ? '10' : '50'];
-    const isOnRealFiles = name === 'cluster-lives' || name.startsWith('model-');
+    const isOnRealFiles =
+      name === 'fault-pairs' || name === 'cluster-lives' || name.startsWith('model-');
     return script(`sweeps/${name}`, 120, command, isOnRealFiles ? alone : virtual);
   });
 }

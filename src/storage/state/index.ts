@@ -138,7 +138,8 @@ export {
 } from './state-folder.js';
 export {
   type Expiry,
-  historyBound, metaKey,
+  historyBound,
+  metaKey,
   toStoredKey,
   toUserKey,
   userKeysEnd,
@@ -173,7 +174,13 @@ export {
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';
 export { tableFiles } from './table-files.js';
-export { hasSoundParity, parityBytesOf, parityName, retireParity, type TableGroup } from './table-groups.js';
+export {
+  hasSoundParity,
+  parityBytesOf,
+  parityName,
+  retireParity,
+  type TableGroup,
+} from './table-groups.js';
 export {
   bytesOfTables,
   type NamedTable,
