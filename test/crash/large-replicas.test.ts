@@ -113,10 +113,9 @@ testAddon('a record that one replica lost is found by the hashes, and comes back
   await state.write(batch, { sync: true });
   await state.close();
   const db = await open(folder, { snapshotLogBytes: 4 * MiB });
-  for (let rounds = 0; !/^themis_state_divergences_total 1$/m.test(await db.metrics()); rounds++) {
-    assert.ok(rounds < 100, 'the members have compared their states');
-    await load(db, 0, 1_000);
-  }
+  // The log grows by more than twice the state's size.
+  for (let rounds = 0; rounds < 30; rounds++) await load(db, 0, 1_000);
+  while (!/^themis_state_divergences_total 1$/m.test(await db.metrics())) await setTimeout(20);
   while (!/was rebuilt/.test((await db.health()).findings.join())) await setTimeout(20);
   await whenAllCount(db);
   await db.close();

@@ -29,6 +29,8 @@ export interface ComparedGroup {
   mark(id: number): Promise<number>;
 }
 
+export const earlierRelease = 'Its version of Themis cannot compare replicas; upgrade it.';
+
 type Disagreement = Pick<ReplicaDifference, 'cause' | 'nodes'>;
 
 /** Invariant: a replica counts as right only if it took part in every step. */
@@ -142,7 +144,8 @@ export class ComparisonPass {
     } catch (error) {
       if (!isThemisError(error)) throw error;
       // A node of an earlier release will not learn the call, so it gets no further attempt.
-      (lacksComparisons(error) ? this.#uncompared : failures).set(node, error.message);
+      if (lacksComparisons(error)) this.#uncompared.set(node, earlierRelease);
+      else failures.set(node, error.message);
     }
   }
 

@@ -2,6 +2,7 @@
  * Compares the replicas of the groups that this node leads: daily, and on demand. The progress of
  * each group is a record in the store, so that it outlives restarts and changes of the leader.
  */
+import { lacksComparisons } from '../../../network/session/index.js';
 import { votersOf } from '../../../protocols/consensus/index.js';
 import { isThemisError, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -19,7 +20,7 @@ import {
 } from '../../../store/contract/index.js';
 import { Duty, type NodeContext } from '../directory/node-context.js';
 import type { NodePeers } from '../peers/node-peers.js';
-import { type ComparedGroup, ComparisonPass } from './comparison-pass.js';
+import { type ComparedGroup, ComparisonPass, earlierRelease } from './comparison-pass.js';
 
 /** The record of a group's newest pass. */
 interface PassProgress {
@@ -105,7 +106,8 @@ export class ReplicaComparisons {
         } catch (error) {
           if (!isThemisError(error)) throw error;
           const isFollower = error.code === 'THEMIS_NOT_LEADER';
-          uncompared.set(node, isFollower ? 'No leader ran the comparison.' : error.message);
+          const why = lacksComparisons(error) ? earlierRelease : error.message;
+          uncompared.set(node, isFollower ? 'No leader ran the comparison.' : why);
         }
       }
       await pause(environment.timers, limits.comparisonRetryMs);
@@ -182,9 +184,18 @@ export class ReplicaComparisons {
       ask: (node, request) => within(timers, limits.leaderWaitMs, this.#ask(node, request), late),
       nextId: () => (replica.nextIndex % (2 ** 32 - 1)) + 1,
       mark: async (id) => {
-        const isSame = this.#leads(group) && host.digests === digests;
-        if (!isSame || replica.membership.epoch !== membership.epoch) throw notLeader(null);
-        return digests.mark(id);
+        for (
+          let waitedMs = 0;
+          waitedMs < limits.leaderWaitMs;
+          waitedMs += limits.comparisonRetryMs
+        ) {
+          const isSame = this.#leads(group) && host.digests === digests;
+          if (!isSame || replica.membership.epoch !== membership.epoch) break;
+          const index = await digests.mark(id);
+          if (index !== null) return index;
+          await pause(timers, limits.comparisonRetryMs);
+        }
+        throw notLeader(null);
       },
     };
   }
@@ -234,8 +245,10 @@ export class ReplicaComparisons {
     return { beganMs: this.#node.environment.clock.wallMs(), agreedUpTo: '' };
   }
 
+  /** Not `isServing`, which is false whenever uncommitted entries fill the leader's memory. */
   #leads(group: number): boolean {
-    return this.#node.startedEngine?.node.hosts[group]?.isServing === true;
+    const { startedEngine: engine, record } = this.#node;
+    return engine !== null && engine.node.hosts[group]?.leader === record.membership.self.node;
   }
 
   #dueIn(group: number, delayMs: number): void {

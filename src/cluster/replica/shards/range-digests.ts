@@ -9,7 +9,6 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { DigestQuery, RangeDigest } from '../../../storage/state/index.js';
-import { notLeader } from '../../../store/contract/index.js';
 import { type Checkpoint, stateDirectory } from '../../../store/core/index.js';
 import { HeldState } from './held-state.js';
 import type { ReplicaSnapshotsDeps } from './replica-snapshots.js';
@@ -25,7 +24,7 @@ export class RangeDigests {
   #expected: { readonly id: number; readonly digest: Deferred<RangeDigest | ThemisError> } | null =
     null;
   #running: Promise<void> | null = null;
-  /** Bytes of log at the last step of a comparison. */
+  /** Bytes of log when a comparison last reached the end of the keys. */
   #comparedAtBytes = 0;
 
   constructor(deps: ReplicaSnapshotsDeps, checkpoint: Checkpoint) {
@@ -44,18 +43,17 @@ export class RangeDigests {
 
   expect(id: number, query: DigestQuery): void {
     this.#expected?.digest.resolve(missed());
-    this.#comparedAtBytes = this.#deps.log.takenBytes;
     this.query = query;
     this.#expected = { id, digest: new Deferred() };
   }
 
-  /** Proposes a mark, and returns its index. Throws unless the replica leads. */
-  async mark(id: number): Promise<number> {
+  /** Proposes a mark, and returns its index. Null unless the replica leads and has room. */
+  async mark(id: number): Promise<number | null> {
     const { backend, log, node, group } = this.#deps;
     // Wait for the end of the tick: a replica accepts no proposal within a step of consensus.
     await new Promise<void>((resolve) => backend.endOfTurn(resolve));
     log.flush();
-    if (log.ballot === 0) throw notLeader(null);
+    if (log.ballot === 0) return null;
     log.checkDeletes();
     return node.propose(group, [rangeMark(id)]);
   }
@@ -94,12 +92,14 @@ export class RangeDigests {
 
   /** Never rejects. */
   async #hash(mark: number, query: DigestQuery): Promise<RangeDigest | ThemisError> {
-    const { backend, setting, state, stateFailed } = this.#deps;
+    const { backend, setting, log, state, stateFailed } = this.#deps;
     const held = new HeldState(state, backend.timers);
     const read = { ...query, statePath: stateDirectory(setting.directory), begun: held.begun };
     try {
       await state.whenApplied(mark);
-      return await backend.compute('digest-range', { ...read, ...setting });
+      const digest = await backend.compute('digest-range', { ...read, ...setting });
+      if (digest.next === null) this.#comparedAtBytes = log.takenBytes;
+      return digest;
     } catch (error) {
       if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) stateFailed(error);
       return new ThemisError('THEMIS_UNAVAILABLE', messageOf(error), error);

@@ -2,7 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { MiB, must } from '../../../../src/runtime/base/index.js';
+import { rangeMark } from '../../../../src/protocols/consensus/index.js';
+import { MiB, must, ThemisError } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import type { KeyValueStore } from '../../../../src/storage/state/index.js';
 import { differenceText, type ShardComparison } from '../../../../src/store/contract/index.js';
@@ -211,6 +212,29 @@ test('a node that is down is not called equal, and leaves no quorum against anot
   await trial.store.close();
 });
 
+test('a replica of an earlier release is asked once, and is not called different', async () => {
+  const trial = await Trial.filled();
+  const hosts = trial.store.cluster.hostsOf(1);
+  const earlier = must(
+    hosts.find(({ isServing }) => !isServing),
+    'there is a follower',
+  );
+  let refusals = 0;
+  must(earlier.digests, 'it is open').expect = () => {
+    refusals++;
+    throw new ThemisError('THEMIS_CALL_UNKNOWN', 'It has no such call.');
+  };
+  const { result, uncompared } = await trial.compare();
+  assert.equal([result, uncompared.length, refusals], ['incomplete', 1, 1]);
+  assert.match(uncompared[0]?.why ?? '', /upgrade it/);
+  assert.is(trial.store.health().verdict, 'healthy');
+  await trial.store.close();
+});
+
+test('a range mark is no mark for releases that know only those with a payload', () => {
+  assert.equal([rangeMark(7).payload.length, rangeMark(7).client], [0, 0]);
+});
+
 test('ranges are exact over the borders of steps, and their number is bounded', async () => {
   const keys = 6_000;
   const trial = await Trial.filled(keys, 'v'.repeat(1_500));
@@ -235,6 +259,23 @@ test('replicas are equal beside steady writes', async () => {
   isWriting = false;
   await Promise.all(writers);
   assert.ok(writes > 100, `${writes} writes`);
+  await trial.store.close();
+});
+
+test('a pass waits while its leader has no room for a mark', async () => {
+  const trial = await Trial.filled();
+  const digests = must(
+    trial.store.cluster.hostsOf(1).find((host) => host.isServing)?.digests,
+    'it leads',
+  );
+  const [mark, expect] = [digests.mark.bind(digests), digests.expect.bind(digests)];
+  let [refusals, steps] = [3, 0];
+  digests.mark = async (id) => (refusals-- > 0 ? null : mark(id));
+  digests.expect = (id, query) => {
+    steps++;
+    expect(id, query);
+  };
+  assert.equal([(await trial.compare()).result, steps], ['equal', 1]);
   await trial.store.close();
 });
 
