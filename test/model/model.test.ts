@@ -14,7 +14,7 @@ const seed = Number(process.argv[2] ?? randomInt(2 ** 31));
 const tables = { writeBufferBytes: 8 * 1024, fileBytes: 4 * 1024 };
 const common = { seed, tables, lives: 4, shards: 1, keysPerCall: 120 };
 
-/** Also asserts that the run has done what it is for, so that no change of sizes makes it hollow. */
+/** Also asserts what the run has reached, so that no change of sizes makes it hollow. */
 async function check(plan: Plan, compactionsMin: number): Promise<readonly number[]> {
   console.log(`${plan.form}, seed ${seed}`);
   const counts = await runModel(plan);

@@ -1,4 +1,4 @@
-/** The one place of the engine that reads environment variables and the data that threads inherit. */
+/** The one place of the engine that reads environment variables and inherited thread data. */
 import { getEnvironmentData } from 'node:worker_threads';
 
 /** The variable PATH: where other programs are looked for. */
