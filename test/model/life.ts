@@ -109,10 +109,10 @@ export class Life {
 
   #steps(): Step[] {
     const [random, reader, writer] = [this.#random, this.#reader, this.#writer];
-    const most = this.#plan.keysPerCall;
+    const { keysPerCall: most, writeWeight } = this.#plan;
     return [
-      [14, () => writer.batch(this.#someKeys())],
-      [10, () => writer.rewrite(this.#someKeys())],
+      [14 * writeWeight, () => writer.batch(this.#someKeys())],
+      [10 * writeWeight, () => writer.rewrite(this.#someKeys())],
       [6, () => writer.hammer(this.#someKeys().slice(0, 3), most)],
       [4, () => writer.singles(this.#someKeys())],
       [4, () => writer.update(this.#keysToRead()[0] ?? 0)],

@@ -16,6 +16,8 @@ export interface Plan {
   readonly valueBytes: number;
   /** Most keys of one batch or read. */
   readonly keysPerCall: number;
+  /** Factor of the share of writes among the calls. */
+  readonly writeWeight: number;
   /** Lives of the store: each begins with an open, and ends with a close or a kill. */
   readonly lives: number;
   /** Of the forms that have shards. */
@@ -24,15 +26,15 @@ export interface Plan {
   readonly tables: TableSizes | null;
 }
 
-const liveBytesMax = 2e9;
+const liveBytesMax = 1e9;
 
 /** A run at the real sizes, which overwrites its data at least five times. */
 export function realPlan(form: Form, seed: number, bytes: number): Plan {
-  const valueBytes = 1_000;
+  const valueBytes = 3_000;
   const keys = Math.ceil(Math.min(bytes / 5, liveBytesMax) / valueBytes);
   // A life must be long enough to compact under its iterators, and each costs a backup or more.
   const lives = Math.min(24, 4 + Math.floor(bytes / 5e8));
-  const fixed = { keysPerCall: 400, shards: 4, tables: null };
+  const fixed = { keysPerCall: 300, writeWeight: 6, shards: 4, tables: null };
   return { form, seed, bytes, keys, valueBytes, lives, ...fixed };
 }
 
