@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { open } from '../../src/index.js';
-import { KiB } from '../../src/runtime/base/index.js';
+import { KiB, MiB } from '../../src/runtime/base/index.js';
 import { checkRecord, type JsonRecord, makeRecord, recordBytes } from './records.js';
 
 const [folder = '', gigabytes] = process.argv.slice(2);
@@ -40,11 +40,11 @@ if (!existsSync(folder)) {
   await db.close();
 }
 
-// No cache of values answers, and the audit pauses for minutes after its first step.
-const options = { valueEncoding: 'json', cacheBytes: 0, scrubBytesPerSecond: 64 * KiB } as const;
+// The cache of values is too small to answer, and the audit pauses for minutes after its first step.
+const options = { valueEncoding: 'json', cacheBytes: MiB, scrubBytesPerSecond: 64 * KiB } as const;
 const db = await open<string, JsonRecord>(folder, options);
 // Wait for that step, and for the compactions that the load has left.
-for (let read = 0; counter('rchar') - read > 1024 * KiB; await setTimeout(4_000)) {
+for (let read = 0; counter('rchar') - read > MiB; await setTimeout(4_000)) {
   read = counter('rchar');
 }
 const tables = readdirSync(`${folder}/state`).filter((name) => name.endsWith('.ldb'));

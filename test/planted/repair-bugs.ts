@@ -40,4 +40,20 @@ export const repairBugs: readonly PlantedBug[] = [
     filter: 'the audit goes on',
     expects: 'the audit goes on after a restart',
   },
+  {
+    name: 'the audit takes every missing table for one that a compaction has deleted',
+    file: 'src/store/core/backend/audit-step.js',
+    find: 'finding: checkListing(step, deps)',
+    replace: 'finding: null',
+    test: 'test/store/core/backend/audit-step.test.js',
+    expects: 'a table that is deleted during a pass',
+  },
+  {
+    name: 'the audit keeps its plan after a new snapshot',
+    file: 'src/store/core/backend/audit-step.js',
+    find: 'earlier?.stamp === planStamp(step, deps)',
+    replace: 'earlier !== undefined',
+    test: 'test/store/core/backend/audit-step.test.js',
+    expects: 'a snapshot that was replaced during a pass',
+  },
 ];

@@ -62,7 +62,7 @@ for (const [what, damage] of Object.entries(damages)) {
 }
 
 testPass(
-  'the files of a snapshot that was replaced during a pass are not missed',
+  'a snapshot that was replaced during a pass is no damage',
   async (target) => {
     await takeSnapshot({ ...target, wallMs: 0, kind: 'links' }, deps);
     pruneAll({ ...target, kind: 'links', kept: 1 }, deps);
