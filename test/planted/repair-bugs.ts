@@ -23,6 +23,22 @@ export const repairBugs: readonly PlantedBug[] = [
     expects: 'a snapshot protects the tables that stay',
   },
   {
+    name: 'a salvaged state gives the older value of a damaged key',
+    file: 'src/storage/state/damaged-ranges.js',
+    find: 'range.hidesOlder ||',
+    replace: '',
+    test: 'test/crash/fault-pairs.test.js',
+    expects: 'two faults cost only what they have damaged',
+  },
+  {
+    name: 'a full disk drops the parity of tables that nobody has read',
+    file: 'src/store/core/checkpoint.js',
+    find: 'damaged.length > 0',
+    replace: 'false',
+    test: 'test/store/core/checkpoint.test.js',
+    expects: 'a full disk gives up a linked snapshot only over verified tables',
+  },
+  {
     name: 'a read that meets damage does not wait for the repair',
     file: 'src/storage/state/switched-store.js',
     find: 'await this.repair(error)',

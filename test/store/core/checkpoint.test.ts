@@ -210,4 +210,32 @@ test('linked snapshots get rarer as the state grows, unless space is short', () 
   }
 });
 
+test('a damaged state replaces no snapshot, and does not shed the log', async () => {
+  const { checkpoint, steps } = world();
+  checkpoint.conditions.stateIs('unreadable');
+  await checkpoint.take().then(
+    () => assert.unreachable(),
+    (error) => assert.ok(isThemisError(error, 'THEMIS_STATE_CORRUPT')),
+  );
+  checkpoint.shed(5, () => steps.push('shed') > 0);
+  await settled(steps);
+  assert.equal(steps, ['applied', 'applied', 'sync']);
+});
+
+test('a full disk gives up a linked snapshot only over verified tables', async () => {
+  for (const damaged of [[], ['000007.ldb']]) {
+    const { checkpoint, steps } = world({
+      snapshots: [{ kind: 'links', index: 5, bytes: GiB }],
+      verifyTables: async () => damaged,
+      stateDamaged: ({ message }) => steps.push(message.slice(0, 10)),
+    });
+    const isDropped = await checkpoint.dropLinks().then(
+      () => true,
+      () => false,
+    );
+    assert.equal([isDropped, steps], damaged.length === 0 ? [true, ['prune']] : [false, damaged]);
+    assert.is(checkpoint.conditions.plan.verdict, isDropped ? 'degraded' : 'healthy');
+  }
+});
+
 test.run();
