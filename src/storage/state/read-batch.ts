@@ -10,6 +10,7 @@
  * are in the store. Until the tick ends the store can gain only writes that were in flight at the
  * call: the result is at least as new as the call, and not newer than its answer.
  */
+import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { atEndOfTick, type Clock, nodeClock } from '../../runtime/io/index.js';
 import type { KeyValueStore } from './key-value-store.js';
@@ -88,7 +89,10 @@ export class ReadBatch {
         for (let i = 0; i < waiting.length; i++) waiting[i]?.resolve(records[i]);
       },
       (error: unknown) => {
-        for (const { reject } of waiting) reject(error);
+        // One damaged key must not fail the gets that only shared its call.
+        if (keys.length > 1 && isThemisError(error, 'THEMIS_RANGE_DAMAGED')) {
+          for (const [at, key] of keys.entries()) this.#answer([key], waiting.slice(at, at + 1));
+        } else for (const { reject } of waiting) reject(error);
       },
     );
   }
