@@ -1,8 +1,8 @@
 /**
- * The bytes that a random get reads from files, whether the system has them cached or not. Linux only.
- * A folder that exists is not loaded again.
+ * The bytes that a random get reads from files, whether the system has them cached or not.
+ * Linux only. A folder that exists is not loaded again.
  *
- *   node dist/bench/size/get-bytes.js <folder> <gigabytes>
+ *   npm run bench:gets -- <folder> <gigabytes>
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -40,7 +40,7 @@ if (!existsSync(folder)) {
   await db.close();
 }
 
-// The cache of values is too small to answer, and the audit pauses for minutes after its first step.
+// The cache of values is too small to answer, and the audit pauses after its first step.
 const options = { valueEncoding: 'json', cacheBytes: MiB, scrubBytesPerSecond: 64 * KiB } as const;
 const db = await open<string, JsonRecord>(folder, options);
 // Wait for that step, and for the compactions that the load has left.

@@ -49,7 +49,9 @@ constexpr size_t kFilterBitsPerKey = 10;
 constexpr int kFilterProbes = 6;
 constexpr uint32_t kHashSeed = 0x54484d53;
 
-uint32_t hash_of(Slice user_key) { return leveldb::Hash(user_key.data(), user_key.size(), kHashSeed); }
+uint32_t hash_of(Slice user_key) {
+  return leveldb::Hash(user_key.data(), user_key.size(), kHashSeed);
+}
 
 // Whether `probe` is true for all bits of a key, each given as a byte's index and a mask.
 template <typename Probe>
@@ -110,8 +112,8 @@ struct Node {
       const Slice bound(bounds + start, bound_start(at + 1) - start - (is_whole ? kTagBytes : 0));
       const int order = rest.compare(bound);
       // The versions of a key descend.
-      const bool admits =
-          order < 0 || (order == 0 && is_whole && tag >= DecodeFixed64(bound.data() + bound.size()));
+      const bool admits = order < 0 || (order == 0 && is_whole &&
+                                        tag >= DecodeFixed64(bound.data() + bound.size()));
       if (admits) high = at;
       else low = at + 1;
     }
@@ -167,9 +169,9 @@ class TableNodes {
   }
 
   void insert(uint64_t offset, size_t size, HeldNode& node) const {
+    const auto destroy = [](const Slice&, void* bytes) { delete[] static_cast<char*>(bytes); };
     node.cached = cache_.Insert(Key{folder_, table_, offset}.bytes(), const_cast<char*>(node.bytes),
-                                size + kCachedNodeBytes,
-                                [](const Slice&, void* bytes) { delete[] static_cast<char*>(bytes); });
+                                size + kCachedNodeBytes, destroy);
   }
 
   void release(const HeldNode& node) const {
@@ -226,7 +228,8 @@ bool find_root(leveldb::RandomAccessFile* file, uint64_t table_bytes, BlockHandl
     return false;
   }
   leveldb::Block metaindex(contents);
-  const std::unique_ptr<leveldb::Iterator> entry(metaindex.NewIterator(leveldb::BytewiseComparator()));
+  const std::unique_ptr<leveldb::Iterator> entry(
+      metaindex.NewIterator(leveldb::BytewiseComparator()));
   entry->Seek(kIndexTreeName);
   if (!entry->Valid() || entry->key() != kIndexTreeName) return false;
   Slice handles = entry->value();
@@ -349,7 +352,8 @@ IndexTree* IndexTree::open(leveldb::RandomAccessFile* file, uint64_t table_bytes
   HeldNode root;
   if (!nodes.look_up(kRootOffset, root)) {
     BlockHandle handle;
-    if (!find_root(file, table_bytes, handle) || !read_node(file, handle, root).ok()) return nullptr;
+    if (!find_root(file, table_bytes, handle)) return nullptr;
+    if (!read_node(file, handle, root).ok()) return nullptr;
     nodes.insert(kRootOffset, handle.size(), root);
   }
   return new OpenTree(file, nodes, root);
@@ -364,8 +368,9 @@ void IndexTreeBuilder::add_key(Slice key) { hashes_.push_back(hash_of(ExtractUse
 void IndexTreeBuilder::add_block(const BlockHandle& block, Slice last, Slice next) {
   const bool is_whole_key = next.empty() || ExtractUserKey(next) == ExtractUserKey(last);
   const Slice bound =
-      is_whole_key ? last
-                   : Slice(next.data(), shared_bytes(ExtractUserKey(last), ExtractUserKey(next)) + 1);
+      is_whole_key
+          ? last
+          : Slice(next.data(), shared_bytes(ExtractUserKey(last), ExtractUserKey(next)) + 1);
   const uint64_t end = block.offset() + block.size() + leveldb::kBlockTrailerSize;
   add_child({block.offset(), end, bound.ToString(), is_whole_key});
 }
@@ -376,7 +381,9 @@ std::string IndexTreeBuilder::finish(uint64_t offset, BlockHandle& root) {
     below.swap(nodes_);
     height_ += 1;
     for (Child& node : below) {
-      add_child({offset + node.offset, offset + node.end, std::move(node.bound), node.is_whole_key});
+      node.offset += offset;
+      node.end += offset;
+      add_child(std::move(node));
     }
   }
   root.set_offset(offset + nodes_[0].offset);
@@ -398,7 +405,9 @@ void IndexTreeBuilder::end_node() {
   const size_t start = block_.size(), prefix_bytes = prefix_bytes_of(children_);
   const size_t filter_bytes = filter_bytes_for(hashes_.size());
   const uint64_t first = children_.front().offset;
-  const auto put = [this](uint64_t field) { leveldb::PutFixed32(&block_, static_cast<uint32_t>(field)); };
+  const auto put = [this](uint64_t field) {
+    leveldb::PutFixed32(&block_, static_cast<uint32_t>(field));
+  };
   leveldb::PutFixed64(&block_, first);
   put(children_.size());
   put(prefix_bytes);

@@ -1,11 +1,11 @@
 // A table's index and filter as a tree of short nodes, so that a get reads and caches only the part
 // that it needs.
 //
-// LevelDB loads the whole index and filter of a table, some 200 KiB, before it reads one block. That
-// is 1 % of the data, and no memory holds it for a large store. Each table therefore also has this
-// tree, as a meta block that other LevelDBs ignore. Its entry in the metaindex has the block's handle
-// and then the root's. The block is a series of nodes: the leaves, then each height above them. A node
-// ends with the trailer of a LevelDB block, so each is verified and repaired by itself.
+// LevelDB loads the whole index and filter of a table, some 200 KiB, before it reads one block.
+// That is 1 % of the data, and no memory holds it for a large store. Each table therefore also has
+// this tree, as a meta block that other LevelDBs ignore. Its entry in the metaindex has the block's
+// handle and then the root's. The block is a series of nodes: the leaves, then each height above
+// them. A node ends with the trailer of a LevelDB block, so each is verified by itself.
 //
 //   node   offset     size  field
 //               0        8  offset in the table of the first child; the other children follow it
@@ -14,7 +14,7 @@
 //              16        4  bytes of the filter
 //              20        1  height: 0 for a leaf, whose children are data blocks
 //              21  8 count  for each child: its end, counted from the first child's offset, and the
-//                           end of its bound, counted from the first bound; bit 31 marks a whole key
+//                           end of its bound, counted from the first bound; bit 31: a whole key
 //                           the prefix that all bounds share, the rest of each bound, the filter
 //
 // A bound is the shortest user key that is above all keys of its child and not above the next

@@ -19,7 +19,8 @@ std::string key_of(int number) { return std::to_string(1'000'000 + number); }
 Table table_of(int level, int count, int stride, size_t value_bytes) {
   Table table{level, {}};
   for (int i = 0; i < count; i += 1) {
-    table.entries.push_back({key_of(i * stride), 9u - level, std::string(value_bytes, '0' + level)});
+    const std::string value(value_bytes, '0' + level);
+    table.entries.push_back({key_of(i * stride), 9u - level, value});
   }
   return table;
 }
@@ -77,7 +78,8 @@ CASE(reads_agree_with_a_map) {
     Table table{1, {}};
     for (const std::string& key : written) {
       // The versions of some keys fill several leaves.
-      for (unsigned version = random() % 128 == 0 ? 200 : 1 + random() % 3; version > 0; version -= 1) {
+      const unsigned versions = random() % 128 == 0 ? 200 : 1 + random() % 3;
+      for (unsigned version = versions; version > 0; version -= 1) {
         table.entries.push_back({key, 2 * version, std::to_string(random())});
       }
     }

@@ -14,7 +14,7 @@ const canRun = loadLevelCalls(undefined) !== null && spawnSync('strace', ['-V'])
 const sound = canRun ? await largeStore() : '';
 const entry = new URL('../../src/index.js', import.meta.url).href;
 
-/** Opens the store and takes a snapshot, while the links that `filter` selects fail with `fault`. */
+/** Opens the store and takes a snapshot; the links that `filter` selects fail with `fault`. */
 function snapshotWith(folder: string, fault: string, filter: string[] = []): void {
   const script = `const db = await (await import('${entry}')).open(process.argv[1]);
     await db.takeSnapshot();
@@ -39,7 +39,7 @@ function testLinks(title: string, run: (folder: string) => Promise<void>): void 
 
 const snapshotsIn = (folder: string): string[] => readdirSync(join(folder, 'snapshots'));
 
-// `when` counts the calls of each thread: the trial link succeeds, and the addon's second one fails.
+// `when` counts the calls of each thread: the trial link succeeds, and the addon's second fails.
 for (const fault of ['EINVAL', 'EIO', 'EMLINK:when=2+']) {
   testLinks(`a snapshot is a copy where links fail with ${fault}`, async (folder) => {
     snapshotWith(folder, fault);

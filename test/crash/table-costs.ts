@@ -2,7 +2,7 @@
  * Counts, with strace, the file calls and bytes of an open, a get, a step of the audit and a
  * snapshot in stores of many tiny tables. As a program, it prints them for these numbers of tables:
  *
- *   node dist/test/crash/table-costs.js 600 6000 60000
+ *   node dist/test/crash/table-costs.js 600 6000
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
@@ -40,6 +40,7 @@ export async function manyTables(tables: number): Promise<string> {
   try {
     const db = await open(folder, { segmentBytes: 4 * MiB, snapshotLogBytes: 1024 * MiB });
     await load(db, 0, tables * recordsPerTable);
+    // This takes a step for each table, and each step lists the folder.
     await db.compactRange('', '~');
     await db.takeSnapshot();
     await db.close();

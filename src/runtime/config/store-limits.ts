@@ -116,7 +116,7 @@ export const snapshotIntervalBytesMin = 64 * MiB;
 export const snapshotIntervalBytesMax = 256 * MiB;
 /**
  * Linked snapshots while as much is logged as the state has; this overrides the bound above and
- * `snapshotLogBytes`. Each links every table, so a log's MiB then pays for the same number of links.
+ * `snapshotLogBytes`. Each links every table, so the links per logged byte stay constant.
  */
 export const linkedSnapshotsPerStateMax = 64;
 /** Tables of a linked snapshot that share one file of parity. */

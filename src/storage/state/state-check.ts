@@ -21,7 +21,7 @@ export type CheckedState = AuditResult & {
 };
 
 /**
- * Repairs what it can: unused tables are deleted, logs are cut at a gap, and tables use their parity.
+ * Repairs what it can: deletes unused tables, cuts logs at a gap, and repairs tables by parity.
  */
 export function checkState(folder: string, deps: TableDeps): CheckedState {
   const { fileSystem, kernel } = deps;

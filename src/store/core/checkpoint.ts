@@ -7,8 +7,8 @@
  *   links   a sixteenth of the state, from 64 to 256 MiB,   one; none while space is being freed
  *           and a 64th of it at least
  *
- * Intervals are shorter when little space is free, and with a small `snapshotLogBytes` down to their
- * least. That least grows with the state, because the cost of either kind does.
+ * Intervals are shorter when little space is free, and with a small `snapshotLogBytes` down to
+ * their least. That least grows with the state, because the cost of either kind does.
  *
  * Order matters: the snapshot is verified and renamed, then the state is synced, then the log is
  * truncated. A crash at any point leaves more data than needed, never less. `shed` is the last

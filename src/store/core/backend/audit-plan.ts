@@ -2,7 +2,7 @@
  * The files of one pass of the audit (audit-step.ts), in the order in which it reads them.
  *
  * Listing them reads the MANIFESTs of state and snapshot, which grow with the number of tables. So
- * a pass is planned once, and again only after a new snapshot or MANIFEST, whose writing has cost as
+ * a pass is planned once, and again only after a new snapshot or MANIFEST, which have cost as
  * much. The plan lies in shared memory: it passes between threads without a copy, and a step
  * decodes only the files that it reads.
  */

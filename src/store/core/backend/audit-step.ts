@@ -113,7 +113,7 @@ function checkFile(
   const skipped = { finding: null, bytes: 0 };
   switch (file.kind) {
     case 'table':
-      // Most likely a compaction has deleted it. If not, the listing at the end of the pass finds it.
+      // Most likely a compaction has deleted it. If not, the listing that ends the pass finds it.
       if (deps.fileSystem.stat(`${step.statePath}/${tableName(file.table)}`) === null)
         return skipped;
       return { finding: checkTable(file.table, step, deps), bytes };
