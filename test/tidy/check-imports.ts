@@ -106,6 +106,7 @@ export function checkDeadFiles(tree: Tree): string[] {
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const commands = [
     'bench/cluster/overload.ts',
+    'bench/size/get-bytes.ts',
     'bench/kv/archive-cost.ts',
     'bench/manual/write.ts',
     'test/manual/write-api.ts',
