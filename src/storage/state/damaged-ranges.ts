@@ -9,39 +9,30 @@ import type { KeyRange, KeyValueIterator, KeyValueStore } from './key-value-stor
 import { isReserved } from './reserved-keys.js';
 import { toUserKey, userKeysEnd } from './state-key.js';
 import { recordVersion } from './state-record.js';
-
-/** Plain data, sent between threads. Both bounds are stored keys, and belong to the range. */
-export interface DamagedRange {
-  readonly first: Uint8Array;
-  readonly last: Uint8Array;
-  /** Whether an older table has keys in the range, whose replacements may be lost. */
-  readonly hidesOlder: boolean;
-  /** No lost record has a higher version. */
-  readonly newestVersion: number;
-}
+import type { DamagedKeyRange } from './table-damage.js';
 
 /** The ranges that one sentence names. */
 const namedMax = 8;
 
-export function holdsKey({ first, last }: DamagedRange, stored: Uint8Array): boolean {
+export function holdsKey({ first, last }: DamagedKeyRange, stored: Uint8Array): boolean {
   return compareKeys(first, stored) <= 0 && compareKeys(stored, last) <= 0;
 }
 
 /** False if the ranges hold only the state's own lists, which can be derived from its records. */
-export function losesKeys(ranges: readonly DamagedRange[]): boolean {
+export function losesKeys(ranges: readonly DamagedKeyRange[]): boolean {
   return ranges.some(hasKeys);
 }
 
-function hasKeys({ first }: DamagedRange): boolean {
+function hasKeys({ first }: DamagedKeyRange): boolean {
   return compareKeys(first, userKeysEnd) < 0;
 }
 
 /** The range that may have held a newer record of the key than the one found, if there is any. */
 export function doubtAbout(
-  ranges: readonly DamagedRange[],
+  ranges: readonly DamagedKeyRange[],
   stored: Uint8Array,
   record: Buffer | undefined,
-): DamagedRange | undefined {
+): DamagedKeyRange | undefined {
   if (compareKeys(stored, userKeysEnd) >= 0) return undefined;
   return ranges.find((range) => {
     if (!holdsKey(range, stored)) return false;
@@ -53,7 +44,7 @@ export function doubtAbout(
 }
 
 /** Names the ranges by users' keys. */
-export function rangesText(ranges: readonly DamagedRange[]): string {
+export function rangesText(ranges: readonly DamagedKeyRange[]): string {
   const sorted = ranges.filter(hasKeys).sort((a, b) => compareKeys(a.first, b.first));
   const named = sorted.slice(0, namedMax).map(({ first, last }) => {
     return `from ${keyText(first)} to ${keyText(last)}`;
@@ -71,7 +62,7 @@ function keyText(stored: Uint8Array): string {
   return `"${printableText(beginningOf(key, limits.lostKeyBytesMax))}"${cut}`;
 }
 
-export function rangeDamaged(ranges: readonly DamagedRange[]): ThemisError {
+export function rangeDamaged(ranges: readonly DamagedKeyRange[]): ThemisError {
   return new ThemisError(
     'THEMIS_RANGE_DAMAGED',
     `The ${rangesText(ranges)} are damaged or unreadable, and no snapshot or log can rebuild ` +
@@ -81,7 +72,7 @@ export function rangeDamaged(ranges: readonly DamagedRange[]): ThemisError {
 }
 
 /** Makes the reads of a salvaged state fail where they could miss a key or give an older value. */
-export function guardedStore(store: KeyValueStore, all: readonly DamagedRange[]): KeyValueStore {
+export function guardedStore(store: KeyValueStore, all: readonly DamagedKeyRange[]): KeyValueStore {
   const ranges = all.filter(hasKeys);
   const checked = (key: Uint8Array, record: Buffer | undefined): Buffer | undefined => {
     const range = doubtAbout(ranges, key, record);
@@ -118,7 +109,7 @@ export function guardedStore(store: KeyValueStore, all: readonly DamagedRange[])
 function iterateUpToDamage(
   source: Pick<KeyValueStore, 'iterate'>,
   range: KeyRange,
-  ranges: readonly DamagedRange[],
+  ranges: readonly DamagedKeyRange[],
 ): KeyValueIterator {
   const bounds = boundsOf(range);
   if (bounds === null || compareKeys(bounds.from, userKeysEnd) >= 0) return source.iterate(range);

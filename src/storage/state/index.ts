@@ -38,7 +38,6 @@ export {
   writeOperation,
 } from './command.js';
 export {
-  type DamagedRange,
   guardedStore,
   holdsKey,
   losesKeys,
@@ -173,6 +172,7 @@ export {
   type StoredValue,
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';
+export type { DamagedKeyRange, TableLosses } from './table-damage.js';
 export { tableFiles } from './table-files.js';
 export {
   hasSoundParity,
@@ -190,7 +190,7 @@ export {
   tableName,
   tablesNamedIn,
 } from './table-repair.js';
-export { salvageTables, type TableLosses, verifyTables } from './table-salvage.js';
+export { salvageTables, verifyTables } from './table-salvage.js';
 export { eraOf, floorAbove, floorOf, logIndexesMax } from './version-floor.js';
 export { far, type ValueOrPromise, VersionedReader } from './versioned-reader.js';
 export { writePace } from './write-pace.js';

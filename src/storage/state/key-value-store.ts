@@ -14,8 +14,7 @@
  * Several handles may be open on one folder, one in each thread that uses it.
  */
 import type { LinkedSnapshot } from './linked-snapshot.js';
-import type { SuspectTables } from './linked-snapshot-restore.js';
-import type { TableLosses } from './table-salvage.js';
+import type { SuspectTables, TableLosses } from './table-damage.js';
 
 export interface KeyValueStore {
   /** A batch that belongs to this store; may be cleared and used again after its write. */

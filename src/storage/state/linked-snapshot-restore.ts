@@ -10,6 +10,7 @@ import {
 } from '../../runtime/io/index.js';
 import { rewriteStaleKeys } from './classic-order.js';
 import { type LinkedSnapshot, linkedCorrupt, linkedManifest } from './linked-snapshot.js';
+import type { SuspectTables } from './table-damage.js';
 import { copyFile, rebuildTable, type TableGroup } from './table-groups.js';
 import {
   looksWhole,
@@ -21,14 +22,6 @@ import {
 
 export interface LinkingDeps extends TableDeps {
   readonly links: FileLinks;
-}
-
-/** The tables that a restore reads whole. */
-export interface SuspectTables {
-  /** The numbers of the tables in which damage was found. */
-  readonly numbers: readonly number[];
-  /** A state that the result replaces, or null. Tables that it lacks are verified before it goes. */
-  readonly replaced: string | null;
 }
 
 /** Links or copies the tables that `from` has and `to` lacks. */

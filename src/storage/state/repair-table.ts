@@ -32,12 +32,12 @@ export interface RepairPlan {
   readonly mayDiscard: boolean;
 }
 
-type Cell = readonly FileCondition[];
+type ConditionCell = readonly FileCondition[];
 export type RepairRow = readonly [
-  state: Cell,
-  snapshot: Cell,
-  parity: Cell,
-  log: Cell,
+  state: ConditionCell,
+  snapshot: ConditionCell,
+  parity: ConditionCell,
+  log: ConditionCell,
   action: RepairPlan['action'],
 ];
 
@@ -48,7 +48,7 @@ export const allSound: RepairInputs = {
   log: 'sound',
 };
 
-const any = fileConditions;
+const all = fileConditions;
 const sound = ['sound'] as const;
 const missing = ['missing'] as const;
 const harmed = ['damaged', 'unreadable'] as const;
@@ -59,13 +59,13 @@ export const repairRows: readonly RepairRow[] = [
   // state   snapshot parity   log      action
   [sound,    sound,   sound,   sound,   'serve'],
   [sound,    sound,   unsound, sound,   'protect'],
-  [sound,    unsound, any,     sound,   'protect'],
-  [sound,    any,     any,     unsound, 'protect'],
-  [unsound,  sound,   any,     sound,   'rebuild'],
+  [sound,    unsound, all,     sound,   'protect'],
+  [sound,    all,     all,     unsound, 'protect'],
+  [unsound,  sound,   all,     sound,   'rebuild'],
   [unsound,  harmed,  sound,   sound,   'rebuild'],
   [unsound,  harmed,  unsound, sound,   'salvage'],
-  [unsound,  missing, any,     sound,   'salvage'],
-  [unsound,  any,     any,     unsound, 'salvage'],
+  [unsound,  missing, all,     sound,   'salvage'],
+  [unsound,  all,     all,     unsound, 'salvage'],
 ];
 
 const verdicts = {

@@ -2,11 +2,12 @@
 import { isThemisError } from '../../runtime/base/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { SnapshotEntry } from '../wal/index.js';
-import { type DamagedRange, doubtAbout } from './damaged-ranges.js';
+import { doubtAbout } from './damaged-ranges.js';
 import type { KeyValueStore } from './key-value-store.js';
 import type { OpenedState, RebuildSource } from './state-folder.js';
 import { toUserKey, userKeysEnd } from './state-key.js';
 import { checkCurrent, kindOfRecord, recordVersion, valueBytes } from './state-record.js';
+import type { DamagedKeyRange } from './table-damage.js';
 
 /** Records that are read in one call. */
 const readAhead = 256;
@@ -17,7 +18,7 @@ const readAhead = 256;
  */
 export function certainRecords(
   { store, meta }: OpenedState,
-  ranges: DamagedRange[],
+  ranges: DamagedKeyRange[],
   kernel: Kernel,
 ): RebuildSource {
   const { appliedIndex: index, appliedBallot: ballot } = meta;
@@ -27,7 +28,7 @@ export function certainRecords(
 async function* entriesOf(
   store: KeyValueStore,
   index: number,
-  ranges: DamagedRange[],
+  ranges: DamagedKeyRange[],
   kernel: Kernel,
 ): AsyncGenerator<SnapshotEntry> {
   const iterator = store.iterate({ lt: userKeysEnd });

@@ -8,7 +8,6 @@
 import { codeOf, ThemisError } from '../../runtime/base/index.js';
 import { type FileHandle, readWhole, withFile, writeSmallFile } from '../../runtime/io/index.js';
 import { rewriteStaleKeys } from './classic-order.js';
-import type { DamagedRange } from './damaged-ranges.js';
 import { compareKeys } from './key-interval.js';
 import { repairLevelDb } from './leveldb-audit.js';
 import { blockEntries, dataBlocks, emptyBlock, emptyTable } from './leveldb-table.js';
@@ -16,15 +15,9 @@ import { tablesIn } from './leveldb-unused.js';
 import type { LiveTable } from './leveldb-version.js';
 import { type LinkedSnapshot, linkedManifest } from './linked-snapshot.js';
 import { groupOf, type LinkingDeps, linkTables, rebuildIn } from './linked-snapshot-restore.js';
+import type { DamagedKeyRange, TableLosses } from './table-damage.js';
 import { copyFile } from './table-groups.js';
 import { repairTable, type TableDeps, tableName } from './table-repair.js';
-
-/** Plain data, sent between threads. */
-export interface TableLosses {
-  /** Tables that are damaged beyond repair. One whose data blocks are all sound adds no range. */
-  readonly tables: readonly string[];
-  readonly ranges: readonly DamagedRange[];
-}
 
 /**
  * Reads every table of a folder that may be in use. Repairs it by its own parity, or by that of a
@@ -72,7 +65,7 @@ export function salvageTables(
   copyLists(from, to, deps);
   const all = liveTablesIn(to, deps);
   linkTables(all, from, to, deps);
-  const losses = { tables: [] as string[], ranges: [] as DamagedRange[] };
+  const losses = { tables: [] as string[], ranges: [] as DamagedKeyRange[] };
   for (const table of all) {
     if (repairTable(to, table, deps) !== 'damaged') continue;
     const holder = holderOf(table, snapshots);
@@ -142,14 +135,14 @@ function takeFrom(
   return rebuildIn(folder, table, snapshot, deps);
 }
 
-type KeySpan = Pick<DamagedRange, 'first' | 'last'>;
+type BlockKeys = Pick<DamagedKeyRange, 'first' | 'last'>;
 
 /** A sound table with the readable blocks of a damaged one, and the keys of the other blocks. */
 function readSoundBlocks(
   folder: string,
   table: LiveTable,
   { fileSystem, kernel }: TableDeps,
-): { readonly bytes: Uint8Array; readonly spans: readonly KeySpan[] } {
+): { readonly bytes: Uint8Array; readonly spans: readonly BlockKeys[] } {
   const path = `${folder}/${tableName(table)}`;
   const bytes = new Uint8Array(table.bytes);
   if (fileSystem.stat(path) !== null) {
@@ -158,7 +151,7 @@ function readSoundBlocks(
   const copy = { read: readerOf(bytes) };
   const blocks = dataBlocks(copy, kernel, table.bytes);
   if (blocks === null) return { bytes: emptyTable(table.bytes, kernel), spans: [table] };
-  const spans: KeySpan[] = [];
+  const spans: BlockKeys[] = [];
   let isAfterDamage = false;
   for (const [at, block] of blocks.entries()) {
     const isDamaged = blockEntries(copy, kernel, block) === null;
@@ -196,11 +189,11 @@ function readerOf(bytes: Uint8Array): FileHandle['read'] {
 }
 
 function rangeOf(
-  { first, last }: KeySpan,
+  { first, last }: BlockKeys,
   { level, number }: LiveTable,
   all: readonly LiveTable[],
   newestVersion = Number.POSITIVE_INFINITY,
-): DamagedRange {
+): DamagedKeyRange {
   const hidesOlder = all.some((other) => {
     const isOlder = other.level > level || (level === 0 && other.number < number);
     return isOlder && compareKeys(other.first, last) <= 0 && compareKeys(first, other.last) <= 0;

@@ -180,18 +180,9 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
     damagedRanges ? guardedStore(handle, damagedRanges) : handle,
   );
   const conditions = conditionsAtOpen(survey, prepared, verdict);
-  const repair = new StateRepair({
-    clock: backend.clock,
-    timers: backend.timers,
-    conditions,
-    mark: (why) => backend.compute('mark-corrupt', { ...setting, why }),
-    // A salvaged state has no source, and a rebuilt one would lack its guard.
-    rebuild: (why) => (damagedRanges ? undefined : state.replace(why)),
-    whenRebuilt: () => state.whenRestarted(),
-    verify: (stop) =>
-      backend.compute('verify-tables', { ...setting, statePath: renewal.path, stop }),
-  });
-  const renewal: StateRenewal = createRenewal(opening, {
+  const running = (): Pick<Recovered, 'state' | 'renewal'> => ({ state, renewal });
+  const repair = createRepair(backend, { setting, prepared, conditions }, running);
+  const renewal = createRenewal(opening, {
     setting,
     log,
     report,
@@ -229,6 +220,27 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const current = withoutNewer(backend, directory, survey, lastIndex);
   const found = { setting, survey: current, prepared, verdict, lastIndex };
   return { ...found, log, report, state, readHandle, conditions, repair, renewal, replicated };
+}
+
+/** `running` is called only after the open, when state and renewal exist. */
+function createRepair(
+  backend: Backend,
+  { setting, prepared, conditions }: Pick<Recovered, 'setting' | 'prepared' | 'conditions'>,
+  running: () => Pick<Recovered, 'state' | 'renewal'>,
+): StateRepair {
+  return new StateRepair({
+    clock: backend.clock,
+    timers: backend.timers,
+    conditions,
+    mark: (why) => backend.compute('mark-corrupt', { ...setting, why }),
+    // A salvaged state has no source, and a rebuilt one would lack its guard.
+    rebuild: (why) => (prepared.damagedRanges ? undefined : running().state.replace(why)),
+    whenRebuilt: () => running().state.whenRestarted(),
+    verify: (stop) => {
+      const statePath = running().renewal.path;
+      return backend.compute('verify-tables', { ...setting, statePath, stop });
+    },
+  });
 }
 
 function aloneOf(opening: StoreOpening, setting: ComputeTarget): LoneStore {

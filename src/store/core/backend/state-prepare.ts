@@ -11,7 +11,7 @@ import {
   asidePath,
   buildState,
   certainRecords,
-  type DamagedRange,
+  type DamagedKeyRange,
   decideRepair,
   examineState,
   expiringStateFormat,
@@ -85,7 +85,7 @@ export interface PreparedState {
   /** See CheckedState. */
   readonly checked?: { readonly repairs: number; readonly unreadBytes: number };
   /** With `onLoss: 'report'`: the state lacks these, so reads need `guardedStore`. */
-  readonly damagedRanges?: readonly DamagedRange[];
+  readonly damagedRanges?: readonly DamagedKeyRange[];
   /** With `onLoss: 'accept'`: a sentence about the loss. */
   readonly acceptedLoss?: string;
 }
@@ -367,7 +367,7 @@ class StateReplacement {
   /** Builds a whole state of the records that are certain. `doubt` is damage without a range. */
   async #rewrite(
     salvaged: OpenedState,
-    ranges: DamagedRange[],
+    ranges: DamagedKeyRange[],
     from: string,
     doubt: string | null,
   ): Promise<PreparedState> {
@@ -410,9 +410,9 @@ class StateReplacement {
     }
     throw new ThemisError(
       'THEMIS_IO',
-      `The state must be rebuilt (${why}), and the disk cannot read files that may have its data. ` +
-        'Nothing was discarded. Check the disk and open again. If they stay unreadable, restore a ' +
-        "backup, or move them out of the folder and open with recovery: 'accept-loss'.",
+      `The state must be rebuilt (${why}), and the disk cannot read files that may have its ` +
+        'data. Nothing was discarded. Check the disk and open again. If they stay unreadable, ' +
+        "restore a backup, or move them out of the folder and open with recovery: 'accept-loss'.",
     );
   }
 }
