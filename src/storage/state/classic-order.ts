@@ -4,7 +4,7 @@
  *
  *   before an open   stale keys are written again, into a log of LevelDB. The new version is the
  *                    first that a get finds, and replaces all others on its way down
- *   while open       a separation fails all reads with THEMIS_STATE_CORRUPT, which rebuilds the state
+ *   while open       a separation fails all reads with THEMIS_STATE_CORRUPT: the state is rebuilt
  *
  * The file `ORDER` in the state's folder spares the next open the search, as a sealed block:
  *
@@ -19,14 +19,15 @@
  * Every open of LevelDB begins a new MANIFEST, so the file expires when another program opens the
  * folder. It is not synced: if it is lost or torn, the search is repeated.
  */
-import { bufferOf, codeOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
-import { readSmallFile, withFile, writeWhole } from '../../runtime/io/index.js';
-import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/index.js';
+import { bufferOf } from '../../runtime/base/index.js';
+import { withFile } from '../../runtime/io/index.js';
+import type { BlockFormat } from '../../runtime/kernel/index.js';
 import { checkLog, LogFileWriter } from './leveldb-log.js';
 import { decodeWrite, encodeWrite } from './leveldb-sequence.js';
 import { manifestName } from './leveldb-unused.js';
 import type { LevelDbVersion } from './leveldb-version.js';
-import { type FolderFiles, staleKeys } from './stale-keys.js';
+import { staleKeys } from './stale-keys.js';
+import { type FolderFiles, readStateNote, writeStateNote } from './state-note.js';
 import { TableBorders } from './table-borders.js';
 
 interface OrderNote {
@@ -35,7 +36,6 @@ interface OrderNote {
 }
 
 const format: BlockFormat = { magic: 'THEMISOR', version: 1 };
-const noteBytes = 36;
 
 /** For a closed folder whose files are verified. Returns why it must be rebuilt instead, or null. */
 export function rewriteStaleKeys(folder: string, files: FolderFiles): string | null {
@@ -121,25 +121,11 @@ function currentManifest(folder: string, { fileSystem }: FolderFiles) {
   return { number: numberIn(name), path: `${folder}/${name}` };
 }
 
-function readNote(folder: string, { fileSystem, kernel }: FolderFiles): OrderNote {
-  const note = readSmallFile(fileSystem, `${folder}/ORDER`);
-  const isSound = note?.length === noteBytes && checkSeal(kernel, note, format).kind === 'sound';
-  if (!isSound) return { manifest: 0, sequence: 0 };
-  return { manifest: readU64(viewOf(note), 16), sequence: readU64(viewOf(note), 24) };
+function readNote(folder: string, files: FolderFiles): OrderNote {
+  const [manifest = 0, sequence = 0] = readStateNote(`${folder}/ORDER`, format, files);
+  return { manifest, sequence };
 }
 
 function writeNote(folder: string, { manifest, sequence }: OrderNote, files: FolderFiles): void {
-  const { fileSystem, kernel } = files;
-  const path = `${folder}/ORDER`;
-  const note = new Uint8Array(noteBytes);
-  writeU64(viewOf(note), 16, manifest);
-  writeU64(viewOf(note), 24, sequence);
-  sealBlock(kernel, note, format);
-  try {
-    const options = { access: 'read-write', create: fileSystem.stat(path) === null } as const;
-    withFile(fileSystem, path, options, (file) => writeWhole(file, note, noteBytes, 0));
-  } catch (error) {
-    // A full disk must not refuse the open: without the note, more is searched and watched.
-    if (codeOf(error) === undefined) throw error;
-  }
+  writeStateNote(`${folder}/ORDER`, format, [manifest, sequence], files);
 }

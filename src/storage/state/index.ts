@@ -144,6 +144,7 @@ export {
   userKeysEnd,
   versionsKey,
 } from './state-key.js';
+export { readStateNote, writeStateNote } from './state-note.js';
 export { type BlobEntry, expiringStateFormat, type StateMeta } from './state-record.js';
 export { certainRecords } from './state-salvage.js';
 export { StateLoop } from './state-thread.js';

@@ -16,7 +16,7 @@
  */
 import { createRequire } from 'node:module';
 import type { ClassicLevel } from 'classic-level';
-import { assert, bufferOf } from '../../runtime/base/index.js';
+import { assert, bufferOf, ThemisError } from '../../runtime/base/index.js';
 import { nodeTimers } from '../../runtime/io/index.js';
 import { watchBorders } from './classic-order.js';
 import { ClassicSnapshot, withSnapshot } from './classic-snapshot.js';
@@ -30,7 +30,7 @@ import type {
   KeyValueStore,
 } from './key-value-store.js';
 import { LevelIterators } from './leveldb-iterator.js';
-import type { FolderFiles } from './stale-keys.js';
+import type { FolderFiles } from './state-note.js';
 import type { TableBorders } from './table-borders.js';
 
 /** The private methods of an opened ClassicLevel, which abstract-level wraps. */
@@ -177,7 +177,8 @@ class ClassicStore implements KeyValueStore {
   readonly #checked = <T>(result: T): T => {
     const failure = this.#borders.update();
     if (failure === null) return result;
-    throw Object.assign(new Error(failure), { code: 'LEVEL_CORRUPTION' });
+    const message = `LevelDB is not reliable (${failure}); try again when the state is rebuilt.`;
+    throw new ThemisError('THEMIS_STATE_CORRUPT', message);
   };
 }
 

@@ -25,6 +25,9 @@ export function isDeviceError(error: unknown): boolean {
 }
 
 export function storeError(error: unknown): ThemisError {
+  if (isThemisError(error, 'THEMIS_STATE_CORRUPT') || isThemisError(error, 'THEMIS_CLOSED')) {
+    return error;
+  }
   if (codeOf(error) === 'LEVEL_CORRUPTION' || /corruption/i.test(messageOf(error))) {
     return new ThemisError(
       'THEMIS_STATE_CORRUPT',

@@ -3,17 +3,12 @@
  * compaction of classic-level's LevelDB. The addon has its own search (native/leveldb/order.h).
  */
 import { ThemisError } from '../../runtime/base/index.js';
-import type { FileHandle, FileSystem } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+import type { FileHandle } from '../../runtime/io/index.js';
 import { compareKeys, keyAfter } from './key-interval.js';
 import { blockEntries, type DataBlock, dataBlocks, type TableEntry } from './leveldb-table.js';
 import type { LiveTable } from './leveldb-version.js';
+import type { FolderFiles } from './state-note.js';
 import { tableName } from './table-repair.js';
-
-export interface FolderFiles {
-  readonly fileSystem: FileSystem;
-  readonly kernel: Kernel;
-}
 
 /**
  * The newest version of each of `splitKeys`, and of each key that has an older version in a table

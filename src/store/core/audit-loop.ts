@@ -32,7 +32,7 @@ export interface AuditLoopDeps {
 }
 
 /** Reads about one table's size. */
-type Step = () => Promise<{ readonly bytes: number; readonly endsPass: boolean }>;
+type AuditWork = () => Promise<{ readonly bytes: number; readonly endsPass: boolean }>;
 
 /** Delay after a failed step, for example on an unmounted disk. */
 const retryMs = 60_000;
@@ -40,12 +40,12 @@ const retryMs = 60_000;
 /** Invariant: one step runs at a time. */
 export class AuditLoop {
   readonly #deps: AuditLoopDeps;
-  readonly #step: Step;
+  readonly #step: AuditWork;
   #timer: TimerHandle | null = null;
   #isClosed = false;
   #failure: string | null = null;
 
-  constructor(deps: AuditLoopDeps, firstDelayMs: number, step: Step) {
+  constructor(deps: AuditLoopDeps, firstDelayMs: number, step: AuditWork) {
     this.#deps = deps;
     this.#step = step;
     this.#schedule(firstDelayMs);

@@ -120,7 +120,7 @@ const steps = fc.array(
 );
 
 for (const [name, kernel] of Object.entries(bindings)) {
-  test(`${name}: reads give the newest version, wherever it lies and whatever follows`, async () => {
+  test(`${name}: reads give the newest version, wherever it lies`, async () => {
     const property = fc.asyncProperty(layouts, steps, async (layout, later) => {
       const { folder, model } = folderOf(layout);
       let store = await open(folder, kernel);
@@ -204,7 +204,7 @@ test('addon: a pass fixes the stale keys alone, and resumes after an open', asyn
   await store.close();
 });
 
-test('addon: the order is trusted after a pass, also in links, until another program opens', async () => {
+test('addon: a pass vouches for a folder and its links, until another program opens', async () => {
   const [folder, linked] = [staleFolder(), nextPath()];
   /** Whether a get ends at the first level: the table below is removed meanwhile. */
   const isTrusted = async (where: string): Promise<boolean> => {

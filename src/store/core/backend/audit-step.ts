@@ -17,26 +17,22 @@
  *
  * It only saves work, and is not synced: if it is lost or torn, the pass starts over.
  */
-import { codeOf, messageOf, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
+import { codeOf, messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import {
-  alignedBytes,
-  hardLinks,
-  readSmallFile,
-  withFile,
-  writeWhole,
-} from '../../../runtime/io/index.js';
-import { type BlockFormat, checkSeal, sealBlock } from '../../../runtime/kernel/index.js';
+import { alignedBytes, hardLinks } from '../../../runtime/io/index.js';
+import type { BlockFormat } from '../../../runtime/kernel/index.js';
 import {
   hasSoundParity,
   type NamedTable,
   parityName,
+  readStateNote,
   repairTable,
   retireParity,
   type TableDeps,
   type TableGroup,
   tableName,
   tablesIn,
+  writeStateNote,
 } from '../../../storage/state/index.js';
 import { checkSegment, verifySnapshot } from '../../../storage/wal/index.js';
 import {
@@ -79,7 +75,6 @@ export interface AuditedStep {
 }
 
 const format: BlockFormat = { magic: 'THEMISAU', version: 1 };
-const noteBytes = 28;
 
 export function auditStep(step: AuditStep, deps: TableDeps): AuditedStep {
   let below = step.position?.below ?? readNote(step, deps);
@@ -201,23 +196,11 @@ function checkLog(
   return { kind: 'source', part: 'log', why: `${file} is damaged at offset ${offset}: ${what}.` };
 }
 
-function readNote({ statePath }: AuditStep, { fileSystem, kernel }: TableDeps): number {
-  const note = readSmallFile(fileSystem, `${statePath}/AUDIT`);
-  const isSound = note?.length === noteBytes && checkSeal(kernel, note, format).kind === 'sound';
-  return isSound ? readU64(viewOf(note), 16) : Number.MAX_SAFE_INTEGER;
+function readNote({ statePath }: AuditStep, deps: TableDeps): number {
+  const [below = Number.MAX_SAFE_INTEGER] = readStateNote(`${statePath}/AUDIT`, format, deps);
+  return below;
 }
 
 function writeNote({ statePath }: AuditStep, below: number | null, deps: TableDeps): void {
-  const { fileSystem, kernel } = deps;
-  const path = `${statePath}/AUDIT`;
-  const note = new Uint8Array(noteBytes);
-  writeU64(viewOf(note), 16, below ?? Number.MAX_SAFE_INTEGER);
-  sealBlock(kernel, note, format);
-  try {
-    const options = { access: 'read-write', create: fileSystem.stat(path) === null } as const;
-    withFile(fileSystem, path, options, (file) => writeWhole(file, note, noteBytes, 0));
-  } catch (error) {
-    // A full disk must not end the audit.
-    if (codeOf(error) === undefined) throw error;
-  }
+  writeStateNote(`${statePath}/AUDIT`, format, [below ?? Number.MAX_SAFE_INTEGER], deps);
 }
