@@ -45,7 +45,7 @@ function isLocked(packages: Readonly<Record<string, LockedPackage>>, from: strin
 
 /** Code reads the version from package.json. These files cannot; each pattern captures their copy. */
 const versionCopies: Readonly<Record<string, RegExp>> = {
-  'CHANGELOG.md': /^# Changelog\n+(?:## Unreleased\n[^]*?\n)?## (.+)/g,
+  'CHANGELOG.md': /^# Changelog\n+(?:## Unreleased\n[\s\S]*?\n)?## (.+)/g,
   'README.md': /themis-engine-(\d\S*)\.tgz/g,
   'deploy/Dockerfile': /\bthemis:(\d\S*)/g,
   'deploy/README.md': /\bthemis:(\d\S*)/g,
