@@ -5,7 +5,8 @@ import { sweepPowerCuts } from './engine-sweeps.js';
 import { onDevices } from './memory-machine.js';
 
 test('a power cut at a call loses nothing acknowledged and tears no batch', async () => {
-  const size = { seed: 1, operations: 12, randomStates: 1, step: 2 };
+  // An even step would cut only before calls, and never between a write and its acknowledgement.
+  const size = { seed: 1, operations: 16, randomStates: 1, step: 3 };
   const { states, outcomes } = await sweepPowerCuts(size);
   assert.ok(states > 120, `${states} states`);
   // All kinds of ends are met, or the sweep proves less than it says.

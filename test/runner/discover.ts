@@ -25,13 +25,8 @@ export const quickFiles: readonly string[] = [
   // A store against a map, through all levels of LevelDB.
   'model/',
   // Kills, power cuts, failing calls and damage.
-  ...[
-    'crash/kill.',
-    'crash/fault-pairs.',
-    'crash/engine-',
-    'crash/wal-crashes.',
-    'crash/device-crashes.',
-  ],
+  ...['crash/kill.', 'crash/engine-', 'crash/wal-crashes.', 'crash/device-crashes.'],
+  'crash/fault-pairs.',
 ];
 
 /** Files that only compute, on clocks of their own, so that no deadline passes while they wait. */

@@ -36,8 +36,8 @@ export class OrderAudit {
   /** Sentences for health(). */
   get findings(): string[] {
     const [count, { failure }] = [this.#fixedKeys, this.#loop];
-    const keys = count === 1 ? 'One key' : `${count} keys`;
-    const fixed = `${keys} had an outdated version that hid the newest, which is fixed. Themis up to 0.2.0 may have read the outdated one; the events name each key.`;
+    const keys = count === 1 ? 'one key' : `${count} keys`;
+    const fixed = `At least ${keys} had an outdated version that hid the newest, which is fixed. Themis up to 0.2.0 may have misread the keys in the events, and others.`;
     return [
       ...(count === 0 ? [] : [fixed]),
       ...(failure === null ? [] : [`The audit of the order of keys has failed: ${failure}`]),
