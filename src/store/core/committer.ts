@@ -333,7 +333,9 @@ export class Committer {
           error,
         );
     this.#ended ??= failure;
-    this.#rejectAll(failure, failure);
+    // The log may have the proposed writes, so their code must say that the outcome is unknown.
+    const isOpen = failure.code === 'THEMIS_LOG_FAILED';
+    this.#rejectAll(isOpen ? failure : failedMeanwhile(failure), failure);
     return failure;
   }
 
@@ -525,6 +527,11 @@ function leadershipLost(): ThemisError {
 function outcomeOpen(): ThemisError {
   const message = 'The leader of the shard was lost before it answered; the write may or may not ';
   return new ThemisError('THEMIS_OUTCOME_UNKNOWN', `${message}survive. Read it, then write again.`);
+}
+
+function failedMeanwhile(failure: ThemisError): ThemisError {
+  const message = 'The store failed before it answered; the write may or may not survive. ';
+  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', message + failure.message, failure);
 }
 
 function waitsForSpace(): ThemisError {

@@ -192,6 +192,16 @@ test('what is too large is refused before anything is taken', () => {
   assert.is(codeThrown(put(1, 900)), 'none');
 });
 
+test('a failure of the state leaves the outcome of proposed writes open, and of no other', async () => {
+  const { log, committer, heard, put } = world();
+  put('proposed');
+  log.room = 0;
+  put('waiting');
+  committer.fail(new ThemisError('THEMIS_SNAPSHOT_CORRUPT', 'The state cannot be rebuilt.'));
+  await turn();
+  assert.equal(heard, ['proposed THEMIS_OUTCOME_UNKNOWN', 'waiting THEMIS_SNAPSHOT_CORRUPT']);
+});
+
 test('a failure rejects proposed and waiting writers once, and later calls throw', async () => {
   const { log, committer, rejected, heard, put } = world();
   put('done');
