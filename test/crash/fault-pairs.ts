@@ -81,11 +81,11 @@ export function sweepFaultPairs(): SweepResult {
   return { states: lines.length, outcomes };
 }
 
-const keys = Array.from({ length: 700 }, (_, number) => keyAt(number));
-const options = { segmentBytes: 256 * KiB, snapshotLogBytes: 64 * MiB } as const;
+export const keys = Array.from({ length: 700 }, (_, number) => keyAt(number));
+export const options = { segmentBytes: 256 * KiB, snapshotLogBytes: 64 * MiB } as const;
 const valueBytes = 4_000;
 
-interface SoundStore {
+export interface SoundStore {
   readonly folder: string;
   readonly files: Readonly<Record<Target, string>>;
   /** The value of each key after each round of writes. */
@@ -96,7 +96,7 @@ interface SoundStore {
  * `lower` has old values, `upper` replaces and deletes some of them, and the snapshot has both.
  * `own` is a later table. The log begins after the first records, and `log` is after the snapshot.
  */
-async function soundStore(): Promise<SoundStore> {
+export async function soundStore(): Promise<SoundStore> {
   const folder = join(temporaryFolder(), 'store');
   const db = await open(folder, options);
   const rounds: (string | undefined)[][] = [];
@@ -160,7 +160,7 @@ function inodesIn(folder: string): Map<string, number> {
   return new Map(held.map((path) => [path, statSync(join(folder, path)).ino]));
 }
 
-function inject(folder: string, path: string, harm: string): void {
+export function inject(folder: string, path: string, harm: string): void {
   if (harm === 'unreadable') chmodSync(join(folder, path), 0o1644);
   else if (harm === 'damaged') {
     changeFile(join(folder, path), (bytes) =>

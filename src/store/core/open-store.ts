@@ -52,6 +52,7 @@ import type { ComputeTarget } from './backend/compute-tasks.js';
 import { openFolder, prepareFolder } from './backend/folder.js';
 import { LogSearch } from './backend/log-search.js';
 import { commandStream, type LogStart, stagingBytes } from './backend/log-service.js';
+import { readLossNote, removeLossNote } from './backend/loss-note.js';
 import { defineMetrics, type EngineMetrics } from './backend/metric-catalog.js';
 import { createReadOnlyBackend, readOnlyError } from './backend/read-only-backend.js';
 import type { SnapshotSurvey } from './backend/snapshot-tasks.js';
@@ -95,6 +96,8 @@ interface Recovered extends StartedLogClient {
   readonly survey: SnapshotSurvey;
   readonly prepared: PreparedState;
   readonly verdict: LogVerdict;
+  /** Losses that an earlier open accepted, which ended before it could report them. */
+  readonly earlierLosses: readonly string[];
   readonly readHandle: SwitchedStore;
   readonly conditions: FileConditions;
   readonly repair: StateRepair;
@@ -144,6 +147,8 @@ export async function openStoreOn(backend: Backend, options: ValidatedOptions): 
     checkReplicasObjective(options.slo, 1);
     const store = await assemble(opening, await recover(opening));
     await store.watches.fixEra();
+    // Last, because only an open that returns reports the loss.
+    if (!options.readOnly) removeLossNote(backend.fileSystem, options.location);
     return store;
   } catch (error) {
     await undo.runAfterFailure();
@@ -161,6 +166,7 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const identity = { clusterId, nodeId };
   const { kernel, compression } = options;
   const setting: ComputeTarget = { directory, kernel, compression, identity };
+  const earlierLosses = readLossNote(backend.fileSystem, directory);
   const survey = await backend.compute('survey-snapshots', setting);
   const opener = new StateOpener(
     backend,
@@ -218,7 +224,7 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
     lastIndex,
   });
   const current = withoutNewer(backend, directory, survey, lastIndex);
-  const found = { setting, survey: current, prepared, verdict, lastIndex };
+  const found = { setting, survey: current, prepared, verdict, earlierLosses, lastIndex };
   return { ...found, log, report, state, readHandle, conditions, repair, renewal, replicated };
 }
 
@@ -457,19 +463,21 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
 
 async function settleDamage(
   { options, backend }: StoreOpening,
-  { verdict, state, report, prepared }: Recovered,
+  { verdict, state, log, report, prepared, earlierLosses }: Recovered,
   store: Store,
   checkpoint: Checkpoint,
 ): Promise<void> {
-  if (verdict.snapshotWanted || report.firstIndex > checkpoint.index + 1) {
+  const isLossy = prepared.acceptedLoss !== undefined || earlierLosses.length > 0;
+  if (isLossy || verdict.snapshotWanted || report.firstIndex > checkpoint.index + 1) {
     // Until the snapshot is written, only the state has the records that the log lacks.
     await state.unlessStalled(state.sync());
     checkpoint.want();
   }
   const isCut = options.recovery === 'accept-loss' && verdict.notes.length > 0;
-  if (!isCut && !verdict.isLossAccepted && prepared.acceptedLoss === undefined) return;
+  if (!isCut && !verdict.isLossAccepted && !isLossy) return;
   // This also writes a record after the gap, without which the next open would refuse the log.
   await skipLostVersions(store, backend.clock.wallMs());
+  if (options.durability === 'buffered') await log.sync();
 }
 
 function createObservation(
@@ -536,7 +544,11 @@ function recoveryReport(opening: StoreOpening, recovered: Recovered): RecoveryRe
     logBytes: report.bytes,
     replayedRecords: replicated.committedIndex - prepared.meta.appliedIndex,
     tornTail: torn === null ? null : { ...torn, aside: torn.aside.join(', ') },
-    damages: [...verdict.notes, ...(prepared.acceptedLoss ? [prepared.acceptedLoss] : [])],
+    damages: [
+      ...recovered.earlierLosses.map((loss) => `An interrupted open has accepted a loss: ${loss}`),
+      ...verdict.notes,
+      ...(prepared.acceptedLoss ? [prepared.acceptedLoss] : []),
+    ],
     rebuilt: prepared.rebuilt,
     setAside: [...survey.setAside.map(({ path }) => path), ...prepared.setAside],
   };

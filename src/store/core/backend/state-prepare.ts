@@ -34,7 +34,9 @@ import {
   writeStateMeta,
 } from '../../../storage/state/index.js';
 import { type Identity, openSnapshot, setSnapshotAside } from '../../../storage/wal/index.js';
+import { removeCorruptionMarker } from './corruption-marker.js';
 import type { LogStart } from './log-service.js';
+import { addToLossNote } from './loss-note.js';
 import { linkedSnapshots, type StoredSnapshot } from './snapshot-tasks.js';
 import type { StateDeps } from './state-service.js';
 import {
@@ -98,6 +100,23 @@ const emptyState: UnusableState = { kind: 'unusable', cause: 'empty', why: 'it h
  * its data, THEMIS_IO if an unreadable file may have it, and THEMIS_RANGE_DAMAGED.
  */
 export async function prepareState(start: StatePrepare, deps: StateDeps): Promise<PreparedState> {
+  const prepared = await keepOrReplace(start, deps);
+  const { alone, directory } = start;
+  if (alone?.onLoss !== 'accept') return prepared;
+  // The recovery of the log comes next, and cuts it without asking again.
+  const index = prepared.meta.appliedIndex;
+  const { condition, end } = examineLogAfter({ index }, alone.log, deps);
+  if (condition !== 'sound' || end < index) {
+    addToLossNote(
+      deps.fileSystem,
+      directory,
+      `Writes after record ${Math.max(index, end)} may be lost.`,
+    );
+  }
+  return prepared;
+}
+
+async function keepOrReplace(start: StatePrepare, deps: StateDeps): Promise<PreparedState> {
   const found = await examine(start, deps);
   if (found.kind === 'usable') await found.store.close();
   // Release 0.2.0 left an empty state beside the files that it had failed to rebuild from.
@@ -187,11 +206,12 @@ class StateReplacement {
 
   #logAfter(end: SourceEnd): LogFinding {
     const { alone, logStart } = this.#start;
-    if (end.index < logStart) return { condition: 'missing', start: logStart, missing: '' };
+    const unread = { end: end.index, missing: '' };
+    if (end.index < logStart) return { ...unread, condition: 'missing', start: logStart };
     // With nothing to protect or to choose from, recovery judges the log, which may be new.
     const isBlank = this.#old === null && this.#listed.length === 0;
     if (alone === undefined || (isBlank && !hasFilesAside(this.#start, this.#deps))) {
-      return { condition: 'sound', start: null, missing: '' };
+      return { ...unread, condition: 'sound', start: null };
     }
     const name = `${end.index} ${end.asideBallot}`;
     const log = this.#logs.get(name) ?? examineLogAfter(end, alone.log, this.#deps);
@@ -248,15 +268,18 @@ class StateReplacement {
   }
 
   /** Puts a verified state in the place of the old one, and moves the failed snapshots aside. */
-  #adopt(path: string, meta: StateMeta, from: string): PreparedState {
+  #adopt(path: string, meta: StateMeta, from: string, acceptedLoss?: string): PreparedState {
     const { directory, statePath, serving } = this.#start;
     const { stores, fileSystem } = this.#deps;
+    if (acceptedLoss !== undefined) addToLossNote(fileSystem, directory, acceptedLoss);
     if (path !== statePath) {
       const aside = asidePath(statePath);
       // One earlier state is kept, and an empty one does not replace it.
       if (this.#hasData) stores.remove(aside);
       if (this.#old !== null && !stores.exists(aside)) stores.rename(statePath, aside);
       stores.remove(statePath);
+      // After a crash, the marker would condemn the new state, which would displace the old one.
+      removeCorruptionMarker(fileSystem, directory);
       stores.rename(path, statePath);
       fileSystem.syncDirectory(directory);
     }
@@ -267,6 +290,7 @@ class StateReplacement {
       rebuilt: { why: this.#old?.why ?? 'its folder was missing', from },
       wasDamaged: this.#old?.cause === 'damaged' || this.#old?.cause === 'unreadable',
       setAside: failed.map((one) => setSnapshotAside(fileSystem, directory, one.path)),
+      ...(acceptedLoss !== undefined && { acceptedLoss }),
     };
   }
 
@@ -385,7 +409,7 @@ class StateReplacement {
       ? `The ${rangesText(ranges)} were damaged, and may be absent.`
       : `The state was kept despite its damage: ${doubt?.replace(/\.?$/, '.')}`;
     const acceptedLoss = `${what} The damaged files are in ${asidePath(statePath)}.`;
-    return { ...this.#adopt(path, meta, from), acceptedLoss };
+    return this.#adopt(path, meta, from, acceptedLoss);
   }
 
   /** Whether to build from a source after which the log lacks records. Recovery then judges it. */

@@ -3,7 +3,7 @@ import { codeOf, isThemisError, type ThemisError } from '../../../runtime/base/i
 import { alignedBytes, systemFailure, unchangedFiles } from '../../../runtime/io/index.js';
 import { type FileCondition, isDeviceError, readLinked } from '../../../storage/state/index.js';
 import { missingText, openSnapshot } from '../../../storage/wal/index.js';
-import { examineLog, isNeeded, type LogStart, stagingBytes } from './log-service.js';
+import { commandStream, examineLog, isNeeded, type LogStart, stagingBytes } from './log-service.js';
 import type { SnapshotFolderDeps, SnapshotOwner, StoredSnapshot } from './snapshot-tasks.js';
 
 /** The last record that a source contains. */
@@ -22,6 +22,8 @@ export interface LogFinding {
   readonly condition: FileCondition;
   /** The log has the records after this index, and lost no file; null if that is not known. */
   readonly start: number | null;
+  /** The last record that a replay from the source reaches; lower if the log ends before it. */
+  readonly end: number;
   /** A sentence about missing files, or empty. */
   readonly missing: string;
   /** The error with which recovery refuses the log. */
@@ -74,10 +76,13 @@ export function examineLogAfter(
     const isTruncated = lastIndex === 0 && (tail.sealed[0] ?? tail).sequence > 1;
     const isProved = asideBallot === undefined || lastIndex >= index;
     const reaches = firstIndex <= index + 1 && isProved && !(isTruncated && index === 0);
-    const isDamaged = damages.some((damage) => isNeeded(damage, index, replayFrom));
-    const reached = isDamaged ? 'damaged' : 'sound';
+    const needed = damages.find((damage) => isNeeded(damage, index, replayFrom));
+    const reached = needed === undefined ? 'sound' : 'damaged';
+    const firstLost = needed?.lost.find(({ stream }) => stream === commandStream)?.firstIndex ?? 0;
+    const end = needed === undefined ? lastIndex || index : Math.max(index, firstLost - 1);
     return {
       condition: reaches ? reached : 'missing',
+      end: reaches ? end : index,
       start: lastIndex > 0 && missing.length === 0 ? firstIndex - 1 : null,
       missing: missing.length === 0 ? '' : ` In the log, ${missingText(missing)}.`,
     };
@@ -86,7 +91,7 @@ export function examineLogAfter(
     const isOfLog = isDeviceError(error) || refusals.has(codeOf(refusal));
     if (!isOfLog || !isThemisError(refusal)) throw refusal;
     const condition = isDeviceError(error) ? 'unreadable' : 'missing';
-    return { condition, start: null, missing: '', refusal };
+    return { condition, start: null, end: index, missing: '', refusal };
   }
 }
 

@@ -1,0 +1,72 @@
+/** A loss is announced as it will be, is no larger than it must be, and is never forgotten. */
+
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open, type ThemisOptions } from '../../src/index.js';
+import { KiB, messageOf } from '../../src/runtime/base/index.js';
+import { validateOptions } from '../../src/runtime/config/index.js';
+import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
+import type { Backend } from '../../src/store/core/backend/backend.js';
+import { createNodeBackend } from '../../src/store/core/backend/backend-node.js';
+import { openStoreOn } from '../../src/store/core/open-store.js';
+import { useTinyTables } from '../fixtures/tiny-tables.js';
+import { type Fault, inject, keys, options, type SoundStore, soundStore } from './fault-pairs.js';
+import { copyOf } from './large-state.js';
+
+useTinyTables({ writeBufferBytes: 512 * KiB, fileBytes: 256 * KiB });
+const sound = loadLevelCalls(undefined) === null ? null : await soundStore();
+const accepting = { ...options, recovery: 'accept-loss' } as const;
+
+function testFaults(
+  title: string,
+  faults: readonly Fault[],
+  run: (folder: string, sound: SoundStore) => Promise<void>,
+): void {
+  test(`${title}: ${faults.join(', ')}`, async () => {
+    if (sound === null) return console.log(`skip: ${title}: needs the addon`);
+    const folder = copyOf(sound.folder);
+    for (const fault of faults) {
+      const [target, harm] = fault.split(' ') as [keyof SoundStore['files'], string];
+      inject(folder, sound.files[target], harm);
+    }
+    await run(folder, sound);
+  });
+}
+
+async function visit(folder: string, given: ThemisOptions) {
+  const db = await open(folder, given);
+  try {
+    const { damages } = (await db.info()).recovery;
+    return { damages: damages.join(' '), values: await db.getMany(keys) };
+  } finally {
+    await db.close();
+  }
+}
+
+const lossy: Fault[][] = [
+  ['lower damaged', 'upper damaged'],
+  ['manifest missing', 'log damaged'],
+];
+for (const faults of lossy) {
+  testFaults('the loss of an interrupted open is reported by the next', faults, async (folder) => {
+    const given = validateOptions(folder, accepting);
+    const startState: Backend['startState'] = () => Promise.reject(new RangeError('interrupted'));
+    const { kernel, coder, computeThreads, deviceThreads, compression } = given;
+    const threads = { computeThreads, deviceThreads };
+    const node = createNodeBackend({
+      kernel,
+      coder,
+      ...threads,
+      compression,
+      cacheBytes: 64 * KiB,
+    });
+    const backend = { ...node, startState };
+    assert.match(await openStoreOn(backend, given).then(String, messageOf), 'interrupted');
+    const reported = /interrupted open has accepted a loss: (The keys from|Writes after record)/;
+    assert.match((await visit(folder, { ...options, readOnly: true })).damages, reported);
+    assert.match((await visit(folder, options)).damages, reported);
+    assert.not.match((await visit(folder, options)).damages, reported);
+  });
+}
+
+test.run();
