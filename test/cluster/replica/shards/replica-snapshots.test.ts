@@ -55,7 +55,8 @@ test('members take their snapshots at one index, and find their states equal', a
 class ForgetfulStores extends MemoryStores {
   override async open(path: string): Promise<KeyValueStore> {
     const store = await super.open(path);
-    if (path !== '/cluster/node-2/shards/group-1/state') return store;
+    // A state is rebuilt beside its folder, under a longer name.
+    if (!path.startsWith('/cluster/node-2/shards/group-1/state')) return store;
     const create = store.batch.bind(store);
     store.batch = () => {
       const batch = create();
