@@ -71,15 +71,17 @@ const forms: Record<string, OpenOptions> = { plain: {}, replicas: { replicas: 3,
 for (const [name, form] of Object.entries(forms)) {
   test(`${name}: reads are right at once, and the audit fixes and reports the keys`, async () => {
     const folder = await touchedStore(form);
-    const fixed = new Deferred<void>();
+    const fixed = new Deferred<unknown>();
     const db = await open(folder, {
       ...form,
       onEvent: ({ event, details }) => {
-        if (event === 'stale key fixed' && details?.['key'] === 'changed') fixed.resolve();
+        if (event === 'stale key fixed') fixed.resolve(details?.['key']);
       },
     });
     assert.equal(await db.getMany(['changed', 'deleted']), ['new', undefined]);
-    await fixed.promise.finally(holdProcess());
+    const key = await fixed.promise.finally(holdProcess());
+    // A follower may apply both batches in one life. Only its internal keys are stale then.
+    if (form.replicas === undefined) assert.is(key, 'changed');
     assert.match((await db.health()).findings.join(), 'had an outdated version');
     await db.close();
     const again = await open(folder, form);
