@@ -119,6 +119,10 @@ test('writes are refused when the log is damaged, too', async () => {
       (error) => error,
     );
   }
+  // A write that was in the log at the failure has an unknown outcome; the next one is refused.
+  if (codeOf(refusal) === 'THEMIS_OUTCOME_UNKNOWN') {
+    refusal = await writer.write('key-0').catch((error) => error);
+  }
   assert.match(codeOf(refusal) ?? '', /^THEMIS_(LOG|SNAPSHOT)_CORRUPT$/);
   assert.match(messageOf(refusal), /LevelDB found damage.* It could not be rebuilt/);
   assert.is((await db.health()).verdict, 'failed');
