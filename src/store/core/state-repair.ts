@@ -33,7 +33,10 @@ export interface StateRepairDeps extends Timing {
 /** Pause after a verification, as a multiple of its duration: it reads the whole state. */
 const restFactor = 10;
 
-/** Invariant: the marker is written and the tables are verified one after the other. */
+/**
+ * Invariants: damage that health() reports has a marker, so the next open knows of it; the marker
+ * is written and the tables are verified one after the other.
+ */
 export class StateRepair {
   readonly #deps: StateRepairDeps;
   readonly #stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
@@ -54,8 +57,7 @@ export class StateRepair {
     if (this.#cause !== null || !isStateBroken(error)) return;
     this.#found(error, error.message);
     this.#then(async () => {
-      // A full disk may refuse the marker. The damage is then found again after the next open.
-      await this.#deps.mark(error.message).catch(() => undefined);
+      await this.#mark(error);
       this.#deps.rebuild(error);
     });
   }
@@ -82,6 +84,8 @@ export class StateRepair {
 
   rebuildFailed(why: ThemisError, error: unknown): void {
     const cause = this.#cause ?? why;
+    // A compaction has found the damage, and no read has written the marker.
+    if (this.#cause === null) this.#then(() => this.#mark(cause));
     const failed = `${cause.message} It could not be rebuilt: ${messageOf(error)}`;
     this.#found(cause, this.#loss?.message ?? failed);
     if (isTransient(error)) {
@@ -106,6 +110,11 @@ export class StateRepair {
     Atomics.store(this.#stop, 0, 1);
     this.#retry?.cancel();
     return this.#work;
+  }
+
+  /** A full disk may refuse the marker. The damage is then found again after the next open. */
+  async #mark(cause: ThemisError): Promise<void> {
+    if (this.#cause === cause) await this.#deps.mark(cause.message).catch(() => undefined);
   }
 
   #found(cause: ThemisError, finding: string): void {
