@@ -1,5 +1,7 @@
 /** A loss is announced as it will be, is no larger than it must be, and is never forgotten. */
 
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type ThemisOptions } from '../../src/index.js';
@@ -68,5 +70,35 @@ for (const faults of lossy) {
     assert.not.match((await visit(folder, options)).damages, reported);
   });
 }
+
+const refusalOf = (folder: string) => visit(folder, options).then(() => 'opened', messageOf);
+
+testFaults('a sound snapshot is preferred to a salvage', ['own missing'], async (folder, sound) => {
+  const later = readdirSync(join(folder, 'state')).filter((name) => {
+    return name.endsWith('.ldb') && statSync(join(folder, 'state', name)).nlink === 1;
+  });
+  for (const name of later) inject(folder, `state/${name}`, 'missing');
+  inject(folder, sound.files.log, 'damaged');
+  assert.match(await refusalOf(folder), 'ALL writes after record');
+  const { values } = await visit(folder, accepting);
+  const [, inSnapshot = [], newest = []] = sound.rounds;
+  const lost = keys.filter((_, at) => values[at] !== inSnapshot[at] && values[at] !== newest[at]);
+  assert.is(lost.length, 0);
+});
+
+testFaults(
+  'a total loss is called so',
+  ['manifest missing', 'description damaged'],
+  async (folder) => {
+    assert.match(await refusalOf(folder), 'discards ALL keys');
+    const { values, damages } = await visit(folder, accepting);
+    assert.match(damages, 'ALL keys were discarded');
+    assert.ok(values.every((value) => value === undefined));
+  },
+);
+
+testFaults('a cut of the log is announced', ['manifest missing', 'log damaged'], async (folder) => {
+  assert.match(await refusalOf(folder), 'ALL later writes');
+});
 
 test.run();

@@ -23,6 +23,23 @@ export function losesKeys(ranges: readonly DamagedKeyRange[]): boolean {
   return ranges.some(hasKeys);
 }
 
+/** Whether the ranges cover more than half of the bytes of users' keys. */
+export async function losesMost(
+  store: KeyValueStore,
+  ranges: readonly DamagedKeyRange[],
+): Promise<boolean> {
+  let lostBytes = 0;
+  let from: Uint8Array = Uint8Array.of(0);
+  const allBytes = await store.approximateBytes(from, userKeysEnd);
+  for (const range of ranges.filter(hasKeys).sort((a, b) => compareKeys(a.first, b.first))) {
+    if (compareKeys(range.last, from) <= 0) continue;
+    if (compareKeys(range.first, from) > 0) from = range.first;
+    lostBytes += await store.approximateBytes(from, range.last);
+    from = range.last;
+  }
+  return 2 * lostBytes > allBytes;
+}
+
 function hasKeys({ first }: DamagedKeyRange): boolean {
   return compareKeys(first, userKeysEnd) < 0;
 }

@@ -41,6 +41,7 @@ export {
   guardedStore,
   holdsKey,
   losesKeys,
+  losesMost,
   rangeDamaged,
   rangesText,
 } from './damaged-ranges.js';

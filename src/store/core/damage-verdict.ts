@@ -90,7 +90,7 @@ function refusal(damage: Damage, appliedIndex: number): ThemisError {
     `${damageText(damage)}; the state has applied up to ${appliedIndex}, so ${lost} may be lost. ` +
       `${hasLater(damage, appliedIndex) ? mixtureAdvice : ''}` +
       'Restore the file from a backup, or open with ' +
-      "recovery: 'accept-loss' to go on without them. " +
+      "recovery: 'accept-loss', which discards these records and ALL later writes. " +
       copyAdvice,
   );
 }

@@ -19,6 +19,7 @@ import {
   holdsKey,
   isDeviceError,
   losesKeys,
+  losesMost,
   metaKey,
   type OpenedState,
   type RebuildSource,
@@ -220,15 +221,15 @@ class StateReplacement {
   }
 
   /** Null if the snapshot fails its checks. */
-  async #rebuildFrom(snapshot: SourceSnapshot): Promise<PreparedState | null> {
+  async #rebuildFrom(snapshot: SourceSnapshot, loss?: string): Promise<PreparedState | null> {
     const { statePath, damage } = this.#start;
     const path = this.#old === null ? statePath : `${statePath}.building`;
     try {
       const suspects = tablesNamedIn(this.#old?.why ?? damage ?? '');
       const meta = await this.#build(path, this.#sourceOf(snapshot), suspects);
-      if (snapshot !== noSnapshot) return this.#adopt(path, meta, `${snapshot.path} and the log`);
-      const prepared = this.#adopt(path, meta, 'the log');
-      const isNew = this.#old === null || this.#old === emptyState;
+      const from = snapshot === noSnapshot ? 'the log' : `${snapshot.path} and the log`;
+      const prepared = this.#adopt(path, meta, from, loss);
+      const isNew = snapshot === noSnapshot && (this.#old === null || this.#old === emptyState);
       return isNew ? { ...prepared, rebuilt: null } : prepared;
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT') && !isDeviceError(error)) throw error;
@@ -304,18 +305,57 @@ class StateReplacement {
       ...(stores.exists(asidePath(statePath)) ? [asidePath(statePath)] : []),
       ...[...this.#listed, ...this.#aside].filter(({ kind }) => kind === 'links'),
     ];
-    const view = `${statePath}.salvage`;
     for (const base of bases) {
-      try {
-        const prepared = await this.#salvageFrom(base, view, alone);
-        if (prepared !== null) return prepared;
-      } catch (error) {
-        if (isDeviceError(error))
-          this.#note(typeof base === 'string' ? 'state' : 'snapshot', 'unreadable');
-        else if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
-      } finally {
-        stores.remove(view);
-      }
+      const prepared = await this.#trySalvage(base, `${statePath}.salvage`, alone);
+      if (prepared !== null) return prepared;
+    }
+    return null;
+  }
+
+  async #trySalvage(base: string | SourceSnapshot, view: string, alone: LoneStore) {
+    try {
+      return await this.#salvageFrom(base, view, alone);
+    } catch (error) {
+      if (isDeviceError(error))
+        this.#note(typeof base === 'string' ? 'state' : 'snapshot', 'unreadable');
+      else if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
+      return null;
+    } finally {
+      this.#deps.stores.remove(view);
+    }
+  }
+
+  /**
+   * For a salvaged state that lacks `ranges`, beside a damaged log. A snapshot is the better source
+   * if the log takes it as far, or if the store loses writes anyway and the state most of its data.
+   */
+  async #preferSnapshot(
+    { store, meta }: OpenedState,
+    ranges: DamagedKeyRange[],
+    alone: LoneStore,
+  ): Promise<PreparedState | null> {
+    const log = this.#logAfter({ index: meta.appliedIndex });
+    if (log.condition !== 'damaged') return null;
+    const leastEnd = (await losesMost(store, ranges)) ? 0 : meta.appliedIndex;
+    const better = [...this.#listed, noSnapshot].filter((one) => {
+      const { condition, end } = this.#logAfter(one);
+      return !this.#failed.has(one) && condition === 'damaged' && end >= leastEnd;
+    });
+    if (alone.onLoss !== 'accept') {
+      const { end } = better[0] === undefined ? log : this.#logAfter(better[0]);
+      const keys = better.length === 0 ? 'these keys' : 'any key that the snapshot has lost too';
+      throw new ThemisError(
+        'THEMIS_LOG_CORRUPT',
+        `The log is damaged, and so are the ${rangesText(ranges)}.${log.missing} Restore a ` +
+          "backup, or open with recovery: 'accept-loss', which discards ALL writes after record " +
+          `${end}, and ${keys}.`,
+      );
+    }
+    for (const snapshot of better) {
+      const prepared = await (snapshot.kind === 'links'
+        ? this.#trySalvage(snapshot, `${this.#start.statePath}.older`, alone)
+        : this.#rebuildFrom(snapshot));
+      if (prepared !== null) return prepared;
     }
     return null;
   }
@@ -324,8 +364,9 @@ class StateReplacement {
   async #salvageFrom(
     base: string | SourceSnapshot,
     view: string,
-    { onLoss }: LoneStore,
+    alone: LoneStore,
   ): Promise<PreparedState | null> {
+    const { onLoss } = alone;
     const start = this.#start;
     const { stores } = this.#deps;
     const from = typeof base === 'string' ? base : base.path;
@@ -344,6 +385,10 @@ class StateReplacement {
     });
     try {
       if (!this.#isContinued(base, meta)) return null;
+      if (own === null && losesKeys(ranges)) {
+        const older = await this.#preferSnapshot(found, ranges, alone);
+        if (older !== null) return older;
+      }
       // Sound blocks do not explain a wrong record, or versions of a key in the wrong order.
       const why = from === start.statePath && this.#old?.cause === 'damaged' ? this.#old.why : null;
       const isExplained = why === null || tablesNamedIn(why).length > 0;
@@ -421,16 +466,22 @@ class StateReplacement {
   }
 
   async #startOver(): Promise<PreparedState> {
+    const why = this.#old?.why ?? this.#start.damage ?? 'its folder is missing';
     for (const snapshot of [...this.#listed, noSnapshot]) {
       if (this.#failed.has(snapshot) || !this.#mayStartAt(snapshot)) continue;
-      const rebuilt = await this.#rebuildFrom(snapshot);
+      const loss =
+        this.#logAfter(snapshot).condition === 'missing' && snapshot === noSnapshot
+          ? `ALL keys were discarded: the state was unusable (${why}), and no snapshot was sound.`
+          : undefined;
+      const rebuilt = await this.#rebuildFrom(snapshot, loss);
       if (rebuilt !== null) return rebuilt;
     }
     const { refusal, missing } = this.#logAfter(this.#listed[0] ?? noSnapshot);
-    const why = this.#old?.why ?? this.#start.damage ?? 'its folder is missing';
+    const left = this.#listed.find((one) => !this.#failed.has(one));
+    const cost = left === undefined ? 'ALL keys' : `ALL writes after record ${left.index}`;
     // A replica asks a peer for a snapshot when it gets THEMIS_SNAPSHOT_CORRUPT.
     if (this.#start.alone === undefined || decideRepair(this.#found).mayDiscard) {
-      throw refusal ?? noSource(why, missing);
+      throw refusal ?? noSource(why, ` That discards ${cost}.${missing}`);
     }
     throw new ThemisError(
       'THEMIS_IO',
@@ -441,10 +492,10 @@ class StateReplacement {
   }
 }
 
-function noSource(why: string, missing = ''): ThemisError {
+function noSource(why: string, more = ''): ThemisError {
   return new ThemisError(
     'THEMIS_SNAPSHOT_CORRUPT',
     `The state must be rebuilt (${why}), but no sound snapshot reaches up to the start of the ` +
-      `log. Restore the folder from a backup, or accept the loss with recovery: 'accept-loss'.${missing}`,
+      `log. Restore the folder from a backup, or accept the loss with recovery: 'accept-loss'.${more}`,
   );
 }

@@ -223,6 +223,8 @@ export class StateRenewal {
 
 function cannotRebuild(why: ThemisError, error: unknown): ThemisError {
   const code = isThemisError(error) ? error.code : 'THEMIS_STATE_CORRUPT';
-  const message = `${why.message} It could not be rebuilt while the store is open: `;
-  return new ThemisError(code, message + messageOf(error), error);
+  const message =
+    `${why.message} It could not be rebuilt while the store is open. Open the store again: if ` +
+    `only tables are damaged, scans of the other keys then work. ${messageOf(error)}`;
+  return new ThemisError(code, message, error);
 }
