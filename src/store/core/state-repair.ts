@@ -112,8 +112,8 @@ export class StateRepair {
     return this.#work;
   }
 
-  /** A full disk may refuse the marker. The damage is then found again after the next open. */
   async #mark(cause: ThemisError): Promise<void> {
+    // A full disk may refuse the marker. The damage is then found again after the next open.
     if (this.#cause === cause) await this.#deps.mark(cause.message).catch(() => undefined);
   }
 

@@ -192,7 +192,7 @@ test('what is too large is refused before anything is taken', () => {
   assert.is(codeThrown(put(1, 900)), 'none');
 });
 
-test('a failure of the state leaves the outcome of proposed writes open, and of no other', async () => {
+test('a failure of the state leaves open the outcome of proposed writes only', async () => {
   const { log, committer, heard, put } = world();
   put('proposed');
   log.room = 0;
