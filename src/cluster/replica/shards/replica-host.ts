@@ -296,6 +296,8 @@ export class ReplicaHost implements GroupListener {
     await this.#digests?.close();
     await this.#replica?.close();
     this.#replica = null;
+    // No check of the next open would find a divergence again.
+    if (this.#failure.areSnapshotsWrong) await this.#markDamage();
   }
 
   /**
@@ -488,12 +490,9 @@ export class ReplicaHost implements GroupListener {
   async #restore(): Promise<void> {
     const group = this.#paxos;
     if (!this.#failure.isActive || this.#isClosed || group === undefined) return;
-    const { backend, setting } = this.#options;
-    const { damage: why, areSnapshotsWrong } = this.#failure;
     // First, because the replica may be writing a snapshot.
     await this.#closeReplica();
-    if (why !== null) await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong });
-    this.#failure.snapshotsRemoved();
+    await this.#markDamage();
     try {
       await this.#serve(await this.#reopen(group.firstIndex - 1));
     } catch (error) {
@@ -504,6 +503,14 @@ export class ReplicaHost implements GroupListener {
       const log = new GroupLog({ index, ballot, chain: rest.baseChain }, rest.blocks);
       await this.#serve(await this.#reopen(index), log);
     }
+  }
+
+  /** Makes the next open of the state rebuild it, if it is damaged. */
+  async #markDamage(): Promise<void> {
+    const { backend, setting } = this.#options;
+    const { damage: why, areSnapshotsWrong } = this.#failure;
+    if (why !== null) await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong });
+    this.#failure.snapshotsRemoved();
   }
 
   async #reopen(logStart: number): Promise<ShardReplica> {
